@@ -103,11 +103,10 @@
 //! The default features build the whole program. A service needs only `default-features = false`, which leaves
 //! [`client`], and `features = ["json"]` for typed JSON bodies.
 
-// The activator and the client hold helpers that only the command line calls. Builds of the whole program and builds without
-// the activator still report unused code.
+// A layer does not know which of its callers are built. The build of the whole program reports unused code.
 #![cfg_attr(
-    all(feature = "activator", not(all(feature = "cli", feature = "emulator"))),
-    allow(dead_code, unused_imports, reason = "the command line is not part of this build")
+    not(all(feature = "console", feature = "emulator", feature = "scaler")),
+    allow(dead_code, unused_imports, reason = "some callers are not part of this build")
 )]
 
 pub mod client;
@@ -128,6 +127,9 @@ pub mod testing;
 
 #[cfg(feature = "json")]
 pub mod diagnosis;
+
+#[cfg(feature = "activator")]
+mod admin;
 
 #[cfg(feature = "activator")]
 pub mod activator;

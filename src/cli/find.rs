@@ -10,7 +10,7 @@ use super::schedule::change::DelayedId;
 use super::server::ServerArguments;
 use super::terminal;
 use crate::activator::{BodyFields, Content, Decoding, rfc3339};
-use crate::client::inspect::search::FoundMessage;
+use crate::admin::search::FoundMessage;
 
 /// The most messages of one table or queue that are searched.
 const SEARCHED_ROWS: i32 = 1_000_000;
@@ -107,7 +107,8 @@ impl<'a> Line<'a> {
 }
 
 pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let found = arguments.server.connect(environment).await?.search(&arguments.text, SEARCHED_ROWS).await?;
+    let found =
+        arguments.server.connect(environment).await?.admin().search(&arguments.text, SEARCHED_ROWS).await?;
     let lines: Vec<Line<'_>> = found.messages.iter().map(Line::of).collect();
     let searched = if found.gaps.is_empty() { "" } else { " that could be searched" };
     let nothing = format!("no message{searched} contains this text; {IN_FLIGHT}");

@@ -20,62 +20,43 @@
 // The client depends on neither the activator, the command line nor the emulator. Only `connect` and `send/outbox`
 // name the SQL driver, and only `statements` contains T-SQL.
 mod broker;
-mod connect;
+pub(crate) mod connect;
 pub(crate) mod conversation;
 pub(crate) mod engine;
-mod error;
+pub(crate) mod error;
 pub mod inspect;
 mod limits;
 mod on_demand;
-mod receive;
+pub(crate) mod receive;
 mod request;
-mod runtime;
-mod send;
+pub(crate) mod runtime;
+pub(crate) mod send;
 pub mod setup;
-mod statements;
+pub(crate) mod statements;
 pub mod telemetry;
-mod values;
-mod work;
+pub(crate) mod values;
+pub(crate) mod work;
 
-#[cfg(feature = "activator")]
-pub(crate) use broker::activator_checks::Ownership;
-#[cfg(feature = "console")]
-pub(crate) use broker::repairs::{RetryCount, StoredTable};
 #[cfg(feature = "cli")]
 pub(crate) use connect::{BatchOutput, OutputListener};
-#[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use connect::{Interface, Session, with_setting};
-#[cfg(feature = "activator")]
 pub(crate) use connect::{embed_value, expects_access_token, may_contain_secret};
-#[cfg(feature = "activator")]
 pub(crate) use error::CREATE_TABLES;
 pub use error::server_codes;
-#[cfg(feature = "activator")]
-pub(crate) use inspect::snapshot::of_queue::SessionsOfPoll;
-#[cfg(feature = "activator")]
 pub(crate) use runtime::random_fraction;
 #[cfg(feature = "emulator")]
 pub(crate) use runtime::system_time;
 pub use send::outbox;
-#[cfg(feature = "cli")]
-pub(crate) use send::{
-    dialog_pool::DialogOptions, procedure::ProcedureCall, schedule::explain_schedule_error,
-};
-#[cfg(all(feature = "cli", feature = "emulator"))]
+pub(crate) use send::{dialog_pool::DialogOptions, schedule::explain_schedule_error};
 pub(crate) use statements::setup_tables::{
     JOB_CONTROL_SCRIPT, MISSING_JOB_CONTROL, OUTDATED_WORK_ITEMS, ROLES_SCRIPT, WATCHES_SCRIPT,
 };
-#[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use statements::watches::WATCH_SERVICES;
 #[cfg(feature = "json")]
 pub(crate) use statements::{setup_tables::SCHEMA_VERSION, watches::WATCH_SCHEMA};
-#[cfg(feature = "activator")]
 pub(crate) use values::END_OF_STREAM;
-#[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use values::GroupMark;
-#[cfg(feature = "json")]
 pub(crate) use values::counted;
-#[cfg(feature = "json")]
 pub(crate) use values::quote;
 #[cfg(feature = "activator")]
 pub(crate) use values::{MessageKey, Text, detect, redeclare_encoding, retry_after};
@@ -83,7 +64,6 @@ pub(crate) use values::{MessageKey, Text, detect, redeclare_encoding, retry_afte
 pub(crate) use work::AnyHandler;
 #[cfg(all(test, feature = "activator"))]
 pub(crate) use work::settings_of_mode;
-#[cfg(feature = "activator")]
 pub(crate) use work::{JOB_TABLES, as_in_catalog, verify_tables};
 
 /// Hooks for this project's tests. They are not part of the stable API.

@@ -23,8 +23,21 @@ const ABSENCES: &[Absence] = &[
     Absence {
         below: &["src/client"],
         except: &[],
-        words: &["crate::activator", "crate::cli::", "crate::logging", "ssbroker_emulator"],
+        words: &["crate::activator", "crate::admin", "crate::cli::", "crate::logging", "ssbroker_emulator"],
         why: "the client knows neither activator, command line nor emulator",
+    },
+    Absence {
+        below: &["src/client"],
+        // The output of a batch needs a dependency of the command line.
+        except: &["src/client/mod.rs", "src/client/connect/mod.rs", "src/client/connect/session/mod.rs"],
+        words: &["feature = \"cli\"", "feature = \"console\"", "feature = \"scaler\""],
+        why: "code that only an operator's tools need belongs in src/admin",
+    },
+    Absence {
+        below: &["src/admin"],
+        except: &[],
+        words: &["crate::activator", "crate::cli::", "tiberius", "bb8", "ssbroker_emulator", "cfg(feature"],
+        why: "admin builds on the client, and does not know its callers",
     },
     Absence {
         below: &["src/client"],

@@ -3,8 +3,9 @@
 //! Messages in flight count, so that their handler is not scaled away. Retained messages do not count, and neither
 //! do the messages of a disabled queue, because no handler could receive them.
 
+use crate::admin::Admin;
+use crate::admin::stored_messages::JobsByQueue;
 use crate::client::inspect::snapshot::Jobs;
-use crate::client::inspect::stored_messages::JobsByQueue;
 use crate::client::{self, Broker, QueueLocation, QueueName, QueueState, Visible};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -25,7 +26,7 @@ impl JobCounts {
     ) -> client::Result<Jobs> {
         self.0.retain(|_, (counted, _)| counted.elapsed() < JOBS_VALID_FOR);
         if !self.0.contains_key(database) {
-            self.0.insert(database.clone(), (Instant::now(), broker.jobs_in(database).await?));
+            self.0.insert(database.clone(), (Instant::now(), broker.admin().jobs_in(database).await?));
         }
         Ok(self.0.get(database).and_then(|(_, jobs)| jobs.of(queue)).unwrap_or_default())
     }
@@ -51,13 +52,13 @@ pub(super) async fn count(broker: &Broker, queue: &QueueLocation, state: &QueueS
     match state.depth.known() {
         _ if !is_enabled(state) => Ok(0),
         Some(0) => Ok(at_least),
-        Some(depth) => match broker.count_retained(queue).await? {
-            retained if retained < Broker::MOST_COUNTED.into() => {
+        Some(depth) => match broker.admin().count_retained(queue).await? {
+            retained if retained < Admin::MOST_COUNTED.into() => {
                 Ok(depth.saturating_sub(retained).max(at_least))
             }
-            _ => broker.count_ready(queue).await,
+            _ => broker.admin().count_ready(queue).await,
         },
-        None => broker.count_ready(queue).await,
+        None => broker.admin().count_ready(queue).await,
     }
 }
 

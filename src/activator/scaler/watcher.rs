@@ -149,10 +149,15 @@ impl Watcher {
         if self.survey_at > Instant::now() {
             return self.pause(broker).await;
         }
-        broker.wait_for_message(queue, WAIT).await?;
-        let survey = broker.survey_notifications(queue, &[service.as_str().to_owned()]).await?;
+        broker.admin().wait_for_message(queue, WAIT).await?;
+        let survey = broker.admin().survey_notifications(queue, &[service.as_str().to_owned()]).await?;
         for conversation in survey.conversations {
-            broker.take_notifications(queue, conversation).await?.iter().for_each(|one| self.heard(one));
+            broker
+                .admin()
+                .take_notifications(queue, conversation)
+                .await?
+                .iter()
+                .for_each(|one| self.heard(one));
         }
         if let Some((other, message_type)) = survey.foreign {
             // That message ends every wait at once, so only a pause keeps this from spinning.

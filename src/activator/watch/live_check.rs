@@ -9,9 +9,10 @@ use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::text::errors;
 use crate::activator::watch::reconcile::findings::{self, bracketed};
 use crate::activator::watch::reconcile::{concerns_only, missing_queue, rights};
+use crate::admin::queue_snapshot::SessionsOfPoll;
 use crate::client::{
     self, Broker, BrokerOptions, DatabaseState, Error, ErrorKind, QueueLocation, QueueName, QueueState,
-    ServiceName, ServiceState, SessionsOfPoll, Table, Visible,
+    ServiceName, ServiceState, Table, Visible,
 };
 use crate::diagnosis::watching::Watcher;
 use serde::Serialize;
@@ -178,7 +179,7 @@ impl Check<'_> {
         if queue.ready == Visible::Known(true) {
             let services: Vec<String> =
                 self.config.notifications.iter().map(|one| one.name.clone()).collect();
-            let survey = broker.survey_notifications(&state.queue, &services).await?;
+            let survey = broker.admin().survey_notifications(&state.queue, &services).await?;
             if survey.conversations.is_empty() {
                 found.retain(|found| found.id != "notifications-wait");
             }
@@ -219,7 +220,7 @@ impl Check<'_> {
             reenables: app.reenable.is_some(),
             busy_seconds: 0,
         };
-        let snapshot = broker.snapshot_of_queue(&state, &mut self.sessions).await?;
+        let snapshot = broker.admin().snapshot_of_queue(&state, &mut self.sessions).await?;
         let all = findings::of_queue(&app.on, &state, &snapshot, &watcher);
         for found in all.into_iter().filter(|found| findings::concerns(app, found)) {
             let is_needed = found.id == "disabled-unheard" && watcher.reenables;

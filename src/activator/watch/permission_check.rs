@@ -6,7 +6,8 @@ use super::live_check::Severity;
 use super::reconcile::findings::bracketed;
 use crate::activator::config::{Application, Config, NotificationService};
 use crate::activator::monitoring::status::warnings::Found;
-use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, Ownership, QueueName, WATCH_SCHEMA};
+use crate::admin::activator_checks::Ownership;
+use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, QueueName, WATCH_SCHEMA};
 
 /// An object in the schema `ssbroker`, and the permissions that its user needs.
 type Need = (&'static str, &'static [&'static str]);
@@ -48,7 +49,7 @@ pub(super) async fn of_app(
 ) -> client::Result<Vec<(Severity, Found)>> {
     let options = BrokerOptions::from_connection_string(service.connection.expose())?;
     let broker = Broker::with_options(options.with_database(&app.on.database).with_max_pool_size(1)).await?;
-    let ownership = broker.ownership(&QueueName::in_schema(&app.on.schema, &app.on.queue)?).await?;
+    let ownership = broker.admin().ownership(&QueueName::in_schema(&app.on.schema, &app.on.queue)?).await?;
     // The pump ends both sides of a watch's dialogs.
     let is_watch = app.on.schema.eq_ignore_ascii_case(WATCH_SCHEMA);
     let mut found = Vec::from_iter(cannot_end(app, &ownership).filter(|_| !is_watch));
@@ -58,7 +59,7 @@ pub(super) async fn of_app(
         found.extend(missing_on_objects(&broker, &needs).await?.map(|found| (Severity::Fault, found)));
         // The role has the procedures wherever they are installed, and `init --minimal` leaves them out on purpose.
         if !ownership.is_consumer
-            && broker.has_permission("ssbroker.count_pending", "EXECUTE").await?.is_none()
+            && broker.admin().has_permission("ssbroker.count_pending", "EXECUTE").await?.is_none()
         {
             found.push((Severity::Warning, no_procedures(app, &ownership.user)));
         }
@@ -74,7 +75,7 @@ async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<O
     for (object, permissions) in needs {
         let (object, mut denied) = (format!("ssbroker.{object}"), Vec::new());
         for permission in *permissions {
-            if broker.has_permission(&object, permission).await? == Some(false) {
+            if broker.admin().has_permission(&object, permission).await? == Some(false) {
                 denied.push(*permission);
             }
         }
@@ -85,7 +86,7 @@ async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<O
     if missing.is_empty() {
         return Ok(None);
     }
-    let (database, user) = broker.database_user().await?;
+    let (database, user) = broker.admin().database_user().await?;
     let grants: String =
         missing.iter().map(|what| format!(" GRANT {what} TO {};", bracketed(&user))).collect();
     Ok(Some(Found {

@@ -9,9 +9,9 @@ use super::observation::rows_in;
 use super::reasons;
 use super::visit::{Fields, Visit};
 use super::waiting::Source;
+use crate::admin::jobs::{BodyPart, JOB_BATCH, Job, JobFilter, JobState, JobTable};
 use crate::cli::exit::CliError;
 use crate::cli::jobs::parse_searched;
-use crate::client::inspect::jobs::{BodyPart, JOB_BATCH, Job, JobFilter, JobState, JobTable};
 use crate::client::{Broker, Error, ErrorKind, QueueName};
 
 /// How many different errors of one table are grouped.
@@ -95,7 +95,7 @@ pub(super) async fn tables(visit: &Visit) -> Result<Vec<JobTable>, Error> {
     }
     // A login that sees no table of jobs may only lack the permission, which the error then names.
     if rows_in(snapshot, "work_items").is_some() || !snapshot.server.sees_definitions {
-        match visit.broker().job_table().await {
+        match visit.broker().admin().job_table().await {
             Ok(table) => tables.push(table),
             Err(error) if error.kind() == ErrorKind::ObjectMissing => {}
             Err(error) if error.kind() == ErrorKind::PermissionDenied && !tables.is_empty() => {}
@@ -119,7 +119,7 @@ pub(super) async fn rows(
         while found.len() <= limit {
             let missing = u32::try_from(limit + 1 - found.len()).unwrap_or(JOB_BATCH);
             let size = if selection.pattern.is_some() { JOB_BATCH } else { missing.min(JOB_BATCH) };
-            let page = broker.list_jobs((table, &selection.filter), after, size, body).await?;
+            let page = broker.admin().list_jobs((table, &selection.filter), after, size, body).await?;
             let is_last = page.len() < size as usize;
             after = page.last().map(|job| job.id);
             found.extend(page.into_iter().filter(|job| selection.has_error(job.error.as_deref())));
@@ -179,11 +179,11 @@ pub(super) async fn summary(
     let by_error = selection.filter.state != Some(JobState::Finished);
     let (mut counts, mut groups, mut is_sample) = ([0; 4], Vec::new(), false);
     for &table in tables {
-        let mut found = broker.group_jobs((table, &filter), by_error, MAX_ERRORS).await?;
+        let mut found = broker.admin().group_jobs((table, &filter), by_error, MAX_ERRORS).await?;
         let is_cut = found.len() == MAX_ERRORS as usize;
         found.retain(|group| selection.has_error(group.error.as_deref()));
         let totals = match is_cut && selection.pattern.is_none() {
-            true => Some(broker.group_jobs((table, &filter), false, MAX_ERRORS).await?),
+            true => Some(broker.admin().group_jobs((table, &filter), false, MAX_ERRORS).await?),
             false => None,
         };
         for group in totals.as_ref().unwrap_or(&found) {

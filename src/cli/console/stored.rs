@@ -12,10 +12,9 @@ use super::ids::{Ids, MAX_IDS};
 use super::observation::{Observation, Total};
 use super::visit::{Fields, Visit};
 use super::{Console, pages, reasons};
+use crate::admin::repairs::StoredTable;
 use crate::cli::preview::preview;
-use crate::client::{
-    Body, Broker, DeadLetter, DeadLetterCause, Error, SqlDateTime, StoredTable, UnsentMessage,
-};
+use crate::client::{Body, Broker, DeadLetter, DeadLetterCause, Error, SqlDateTime, UnsentMessage};
 
 /// How many messages one page of a list reads and groups.
 const WINDOW: u32 = 1_000;
@@ -93,7 +92,7 @@ impl Store {
         messages: &[Stored],
     ) -> Result<HashMap<i64, String>, Error> {
         let ids: Vec<i64> = messages.iter().map(|message| message.id).collect();
-        let starts = broker.body_starts(self.table(), &ids).await?;
+        let starts = broker.admin().body_starts(self.table(), &ids).await?;
         Ok(starts.iter().map(|(id, start)| (*id, preview(start))).collect())
     }
 
@@ -105,11 +104,15 @@ impl Store {
 
     async fn search(self, broker: &Broker, filter: &Filter, before: i64, limit: u32) -> Result<Found, Error> {
         let mut messages: Vec<Stored> = match self {
-            Self::DeadLetters => {
-                broker.newest_dead_letters(before, limit).await?.into_iter().map(Stored::from).collect()
-            }
+            Self::DeadLetters => broker
+                .admin()
+                .newest_dead_letters(before, limit)
+                .await?
+                .into_iter()
+                .map(Stored::from)
+                .collect(),
             Self::Unsent => {
-                broker.newest_unsent(before, limit).await?.into_iter().map(Stored::from).collect()
+                broker.admin().newest_unsent(before, limit).await?.into_iter().map(Stored::from).collect()
             }
         };
         let continues_before =

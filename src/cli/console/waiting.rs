@@ -1,11 +1,12 @@
 //! Counts the messages that have moved from their queue to a table: jobs, retries and requeued dead letters.
 
 use super::observation::rows_in;
+use crate::admin::jobs::JobTable;
+use crate::admin::repairs::RetryCount;
 use crate::cli::terminal;
 use crate::client::inspect::Snapshot;
-use crate::client::inspect::jobs::JobTable;
 use crate::client::inspect::snapshot::Jobs;
-use crate::client::{Broker, Error, RetryCount};
+use crate::client::{Broker, Error};
 
 /// No index covers requeued dead letters, and new ones are only marked as requeued while there is no retry table. So if
 /// the retry table exists, a dead-letter table with more rows than this is not searched.
@@ -69,8 +70,8 @@ pub(super) async fn count(broker: &Broker, snapshot: &Snapshot) -> Result<Counts
     let mut counts = Counts { jobs: failed_jobs(snapshot), ..Counts::default() };
     for source in Source::ALL.into_iter().filter(|source| source.may_have_rows(snapshot)) {
         let counted = match source {
-            Source::Retries => broker.count_retries().await.map(|found| counts.retries = found),
-            Source::Requeued => broker.count_requeued().await.map(|found| counts.requeued = found),
+            Source::Retries => broker.admin().count_retries().await.map(|found| counts.retries = found),
+            Source::Requeued => broker.admin().count_requeued().await.map(|found| counts.requeued = found),
             Source::Jobs => Ok(()),
         };
         match counted {

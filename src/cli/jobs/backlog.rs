@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::Report;
+use crate::admin::jobs::{Backlog, Incoming, JobFilter, JobTable, QueueAccess};
 use crate::cli::exit::CliError;
-use crate::client::inspect::jobs::{Backlog, Incoming, JobFilter, JobTable, QueueAccess};
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::{Broker, Error, ErrorKind, QueueName, counted};
 use crate::printable::shell_word;
@@ -30,13 +30,13 @@ pub(in crate::cli) async fn move_all(
     queue: &str,
     mut on_moved: impl FnMut(u64),
 ) -> Result<(u64, u64), Error> {
-    let Some(last) = broker.backlog(queue, None, i64::MAX).await?.last else { return Ok((0, 0)) };
+    let Some(last) = broker.admin().backlog(queue, None, i64::MAX).await?.last else { return Ok((0, 0)) };
     let mut total = 0;
-    while let moved @ 1.. = broker.move_backlog(queue, last).await? {
+    while let moved @ 1.. = broker.admin().move_backlog(queue, last).await? {
         total += moved;
         on_moved(total);
     }
-    Ok((total, broker.backlog(queue, None, last).await?.messages))
+    Ok((total, broker.admin().backlog(queue, None, last).await?.messages))
 }
 
 /// Makes the backlog of the selected queues reachable where that is allowed, and reports what stays out of reach. A dry run
@@ -46,7 +46,7 @@ pub(super) async fn gather(
     filter: &JobFilter,
     is_dry_run: bool,
 ) -> Result<Report, CliError> {
-    let mut queues = broker.job_queues().await?;
+    let mut queues = broker.admin().job_queues().await?;
     match &filter.queue {
         Some(name) => {
             let known = queues.into_iter().find(|it| it.queue == *name);
@@ -61,7 +61,7 @@ pub(super) async fn gather(
             .push("No queue is known to have jobs, so none was checked. Name one with --queue.".to_owned());
     }
     for jobs in &queues {
-        let access = broker.queue_access(&QueueName::new(&jobs.queue)?).await?;
+        let access = broker.admin().queue_access(&QueueName::new(&jobs.queue)?).await?;
         // Only a job that has been tried has an error.
         if filter.error.is_none() && !access.is_missing() {
             let containing = filter.containing.as_deref();
@@ -94,13 +94,13 @@ async fn incoming(
     containing: Option<&str>,
     is_dry_run: bool,
 ) -> Result<Incoming, Error> {
-    let mut incoming = broker.incoming(queue, containing).await?;
+    let mut incoming = broker.admin().incoming(queue, containing).await?;
     for _ in 0..PENDING_TRIES {
         if incoming.pending == 0 || is_dry_run {
             break;
         }
         tokio::time::sleep(WHILE_PENDING).await;
-        incoming = broker.incoming(queue, containing).await?;
+        incoming = broker.admin().incoming(queue, containing).await?;
     }
     Ok(incoming)
 }
@@ -131,7 +131,7 @@ fn report_incoming(report: &mut Report, queue: &str, incoming: Incoming) {
 async fn report_retries(broker: &Broker, filter: &JobFilter, report: &mut Report) -> Result<(), Error> {
     let mut count = 0;
     for table in [JobTable::Retries, JobTable::Requeued] {
-        match broker.group_jobs((table, filter), false, u32::MAX).await {
+        match broker.admin().group_jobs((table, filter), false, u32::MAX).await {
             Ok(groups) => count += groups.iter().map(|group| group.count).sum::<u64>(),
             // A consumer with the same permissions cannot take such rows either.
             Err(error) if matches!(error.kind(), ErrorKind::ObjectMissing | ErrorKind::PermissionDenied) => {}
@@ -154,7 +154,7 @@ async fn preview(
     containing: Option<&str>,
     report: &mut Report,
 ) -> Result<(), Error> {
-    let Backlog { messages, matches, .. } = broker.backlog(&jobs.queue, containing, i64::MAX).await?;
+    let Backlog { messages, matches, .. } = broker.admin().backlog(&jobs.queue, containing, i64::MAX).await?;
     if messages > 0 {
         let (all, queue) = (counted(messages, "message"), &jobs.queue);
         report.notes.push(match is_movable(jobs) {
@@ -171,7 +171,7 @@ async fn reach(broker: &Broker, jobs: &Jobs, report: &mut Report) -> Result<(), 
     let queue = &jobs.queue;
     let (moved, left) = match is_movable(jobs) {
         true => move_all(broker, queue, |_| {}).await?,
-        false => (0, broker.backlog(queue, None, i64::MAX).await?.messages),
+        false => (0, broker.admin().backlog(queue, None, i64::MAX).await?.messages),
     };
     if moved > 0 {
         report

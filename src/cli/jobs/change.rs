@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::Report;
+use crate::admin::jobs::{JOB_BATCH, JobChange, JobOutcome};
 use crate::cli::exit::CliError;
-use crate::client::inspect::jobs::{JOB_BATCH, JobChange, JobOutcome};
 use crate::client::{Broker, Error, counted};
 
 /// One change to any number of jobs.
@@ -22,8 +22,12 @@ impl<'a> Changing<'a> {
     /// Changes these jobs. An error says how many were changed before it.
     pub(in crate::cli) async fn apply(&mut self, ids: &[i64]) -> Result<(), CliError> {
         for batch in ids.chunks(JOB_BATCH as usize) {
-            let outcomes =
-                self.broker.change_jobs(batch, self.change).await.map_err(|error| self.stopped(error))?;
+            let outcomes = self
+                .broker
+                .admin()
+                .change_jobs(batch, self.change)
+                .await
+                .map_err(|error| self.stopped(error))?;
             self.outcomes.extend(batch.iter().copied().zip(outcomes));
         }
         Ok(())
@@ -68,7 +72,7 @@ impl<'a> Changing<'a> {
             return Ok(report);
         }
         if self.change == JobChange::Run {
-            let all = self.broker.job_queues().await.map_err(|error| self.stopped(error))?;
+            let all = self.broker.admin().job_queues().await.map_err(|error| self.stopped(error))?;
             let paused = all.iter().filter(|it| it.paused_seconds.is_some() && queues.contains(&it.queue));
             report.notes.extend(
                 paused.map(|it| format!("{} is paused, so its jobs start when it is resumed.", it.queue)),
@@ -76,7 +80,11 @@ impl<'a> Changing<'a> {
             return Ok(report);
         }
         for queue in queues {
-            self.broker.release_conversation_ends(queue).await.map_err(|error| self.stopped(error))?;
+            self.broker
+                .admin()
+                .release_conversation_ends(queue)
+                .await
+                .map_err(|error| self.stopped(error))?;
         }
         Ok(report)
     }

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::FilterArguments;
 use crate::activator::{BodyFields, Content, Decoding, rfc3339};
+use crate::admin::jobs::{BodyPart, Job, JobState, JobTable};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
@@ -13,7 +14,6 @@ use crate::cli::preview::{hex_lines, preview};
 use crate::cli::server::ServerArguments;
 use crate::cli::table::table;
 use crate::cli::{inspect, terminal};
-use crate::client::inspect::jobs::{BodyPart, Job, JobState, JobTable};
 use crate::client::{Body, Broker, Error, ErrorKind, SqlDateTime, detect};
 use crate::diagnosis::age;
 
@@ -60,11 +60,11 @@ pub(super) async fn list(
         ));
     }
     let broker = arguments.server.connect(environment).await?;
-    let table = if is_history { JobTable::Finished } else { broker.job_table().await? };
+    let table = if is_history { JobTable::Finished } else { broker.admin().job_table().await? };
     let mut filter = arguments.filter.resolve(&broker).await?;
     filter.state = arguments.state;
     let body = if arguments.json { BodyPart::Whole } else { BodyPart::Start };
-    let jobs = broker.list_jobs((table, &filter), None, to_fetch(arguments.max), body).await?;
+    let jobs = broker.admin().list_jobs((table, &filter), None, to_fetch(arguments.max), body).await?;
     let found = Listing::new(jobs, arguments.max);
     let nothing = match is_history {
         true => "no finished job; a queue has a history only after `ssbroker jobs set QUEUE --keep 1d`",
@@ -115,10 +115,10 @@ pub(super) async fn show(
 
 /// A job with its body, from the table or else from the history.
 pub(in crate::cli) async fn find(broker: &Broker, id: i64) -> Result<Option<Job>, Error> {
-    if let Some(job) = broker.job(broker.job_table().await?, id).await? {
+    if let Some(job) = broker.admin().job(broker.admin().job_table().await?, id).await? {
         return Ok(Some(job));
     }
-    match broker.job(JobTable::Finished, id).await {
+    match broker.admin().job(JobTable::Finished, id).await {
         Err(error) if error.kind() == ErrorKind::ObjectMissing => Ok(None),
         other => other,
     }

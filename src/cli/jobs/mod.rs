@@ -15,7 +15,7 @@ use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
 use super::server::ServerArguments;
 use super::terminal;
-use crate::client::inspect::jobs::{JobChange, JobFilter, JobSettings, MAX_SEARCHED_BYTES, QueueAccess};
+use crate::admin::jobs::{JobChange, JobFilter, JobSettings, MAX_SEARCHED_BYTES, QueueAccess};
 use crate::client::{Broker, QueueName};
 
 #[derive(Debug, clap::Subcommand)]
@@ -112,7 +112,7 @@ impl FilterArguments {
     /// The filter, with its queue spelled as the tables have it.
     async fn resolve(&self, broker: &Broker) -> Result<JobFilter, CliError> {
         let queue = match &self.queue {
-            Some(queue) => Some(broker.queue_access(queue).await?),
+            Some(queue) => Some(broker.admin().queue_access(queue).await?),
             None => None,
         };
         if let Some(queue) = queue.as_ref().filter(|queue| queue.hides_jobs) {
@@ -121,7 +121,7 @@ impl FilterArguments {
         let name = queue.as_ref().map(|queue| queue.name.clone());
         if let Some(missing) = queue.as_ref().filter(|queue| queue.is_missing()) {
             // The jobs of a queue that was dropped or renamed can still be listed and cancelled.
-            let known = broker.job_queues().await?;
+            let known = broker.admin().job_queues().await?;
             if !known.iter().any(|it| it.queue.eq_ignore_ascii_case(&missing.name)) {
                 return Err(lacks_receive(missing));
             }

@@ -22,7 +22,7 @@ async fn sees_a_start(before: &[&str], between: &[&str]) -> bool {
         let variables = "DECLARE @h uniqueidentifier, @target uniqueidentifier, @n int = 0;
                          SELECT @h = conversation_handle FROM sys.conversation_endpoints WHERE is_initiator = 1;";
         broker.batch(&format!("{variables} {}", steps.join(" "))).await.unwrap();
-        broker.job_activity("[dbo].[mail]").await.unwrap()
+        broker.admin().job_activity("[dbo].[mail]").await.unwrap()
     };
     let earlier = sample_after(before).await;
     sample_after(between).await.has_starts_since(&earlier)

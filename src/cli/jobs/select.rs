@@ -4,13 +4,11 @@ use std::collections::BTreeSet;
 
 use super::change::Changing;
 use super::{FilterArguments, Report, backlog, list};
+use crate::admin::jobs::{BodyPart, JOB_BATCH, JobChange, JobFilter, JobOutcome, JobState, JobTable};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::server::ServerArguments;
 use crate::cli::{progress, terminal};
-use crate::client::inspect::jobs::{
-    BodyPart, JOB_BATCH, JobChange, JobFilter, JobOutcome, JobState, JobTable,
-};
 use crate::client::{Broker, counted};
 
 /// How many jobs a dry run lists.
@@ -43,7 +41,7 @@ pub(super) async fn run(
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    let table = broker.job_table().await?;
+    let table = broker.admin().job_table().await?;
     let mut filter = arguments.filter.resolve(&broker).await?;
     if !arguments.ids.is_empty() {
         return by_ids(&broker, (table, &filter), &arguments.ids, change).await?.print();
@@ -74,7 +72,7 @@ async fn by_ids(
     let (mut found, mut missing, mut queues) = (Vec::new(), Vec::new(), BTreeSet::new());
     for id in ids.iter().copied().collect::<BTreeSet<i64>>() {
         let filter = JobFilter { id: Some(id), ..filter.clone() };
-        match broker.list_jobs((table, &filter), None, 1, BodyPart::Nothing).await?.pop() {
+        match broker.admin().list_jobs((table, &filter), None, 1, BodyPart::Nothing).await?.pop() {
             Some(job) => {
                 found.push(id);
                 queues.insert(job.queue);
@@ -105,7 +103,7 @@ async fn by_filter(
     let (mut changing, mut queues, mut after) = (Changing::new(broker, change), BTreeSet::new(), None);
     let bar = progress::counter("jobs");
     loop {
-        let jobs = broker.list_jobs(selection, after, JOB_BATCH, BodyPart::Nothing).await;
+        let jobs = broker.admin().list_jobs(selection, after, JOB_BATCH, BodyPart::Nothing).await;
         let jobs = jobs.map_err(|error| changing.stopped(error))?;
         let ids: Vec<i64> = jobs.iter().map(|job| job.id).collect();
         queues.extend(jobs.into_iter().map(|job| job.queue));
@@ -131,8 +129,9 @@ async fn dry_run(
     change: JobChange,
     unreached: &Report,
 ) -> Result<ExitStatus, CliError> {
-    let jobs = broker.list_jobs(selection, None, LISTED, BodyPart::Start).await?;
-    let count: u64 = broker.group_jobs(selection, false, u32::MAX).await?.iter().map(|it| it.count).sum();
+    let jobs = broker.admin().list_jobs(selection, None, LISTED, BodyPart::Start).await?;
+    let count: u64 =
+        broker.admin().group_jobs(selection, false, u32::MAX).await?.iter().map(|it| it.count).sum();
     list::print(&jobs, false, "no job that has left its queue matches")?;
     unreached.notes.iter().for_each(terminal::remark);
     unreached.failures.iter().for_each(|failure| terminal::remark(terminal::chain(failure)));

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::{Report, lacks_receive};
 use crate::activator::config::{parse_duration, write_duration};
+use crate::admin::jobs::JobSettings;
 use crate::cli::exit::CliError;
-use crate::client::inspect::jobs::JobSettings;
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::{Broker, QueueName, counted};
 use crate::diagnosis::age;
@@ -78,14 +78,14 @@ pub(in crate::cli) async fn apply(
     queue: &QueueName,
     change: &JobSettings,
 ) -> Result<Report, CliError> {
-    broker.check_job_settings().await?;
-    let (queue, is_change) = (broker.queue_access(queue).await?, *change != JobSettings::default());
+    broker.admin().check_job_settings().await?;
+    let (queue, is_change) = (broker.admin().queue_access(queue).await?, *change != JobSettings::default());
     if !queue.is_visible || queue.hides_jobs || (is_change && !queue.may_receive) {
         return Err(lacks_receive(&queue));
     }
     let name = &queue.name;
     if is_change {
-        broker.set_jobs(name, change).await?;
+        broker.admin().set_jobs(name, change).await?;
     }
     let mut report = match change.paused {
         Some(true) => watch_pause(broker, name).await.map_err(|error| {
@@ -93,7 +93,7 @@ pub(in crate::cli) async fn apply(
         })?,
         _ => Report::of(format!("Resumed {name}.")),
     };
-    let all = broker.job_queues().await?;
+    let all = broker.admin().job_queues().await?;
     let jobs = all.into_iter().find(|it| it.queue == *name).unwrap_or_default();
     if change.paused.is_none() {
         let ([max_running, rate, keep], pause) = (values(&jobs), pause_of(&jobs));
@@ -116,9 +116,9 @@ pub(in crate::cli) async fn apply(
 /// Waits until every replica must have noticed a pause, and checks that no job starts.
 async fn watch_pause(broker: &Broker, name: &str) -> Result<Report, CliError> {
     tokio::time::sleep(LAST_TAKE).await;
-    let earlier = broker.job_activity(name).await?;
+    let earlier = broker.admin().job_activity(name).await?;
     tokio::time::sleep(WATCHED).await;
-    let later = broker.job_activity(name).await?;
+    let later = broker.admin().job_activity(name).await?;
     if later.has_starts_since(&earlier) {
         let failure = CliError::not_well(format!(
             "jobs of {name} still start, because a consumer ignores the pause: an ordered consumer, a launched \

@@ -5,11 +5,12 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::activator::config::parse_duration;
+use crate::admin::send_procedure::ProcedureCall;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
 use crate::client::{
     Broker, ConversationGroup, ConversationHandle, ConversationState, Dialog, DialogBuilder, Error,
-    OutgoingMessage, ProcedureCall, SendOutcome,
+    OutgoingMessage, SendOutcome,
 };
 
 /// What a new dialog is begun with.
@@ -116,7 +117,7 @@ impl Way {
                 (State::Separate(dialog), outcomes)
             }
             State::Procedure(call) => {
-                let outcomes = broker.send_by_procedure(&call, messages).await?;
+                let outcomes = broker.admin().send_by_procedure(&call, messages).await?;
                 (State::Procedure(call), outcomes)
             }
         };
@@ -134,7 +135,7 @@ impl Way {
     /// Ends a dialog that was begun here and on which no message was sent.
     pub(super) async fn abandon(self) -> Result<(), Error> {
         if let State::Begun(dialog, _) = &self.state {
-            self.broker.end_if_empty(dialog.handle(), None).await?;
+            self.broker.admin().end_if_empty(dialog.handle(), None).await?;
         }
         Ok(())
     }
@@ -165,7 +166,7 @@ impl Way {
         let group = group.map(|group| group.as_uuid().to_string());
         Sent { conversation: Some(conversation.as_uuid().to_string()), group }.print();
         // The messages are sent, so a failure of this check must not make the caller send them again.
-        if let Ok(status) = self.broker.undelivered(conversation).await
+        if let Ok(status) = self.broker.admin().undelivered(conversation).await
             && status.state == Some(ConversationState::Failed)
         {
             terminal::remark(format_args!(

@@ -116,14 +116,14 @@ impl EndArguments {
         broker: &Broker,
         conversation: ConversationHandle,
     ) -> Result<ExitStatus, CliError> {
-        let undelivered = broker.undelivered(conversation).await?;
+        let undelivered = broker.admin().undelivered(conversation).await?;
         let state = undelivered.state;
         let is_open = !matches!(
             state,
             None | Some(ConversationState::DisconnectedOutbound | ConversationState::Closed)
         );
         if is_open && !self.yes && !self.cleanup {
-            match broker.end_if_empty(conversation, self.error()).await {
+            match broker.admin().end_if_empty(conversation, self.error()).await {
                 Ok(true) => {
                     warn_of_pending(
                         undelivered.pending.filter(|_| !state.is_some_and(ConversationState::is_finished)),
@@ -159,8 +159,10 @@ impl EndArguments {
     }
 
     async fn count(&self, broker: &Broker, conversation: ConversationHandle) -> Result<Losses, Error> {
-        let Some(state) = broker.undelivered(conversation).await?.state else { return Ok(Losses::UNKNOWN) };
-        self.counter(broker).count(broker.service_of(conversation).await?, conversation, state).await
+        let Some(state) = broker.admin().undelivered(conversation).await?.state else {
+            return Ok(Losses::UNKNOWN);
+        };
+        self.counter(broker).count(broker.admin().service_of(conversation).await?, conversation, state).await
     }
 
     /// Lists the first page of conversations, and counts the conversations and messages of all pages.
@@ -230,7 +232,7 @@ impl EndArguments {
     async fn end_one(&self, broker: &Broker, conversation: ConversationHandle) -> Result<(), Error> {
         // The peer is not notified, so the library does not offer this.
         let cleanup = self.cleanup.then_some("END CONVERSATION @handle WITH CLEANUP;");
-        broker.end_unguarded(conversation, self.error(), cleanup).await
+        broker.admin().end_unguarded(conversation, self.error(), cleanup).await
     }
 }
 

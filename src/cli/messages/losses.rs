@@ -69,7 +69,7 @@ impl<'a> LossCounter<'a> {
             None => None,
         };
         let pending = match self.is_abrupt || state.is_finished() {
-            true => self.broker.undelivered(conversation).await?.pending,
+            true => self.broker.admin().undelivered(conversation).await?.pending,
             false => Some(0),
         };
         Ok(Losses {
@@ -85,7 +85,7 @@ impl<'a> LossCounter<'a> {
         conversation: ConversationHandle,
     ) -> Result<Option<u64>, Error> {
         if !self.unread.contains_key(&service) {
-            let counts = self.broker.unread_counts(&service, self.only).await?;
+            let counts = self.broker.admin().unread_counts(&service, self.only).await?;
             self.unread.insert(service.clone(), counts);
         }
         let counts = self.unread.get(&service).and_then(Option::as_ref);

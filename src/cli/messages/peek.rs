@@ -78,10 +78,10 @@ pub(in crate::cli) async fn tail(
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let queue = QueueLocation::from(arguments.queue.clone());
-    let mut place = if arguments.all { i64::MIN } else { broker.last_arrival(&queue).await? };
+    let mut place = if arguments.all { i64::MIN } else { broker.admin().last_arrival(&queue).await? };
     loop {
         let begun = Instant::now();
-        let messages = broker.arrivals(&queue, place, AT_ONCE).await?;
+        let messages = broker.admin().arrivals(&queue, place, AT_ONCE).await?;
         let took = begun.elapsed();
         for (at, message) in &messages {
             place = *at;

@@ -7,12 +7,13 @@ use super::body::BodyArguments;
 use super::dialog::{DialogArguments, Way};
 use super::send_lines::{self, Progress, Source};
 use crate::activator::config::parse_duration;
+use crate::admin::send_procedure::ProcedureCall;
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::server::ServerArguments;
 use crate::cli::stop::StopSignals;
 use crate::cli::terminal;
-use crate::client::{Broker, ConversationHandle, MessageTypeName, OutgoingMessage, ProcedureCall};
+use crate::client::{Broker, ConversationHandle, MessageTypeName, OutgoingMessage};
 
 const EXAMPLES: &str = r#"Examples:
   ssbroker send //shop/web //shop/orders '{"id": 7}' --contract //shop/order --type //shop/new
@@ -109,7 +110,7 @@ async fn read_and_send(
 
 /// Who may end a dialog between these services early. Sending works without this, so an error is ignored.
 async fn risk_of_sharing(broker: &Broker, from: &str, to: &str) -> Option<String> {
-    let (procedure, rule) = broker.procedure_and_rule(to).await.ok()?;
+    let (procedure, rule) = broker.admin().procedure_and_rule(to).await.ok()?;
     match (rule.as_deref(), procedure) {
         (Some("shared by setting" | "shared by upgrade"), _) => None,
         (_, Some(procedure)) => Some(format!("the target's activation procedure {procedure} may end it")),
@@ -117,7 +118,7 @@ async fn risk_of_sharing(broker: &Broker, from: &str, to: &str) -> Option<String
             Some("the target is separate (see ssbroker.set_target), so it may end it".to_owned())
         }
         (_, None) => {
-            let (procedure, _) = broker.procedure_and_rule(from).await.ok()?;
+            let (procedure, _) = broker.admin().procedure_and_rule(from).await.ok()?;
             Some(format!("the activation procedure {} on the sender's queue may end it", procedure?))
         }
     }

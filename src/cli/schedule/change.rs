@@ -4,8 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::previous::{self, Place, PreviousRun, Subject};
+use crate::admin::search::{FoundMessage, Source};
 use crate::cli::exit::CliError;
-use crate::client::inspect::search::{FoundMessage, Source};
 use crate::client::{Broker, Error, ErrorKind, SqlValue, explain_schedule_error};
 
 /// Each of these statements returns one row, whose `outcome` is NULL if nothing waits there.

@@ -37,10 +37,12 @@ pub(in crate::cli) async fn retries(
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let Page { queue, after, max, json } = &arguments.page;
-    let jobs = broker.failed_jobs(queue.as_ref(), *after, to_fetch(*max)).await?;
+    let jobs = broker.admin().failed_jobs(queue.as_ref(), *after, to_fetch(*max)).await?;
     let retries = match broker.scheduled_retries(queue.as_ref(), *after, to_fetch(*max)).await {
         // Jobs do not need that table.
-        Err(error) if error.kind() == ErrorKind::ObjectMissing && broker.job_table().await.is_ok() => {
+        Err(error)
+            if error.kind() == ErrorKind::ObjectMissing && broker.admin().job_table().await.is_ok() =>
+        {
             Vec::new()
         }
         retries => retries?,

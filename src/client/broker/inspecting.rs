@@ -2,14 +2,8 @@
 
 use super::Broker;
 use crate::client::error::{Error, Result};
-#[cfg(feature = "cli")]
-use crate::client::inspect::messages::QueuePosition;
-#[cfg(feature = "activator")]
-use crate::client::inspect::snapshot::of_queue::{self, SessionsOfPoll};
 #[cfg(feature = "json")]
 use crate::client::inspect::snapshot::{Snapshot, read};
-#[cfg(feature = "activator")]
-use crate::client::inspect::stored_messages::{self, StoredMessages};
 use crate::client::inspect::{
     ConversationFilter, ConversationSummary, DatabaseState, Monitor, QueueState, RememberedRequest,
     ScheduledRetry, ServiceState, conversations, database, later, messages, queue, service,
@@ -105,34 +99,6 @@ impl Broker {
         messages::peek(self.sessions(), queue, conversation, count).await
     }
 
-    /// The messages that arrived in a queue after a position, in the order of arrival, at most `count`.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn arrivals(
-        &self,
-        queue: &QueueLocation,
-        after: QueuePosition,
-        count: u32,
-    ) -> Result<Vec<(QueuePosition, Message)>> {
-        messages::arrivals(self.sessions(), queue, after, count).await
-    }
-
-    /// Like `arrivals`, but searches only a bounded number of the queue's first messages.
-    #[cfg(feature = "console")]
-    pub(crate) async fn first_arrivals(
-        &self,
-        queue: &QueueLocation,
-        after: QueuePosition,
-        count: u32,
-    ) -> Result<Vec<(QueuePosition, Message)>> {
-        messages::first_arrivals(self.sessions(), queue, after, count).await
-    }
-
-    /// The position of the last message of a queue.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn last_arrival(&self, queue: &QueueLocation) -> Result<QueuePosition> {
-        messages::last_arrival(self.sessions(), queue).await
-    }
-
     /// The conversations of the connection's database that the login sees, at most `limit`, in the order of their
     /// handles beginning after `after`. One request; nothing is locked.
     ///
@@ -161,73 +127,12 @@ impl Broker {
         later::scheduled_retries(self.sessions(), queue, after, limit).await
     }
 
-    /// The first delayed messages, or those for the services of the queue with this object id.
-    #[cfg(feature = "console")]
-    pub(crate) async fn delayed_messages_for(
-        &self,
-        queue: Option<i32>,
-        limit: u32,
-    ) -> Result<Vec<later::DelayedMessage>> {
-        later::delayed_messages(self.sessions(), queue, limit).await
-    }
-
-    /// Lists the failed jobs as `scheduled_retries` lists the retries. Returns none if the database has no table for
-    /// jobs.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn failed_jobs(
-        &self,
-        queue: Option<&QueueName>,
-        after: i64,
-        limit: u32,
-    ) -> Result<Vec<ScheduledRetry>> {
-        later::failed_jobs(self.sessions(), queue, after, limit).await
-    }
-
     /// Requests that are remembered, the oldest first, at most `limit`.
     ///
     /// # Errors
     /// As [`scheduled_retries`](Self::scheduled_retries). Cancelling is safe.
     pub async fn remembered_requests(&self, limit: u32) -> Result<Vec<RememberedRequest>> {
         later::remembered_requests(self.sessions(), limit).await
-    }
-
-    /// The depths of a database's queues by `object_id`, in one request, or in two if the login sees a `wanted` one
-    /// only with VIEW DATABASE STATE.
-    #[cfg(feature = "activator")]
-    pub(crate) async fn queue_depths(
-        &self,
-        database: &str,
-        wanted: &[i32],
-    ) -> Result<std::collections::BTreeMap<i32, u64>> {
-        queue::depths(self.sessions(), database, wanted).await
-    }
-
-    /// As [`QueueState::oldest`].
-    #[cfg(feature = "activator")]
-    pub(crate) async fn oldest_message_age(
-        &self,
-        location: &QueueLocation,
-    ) -> Result<Option<std::time::Duration>> {
-        queue::oldest(&mut self.sessions().get().await?, location).await
-    }
-
-    /// Summarises the dead letters and retries of a database.
-    #[cfg(feature = "activator")]
-    pub(crate) async fn stored_messages(&self, database: &str) -> Result<StoredMessages> {
-        stored_messages::read(self.sessions(), database).await
-    }
-
-    /// Records that these queues of jobs have a consumer, which starts when a job is waiting.
-    #[cfg(feature = "activator")]
-    pub(crate) async fn note_idle_consumers(&self, database: &str, queues: &[QueueName]) -> Result<()> {
-        let statement = crate::client::statements::jobs::note_idle_consumers(database, queues);
-        self.sessions().get().await?.execute(&statement).await.map(drop)
-    }
-
-    /// Counts the jobs of a database.
-    #[cfg(feature = "scaler")]
-    pub(crate) async fn jobs_in(&self, database: &str) -> Result<stored_messages::JobsByQueue> {
-        stored_messages::jobs(self.sessions(), database).await
     }
 
     /// Enables a queue (`STATUS = ON`), unless it is enabled already. The login needs ALTER on the queue.
@@ -256,28 +161,8 @@ impl Broker {
         read::snapshot(self.sessions(), conversation).await
     }
 
-    /// Turns the inspected state of one queue into a snapshot, and adds the sessions that block the queue.
-    #[cfg(feature = "activator")]
-    pub(crate) async fn snapshot_of_queue(
-        &self,
-        state: &QueueState,
-        read: &mut SessionsOfPoll,
-    ) -> Result<Snapshot> {
-        of_queue::with_sessions(self.sessions(), state, read).await
-    }
-
-    /// Finds the messages whose body contains a text, among the first `rows` of each table and queue.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn search(
-        &self,
-        text: &str,
-        rows: i32,
-    ) -> Result<crate::client::inspect::search::Found> {
-        crate::client::inspect::search::search(self.sessions(), text, rows).await
-    }
-
     /// Takes a snapshot of only these parts.
-    #[cfg(feature = "cli")]
+    #[cfg(feature = "json")]
     pub(crate) async fn look_at(&self, parts: &[&str]) -> Result<Snapshot> {
         read::look_at(self.sessions(), parts).await
     }

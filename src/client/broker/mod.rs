@@ -3,19 +3,9 @@
 //! This is the top layer of the client. Its methods are in one file for each subject. They hand the connection
 //! pool to the lower modules, which never name [`Broker`].
 
-#[cfg(feature = "activator")]
-pub(super) mod activator_checks;
 mod activator_tables;
-#[cfg(feature = "cli")]
-mod ending;
 mod inspecting;
-#[cfg(feature = "cli")]
-mod job_control;
-#[cfg(feature = "activator")]
-mod notification_queue;
 mod receiving;
-#[cfg(feature = "console")]
-pub(super) mod repairs;
 mod requests;
 mod sending;
 mod setting_up;
@@ -223,7 +213,6 @@ impl Broker {
     }
 
     /// Opens a session outside the pool for the caller's exclusive use, as a receiver needs. It makes one attempt.
-    #[cfg(feature = "cli")]
     pub(crate) async fn dedicated_session(&self) -> Result<super::connect::Session> {
         self.sessions.dedicated().await
     }

@@ -116,25 +116,6 @@ impl Broker {
         conversation::send_on(&mut session, Scope::Own, conversations, &message).await
     }
 
-    /// Sends through `ssbroker.send`, in one transaction.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn send_by_procedure(
-        &self,
-        call: &crate::client::send::procedure::ProcedureCall,
-        messages: &[OutgoingMessage],
-    ) -> Result<Vec<conversation::outcome::SendOutcome>> {
-        crate::client::send::procedure::send(&mut *self.session().await?, call, messages).await
-    }
-
-    /// The activation procedure of a service's queue, and the pump's rule for it as a target, as far as they are visible.
-    #[cfg(feature = "cli")]
-    pub(crate) async fn procedure_and_rule(&self, service: &str) -> Result<(Option<String>, Option<String>)> {
-        let statement = crate::client::statements::slots::targets::reader_of_service(service);
-        let results = self.session().await?.execute(&statement).await?;
-        let Some(row) = results.first_row() else { return Ok((None, None)) };
-        Ok((row.get("activation_procedure")?, row.get("target_rule")?))
-    }
-
     /// A pool of dialogs that share this broker's connections.
     ///
     /// # Errors

@@ -18,12 +18,9 @@ mod validations;
 pub use instance::BrokerInstance;
 pub(crate) use instance::instance_of;
 pub(crate) use known_conversations::KnownConversations;
-#[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use options::Interface;
-#[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use options::with_setting;
 pub use options::{BrokerOptions, DEFAULT_PORT, Encryption, TokenProvider};
-#[cfg(feature = "activator")]
 pub(crate) use options::{embed_value, expects_access_token, may_contain_secret};
 pub(crate) use pooled_session::PooledSession;
 pub(crate) use session::{Arrival, CANCEL_TIMEOUT, Connection, Guest, RESET_AFTER_IDLE, Response, Session};

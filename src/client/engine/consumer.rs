@@ -108,7 +108,6 @@ impl EndRequest<'_> {
 
 /// The outcome of a batch.
 #[derive(Debug)]
-#[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) struct Outcome<'a> {
     pub(crate) messages: &'a [Message],
     /// How many messages, from the first, have left the queue.
@@ -127,7 +126,6 @@ pub(crate) struct Outcome<'a> {
 
 /// A message that failed.
 #[derive(Debug)]
-#[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) struct Failed<'a> {
     pub(crate) message: &'a Message,
     pub(crate) reason: &'a str,

@@ -1,7 +1,5 @@
 //! After which messages a consumer ends a conversation, for peers that wait for that end.
 
-#![cfg_attr(not(feature = "activator"), allow(dead_code))]
-
 use super::delivery::DeliveryRef;
 use crate::client::conversation::guard::EndRule;
 use crate::client::error::Result;

@@ -51,11 +51,8 @@ pub(crate) use absent_requesters::AbsentRequesters;
 pub(crate) use consumer::{Consumer, EndRequest, Outcome};
 pub use delivery::DeliveryRef;
 pub(crate) use delivery::MessageScope;
-#[cfg(feature = "activator")]
 pub(crate) use effects::Effects;
-#[cfg(feature = "activator")]
 pub(crate) use end_first::EndFirst;
-#[cfg(feature = "activator")]
 pub(crate) use failure::{Blocker, Excuse, Presumption, ways_out};
 pub(crate) use failure::{Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};
 pub use failure::{DeadLetterCause, HandlerContext, HandlerError, PoisonAction, PoisonPolicy, RetrySchedule};
@@ -68,7 +65,6 @@ pub(crate) use jobs::{Job, JobReader};
 pub(crate) use lifecycle::{ErrorRun, Exit, Reaction};
 pub(crate) use reader::Reader;
 pub(crate) use reading::Reading;
-#[cfg(feature = "activator")]
 pub(crate) use run::Closing;
 pub(crate) use run::Host;
 pub(crate) use settings::{EngineSettings, Leasing, RetryDelay, RetryRule, Source};

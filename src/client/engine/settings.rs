@@ -55,7 +55,6 @@ pub(crate) enum Source {
     /// conversation and never pauses or stops the reader.
     Requester(ConversationGroup),
     /// Those of one conversation.
-    #[cfg_attr(not(all(feature = "cli", feature = "emulator")), allow(dead_code))]
     Conversation(ConversationHandle),
 }
 
@@ -97,7 +96,6 @@ pub(crate) enum RetryDelay {
     Growing(Backoff),
     /// One delay for each failed attempt. These can be days, so the message waits in the retry table instead of in
     /// place, and every failure counts: the schedule is what outlasts an outage.
-    #[cfg_attr(not(feature = "activator"), allow(dead_code))]
     Scheduled(Vec<Duration>),
 }
 

@@ -126,7 +126,6 @@ impl Engine {
     }
 
     /// The first messages that have failed and hold up their conversations.
-    #[cfg(feature = "activator")]
     pub(crate) fn blockers(&self, most: usize) -> Vec<super::failure::Blocker> {
         self.state().failed.blockers(Instant::now()).take(most).collect()
     }
@@ -137,14 +136,12 @@ impl Engine {
     }
 
     /// The last failure, if a dependency of the handler is blamed for it.
-    #[cfg(feature = "activator")]
     pub(crate) fn pause_reason(&self) -> Option<String> {
         let state = self.state();
         state.outage.reason().or(state.slowdown.reason(Instant::now())).map(str::to_owned)
     }
 
     /// How many messages wait on the queue for their next attempt.
-    #[cfg(feature = "activator")]
     pub(crate) fn deferred_messages(&self) -> usize {
         self.state().deferrals.active(Instant::now())
     }
@@ -175,7 +172,6 @@ impl Engine {
     }
 
     /// Ends a conversation between batches, as soon as no message would be deleted.
-    #[cfg(feature = "activator")]
     pub(crate) fn end_later(&self, conversation: ConversationHandle, rule: EndRule) {
         self.state().endings.add(conversation, super::endings::WantedEnd::by(rule), Instant::now());
         self.changed.notify_waiters();

@@ -234,7 +234,6 @@ impl Error {
     }
 
     /// Whether the server cannot be reached, trusted or logged in to, or the connection to it was lost.
-    #[cfg(feature = "activator")]
     pub(crate) fn is_unreachable(&self) -> bool {
         use ErrorKind::{Connect, LoginFailed, PoolExhausted, Tls};
         self.is_connection_lost() || matches!(self.kind(), Connect | Tls | LoginFailed | PoolExhausted)

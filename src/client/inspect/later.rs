@@ -51,36 +51,6 @@ pub struct RememberedRequest {
     pub is_answered: bool,
 }
 
-/// A delayed message, which is sent when it is due.
-#[cfg(feature = "console")]
-pub(crate) struct DelayedMessage {
-    pub(crate) due: SqlDateTime,
-    pub(crate) from: String,
-    pub(crate) to: String,
-    pub(crate) message_type: String,
-}
-
-#[cfg(feature = "console")]
-pub(crate) async fn delayed_messages(
-    sessions: &SessionPool,
-    queue: Option<i32>,
-    limit: u32,
-) -> Result<Vec<DelayedMessage>> {
-    let results = sessions.get().await?.execute(&texts::delayed_messages(queue, limit)).await?;
-    let message = |row: &Row| {
-        Ok(DelayedMessage {
-            due: row.get("due")?,
-            from: row.get("from_service_name")?,
-            to: row.get("to_service_name")?,
-            message_type: row.get("message_type_name")?,
-        })
-    };
-    let mut messages = results.into_rows().iter().map(message).collect::<Result<Vec<_>>>()?;
-    messages.sort_by_key(|message| message.due.to_system_time());
-    messages.truncate(limit as usize);
-    Ok(messages)
-}
-
 /// See [`Broker::scheduled_retries`](crate::Broker::scheduled_retries).
 pub(crate) async fn scheduled_retries(
     sessions: &SessionPool,
@@ -94,19 +64,6 @@ pub(crate) async fn scheduled_retries(
     results.into_rows().iter().map(retry).collect()
 }
 
-/// The jobs that have failed and will be tried again. Their ids are those of their own table.
-#[cfg(feature = "cli")]
-pub(crate) async fn failed_jobs(
-    sessions: &SessionPool,
-    queue: Option<&QueueName>,
-    after: i64,
-    limit: u32,
-) -> Result<Vec<ScheduledRetry>> {
-    let queue = queue.map(QueueName::quoted);
-    let statement = crate::client::statements::jobs::overview::failed(queue.as_deref(), after, limit);
-    sessions.get().await?.execute(&statement).await?.into_rows().iter().map(retry).collect()
-}
-
 /// See [`Broker::remembered_requests`](crate::Broker::remembered_requests).
 pub(crate) async fn remembered_requests(
     sessions: &SessionPool,
@@ -117,7 +74,7 @@ pub(crate) async fn remembered_requests(
     results.into_rows().iter().map(request).collect()
 }
 
-fn retry(row: &Row) -> Result<ScheduledRetry> {
+pub(crate) fn retry(row: &Row) -> Result<ScheduledRetry> {
     Ok(ScheduledRetry {
         id: row.get("id")?,
         queue: row.get("queue_name")?,

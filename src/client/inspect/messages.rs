@@ -20,39 +20,7 @@ pub(crate) async fn peek(
     Ok(read(results)?.into_iter().map(|(_place, message)| message).collect())
 }
 
-/// The messages that arrived in a queue after a position, in the order of arrival, at most `count`.
-#[cfg(feature = "cli")]
-pub(crate) async fn arrivals(
-    sessions: &SessionPool,
-    queue: &QueueLocation,
-    after: QueuePosition,
-    count: u32,
-) -> Result<Vec<(QueuePosition, Message)>> {
-    let mut session = sessions.get().await?;
-    read(session.execute(&texts::arrivals(queue, after, count)).await?)
-}
-
-#[cfg(feature = "console")]
-pub(crate) async fn first_arrivals(
-    sessions: &SessionPool,
-    queue: &QueueLocation,
-    after: QueuePosition,
-    count: u32,
-) -> Result<Vec<(QueuePosition, Message)>> {
-    read(sessions.get().await?.execute(&texts::first_arrivals(queue, after, count)).await?)
-}
-
-/// The position of the last message of a queue.
-#[cfg(feature = "cli")]
-pub(crate) async fn last_arrival(sessions: &SessionPool, queue: &QueueLocation) -> Result<QueuePosition> {
-    let mut session = sessions.get().await?;
-    let results = session.execute(&texts::last_arrival(queue)).await?;
-    let place =
-        results.first_row().map(|row| row.get::<Option<QueuePosition>>("queuing_order")).transpose()?;
-    Ok(place.flatten().unwrap_or(QueuePosition::MIN))
-}
-
-fn read(results: Results) -> Result<Vec<(QueuePosition, Message)>> {
+pub(crate) fn read(results: Results) -> Result<Vec<(QueuePosition, Message)>> {
     results
         .into_rows()
         .into_iter()

@@ -7,25 +7,17 @@
 
 pub(super) mod conversations;
 pub(super) mod database;
-#[cfg(feature = "cli")]
-pub(crate) mod jobs;
-pub(super) mod later;
-pub(super) mod messages;
-pub(super) mod queue;
-#[cfg(feature = "cli")]
-pub(crate) mod search;
+pub(crate) mod later;
+pub(crate) mod messages;
+pub(crate) mod queue;
 pub(super) mod service;
 #[cfg(feature = "json")]
 pub(crate) mod snapshot;
-#[cfg(feature = "activator")]
-pub(crate) mod stored_messages;
 mod visible;
 
 pub use super::values::{ConversationFilter, QueueLocation};
 pub use conversations::ConversationSummary;
 pub use database::DatabaseState;
-#[cfg(feature = "console")]
-pub(crate) use later::DelayedMessage;
 pub use later::{RememberedRequest, ScheduledRetry};
 pub use queue::{EventNotification, Monitor, MonitorState, QueueDetails, QueueState};
 pub use service::ServiceState;

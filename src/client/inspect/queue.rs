@@ -291,27 +291,6 @@ pub(crate) async fn oldest(
     Ok(age.map(|seconds| Duration::from_secs(u64::try_from(seconds).unwrap_or_default())))
 }
 
-/// See [`Broker::queue_depths`](crate::Broker::queue_depths).
-#[cfg(feature = "activator")]
-pub(crate) async fn depths(
-    sessions: &SessionPool,
-    database: &str,
-    wanted: &[i32],
-) -> Result<std::collections::BTreeMap<i32, u64>> {
-    let (mut session, mut depths) = (sessions.get().await?, std::collections::BTreeMap::new());
-    for by_state in [false, true] {
-        if wanted.iter().all(|id| depths.contains_key(id)) {
-            break;
-        }
-        for row in session.execute(&texts::depths(database, by_state)).await?.into_rows() {
-            let depth =
-                row.get::<Option<i64>>("depth")?.map(|depth| u64::try_from(depth).unwrap_or_default());
-            depths.extend(row.get::<Option<i32>>("queue_id")?.zip(depth));
-        }
-    }
-    Ok(depths)
-}
-
 async fn depth(
     session: &mut PooledSession,
     location: &QueueLocation,

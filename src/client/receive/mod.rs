@@ -25,7 +25,6 @@ pub(crate) use batch::{BatchLimits, NextBatch};
 pub use connection::Connectivity;
 pub(crate) use connection::{DEFAULT_STATEMENT_TIMEOUT, ReceiverConnection};
 pub(crate) use received::Earlier;
-#[cfg(feature = "scaler")]
 pub(crate) use received::Received;
 pub(crate) use receiver::{DEFAULT_HOLD, DEFAULT_MESSAGES, DEFAULT_WAIT, LARGEST_BODY};
 pub use receiver::{Receive, Receiver};

@@ -268,7 +268,6 @@ impl Receiver {
     }
 
     /// The ready messages of one conversation, without waiting for any.
-    #[cfg(feature = "activator")]
     pub(crate) async fn try_next_of(
         &mut self,
         conversation: crate::client::values::ConversationHandle,

@@ -139,7 +139,6 @@ impl DialogBuilder {
     }
 
     /// Sends each message on a dialog of its own, in one transaction.
-    #[cfg(feature = "cli")]
     pub(crate) async fn send_separately(&self, messages: &[OutgoingMessage]) -> Result<Vec<SendOutcome>> {
         let spec = self.spec.clone()?.separate();
         let mut session = self.sessions.get().await?;
@@ -150,7 +149,6 @@ impl DialogBuilder {
     }
 
     /// The status of the messages on all dialogs to this destination.
-    #[cfg(feature = "cli")]
     pub(crate) async fn status_of_all(&self) -> Result<super::DeliveryStatus> {
         let mut session = self.sessions.get().await?;
         let status =

@@ -11,8 +11,6 @@ pub(crate) mod dialog_pool;
 mod executor;
 mod once;
 pub mod outbox;
-#[cfg(feature = "cli")]
-pub(crate) mod procedure;
 pub(crate) mod schedule;
 mod sender;
 pub(crate) mod staged;

@@ -76,7 +76,6 @@ impl Table {
     ];
 
     /// The script that creates or upgrades all tables and procedures, and keeps their rows.
-    #[cfg(all(feature = "cli", feature = "emulator"))]
     pub(crate) fn script_of_all() -> String {
         let tables = Table::ALL.into_iter().chain([Table::Leases, Table::SendProcedure]);
         tables
@@ -86,7 +85,6 @@ impl Table {
     }
 
     /// The script that creates or upgrades this one and those that it needs.
-    #[cfg(all(feature = "cli", feature = "emulator"))]
     pub(crate) fn script(self) -> String {
         Self::with_prerequisites(&[self]).into_iter().map(|table| table.definition().script).collect()
     }

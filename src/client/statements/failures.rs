@@ -5,7 +5,6 @@
 use super::template::template;
 
 /// The hints that leave out the rows which a consumer is handling.
-#[cfg(feature = "console")]
 const SKIPPING: &str = "READPAST, READCOMMITTEDLOCK";
 
 /// The jobs that have failed or whose lease has run out, including those that are running again. It returns no result
@@ -21,14 +20,12 @@ pub(crate) fn of_jobs() -> String {
 }
 
 /// The rows of `ssbroker.retries`.
-#[cfg(feature = "console")]
-pub(super) fn of_retries() -> String {
+pub(crate) fn of_retries() -> String {
     count("[ssbroker].[retries]", SKIPPING, "last_reason", "1 = 1")
 }
 
 /// The requeued letters that wait in the dead-letter table.
-#[cfg(feature = "console")]
-pub(super) fn of_requeued() -> String {
+pub(crate) fn of_requeued() -> String {
     count("[ssbroker].[dead_letters]", SKIPPING, "reason", "cause = N'requeued'")
 }
 

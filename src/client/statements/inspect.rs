@@ -125,40 +125,6 @@ pub(crate) fn peek(
     }
 }
 
-/// Like [`arrivals`], but only among the first messages that the server reads, so that its cost does not grow with the
-/// queue. No index has the order of arrival.
-#[cfg(feature = "console")]
-pub(crate) fn first_arrivals(location: &QueueLocation, after: i64, count: u32) -> Statement<'static> {
-    Statement::look(format!(
-        "SELECT TOP ({count}) * FROM (SELECT TOP ({}) {RECEIVE_COLUMNS}, queuing_order FROM {} WITH (READPAST, \
-         READCOMMITTEDLOCK) WHERE status = 1) AS m WHERE queuing_order > @after ORDER BY queuing_order;",
-        super::snapshot::QUEUED_MESSAGES,
-        location.quoted()
-    ))
-    .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
-}
-
-/// Like [`peek`], but returns the messages whose `queuing_order` is above `after`, in the order of arrival.
-#[cfg(feature = "cli")]
-pub(crate) fn arrivals(location: &QueueLocation, after: i64, count: u32) -> Statement<'static> {
-    Statement::look(format!(
-        "SELECT TOP ({count}) {RECEIVE_COLUMNS}, queuing_order FROM {} WITH (READPAST, READCOMMITTEDLOCK) \
-         WHERE status = 1 AND queuing_order > @after ORDER BY queuing_order;",
-        location.quoted()
-    ))
-    .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
-}
-
-/// The `queuing_order` of the last ready message; NULL if there is none.
-#[cfg(feature = "cli")]
-pub(crate) fn last_arrival(location: &QueueLocation) -> Statement<'static> {
-    Statement::look(format!(
-        "SELECT MAX(queuing_order) AS queuing_order FROM {} WITH (READPAST, READCOMMITTEDLOCK) WHERE status = \
-         1;",
-        location.quoted()
-    ))
-}
-
 /// The age in seconds of the oldest among the first [`AGE_SAMPLE`] ready messages; NULL if none is ready.
 pub(crate) fn oldest(location: &QueueLocation) -> Statement<'static> {
     Statement::look(format!(
@@ -189,19 +155,6 @@ pub(crate) fn depth_by_state(location: &QueueLocation, queue_id: i32) -> Stateme
          t.parent_object_id = @queue AND p.index_id = 1;"
     ))
     .bind_int("@queue", queue_id)
-}
-
-/// The depth of every queue of a database, from the view of [`depth`] or else from that of [`depth_by_state`]. One
-/// row for each queue that is visible there: `queue_id` and `depth`.
-#[cfg(feature = "activator")]
-pub(crate) fn depths(database: &str, by_state: bool) -> Statement<'static> {
-    let database = crate::client::values::quote(database);
-    let (view, rows) = if by_state { ("dm_db_partition_stats", "row_count") } else { ("partitions", "rows") };
-    Statement::look(format!(
-        "SELECT t.parent_object_id AS queue_id, SUM(p.{rows}) AS depth FROM {database}.sys.internal_tables AS t \
-         WITH (NOLOCK) JOIN {database}.sys.{view} AS p WITH (NOLOCK) ON p.object_id = t.object_id WHERE \
-         p.index_id = 1 GROUP BY t.parent_object_id;"
-    ))
 }
 
 /// The queue's monitor, and any DROPPED ones that the server still lists. A queue without activation and event

@@ -7,13 +7,9 @@
 //! `README.md` in this folder is the guide to those.
 //! This module only builds statements, and never sends them.
 
-#[cfg(feature = "activator")]
-pub(crate) mod activator_checks;
 mod attempts;
 pub(crate) mod consuming;
-#[cfg(feature = "cli")]
-pub(crate) mod containing;
-mod dead_letters;
+pub(crate) mod dead_letters;
 mod delayed;
 #[cfg(feature = "json")]
 pub(crate) mod failures;
@@ -23,27 +19,17 @@ mod handled_messages;
 mod handler_runs;
 pub(crate) mod inspect;
 pub(crate) mod isolation;
-#[cfg(feature = "cli")]
-pub(crate) mod job_control;
 pub(crate) mod jobs;
 pub(crate) mod later;
 mod leases;
 mod left_behind;
-#[cfg(feature = "activator")]
-pub(crate) mod notification_queue;
 mod once;
 mod packed;
 mod pending;
 pub(crate) mod precheck;
-mod receiving;
-#[cfg(feature = "console")]
-pub(crate) mod repairs;
+pub(crate) mod receiving;
 mod requests;
 pub(crate) mod schedules;
-#[cfg(feature = "cli")]
-pub(crate) mod search;
-#[cfg(feature = "cli")]
-pub(crate) mod send_procedure;
 mod sending;
 pub(crate) mod setup_objects;
 pub(crate) mod setup_tables;
@@ -51,11 +37,9 @@ mod shared_pool;
 pub(crate) mod slots;
 #[cfg(feature = "json")]
 pub(crate) mod snapshot;
-#[cfg(feature = "activator")]
-pub(crate) mod stored_messages;
 #[cfg(feature = "json")]
 pub(crate) mod stranded;
-mod template;
+pub(crate) mod template;
 mod unsent;
 pub(crate) mod watches;
 
@@ -78,8 +62,6 @@ pub(crate) use jobs::{ItemOrder, release_work_item};
 pub(crate) use leases::{release_lease, renew_lease, see_lease, take_lease};
 pub(crate) use left_behind::{is_dry_run, may_alter_session, may_send, rolls_back_earlier_work};
 pub(crate) use once::{prune_sent, send_once};
-#[cfg(feature = "cli")]
-pub(crate) use pending::unread_counts;
 pub(crate) use pending::{
     BEFORE_CAUSE, CAUSE_MESSAGES, PENDING_RIGHTS, RECEIVABLE_QUEUES, count_pending, delivery_status,
     endpoint, group_of, has_message, note_unsent, pending_messages, pending_messages_lent, take_cause,
@@ -305,7 +287,7 @@ pub(crate) fn save_transaction(name: &str) -> String {
 }
 
 /// Returns a Unicode string literal, with single quotes escaped.
-fn quoted_text(text: &str) -> String {
+pub(crate) fn quoted_text(text: &str) -> String {
     format!("N'{}'", text.replace('\'', "''"))
 }
 

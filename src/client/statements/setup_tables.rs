@@ -19,7 +19,6 @@ pub(crate) const SEND_PROCEDURE_SCRIPT: &str = concat!(
     include_str!("../../../sql/16-send.sql"),
     include_str!("../../../sql/17-schedules.sql")
 );
-#[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) const WATCHES_SCRIPT: &str = include_str!("../../../sql/17-watches.sql");
 pub(crate) const ROLES_SCRIPT: &str = include_str!("../../../sql/18-roles.sql");
 

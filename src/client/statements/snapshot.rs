@@ -12,7 +12,6 @@ use crate::client::values::{ConversationHandle, quote};
 /// The maximum number of conversations that are read.
 pub(crate) const CONVERSATIONS: u32 = 10_000;
 /// The maximum number of messages that are read from a transmission queue.
-#[cfg(any(feature = "cli", test))]
 pub(crate) const HELD_MESSAGES: u32 = 2_000;
 /// The maximum number of messages that are read from a queue.
 pub(crate) const QUEUED_MESSAGES: u32 = 1_000;

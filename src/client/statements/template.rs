@@ -20,13 +20,13 @@ macro_rules! template {
         &TEMPLATE
     }};
 }
-pub(super) use template;
+pub(crate) use template;
 
 /// A file that is prepared at its first use.
 pub(crate) struct Template(LazyLock<Prepared>);
 
 /// The text of a file without comments and indentation, and where its placeholders are.
-pub(super) struct Prepared {
+pub(crate) struct Prepared {
     text: String,
     placeholders: Vec<Range<usize>>,
 }
@@ -34,7 +34,7 @@ pub(super) struct Prepared {
 impl Prepared {
     /// The file may have `--` comments, except on the lines of a string literal that spans lines. The lines of such a
     /// literal lose their indentation like all others.
-    pub(super) fn new(source: &str, constants: &[(&str, String)]) -> Self {
+    pub(crate) fn new(source: &str, constants: &[(&str, String)]) -> Self {
         let mut lines = Vec::new();
         for line in source.lines() {
             let mut line = without_comment(line).trim().to_owned();
@@ -53,19 +53,19 @@ impl Prepared {
 }
 
 impl Template {
-    pub(super) const fn new(prepare: fn() -> Prepared) -> Self {
+    pub(crate) const fn new(prepare: fn() -> Prepared) -> Self {
         Self(LazyLock::new(prepare))
     }
 
     /// The text of a file without placeholders.
-    pub(super) fn text(&self) -> &str {
+    pub(crate) fn text(&self) -> &str {
         debug_assert!(self.0.placeholders.is_empty(), "a placeholder has no value in {self}");
         &self.0.text
     }
 
     /// Replaces each placeholder by its value. Values are not searched again, so a queue's name may look like one. An
     /// empty value leaves no extra space or line.
-    pub(super) fn fill(&self, values: &[(&str, &str)]) -> String {
+    pub(crate) fn fill(&self, values: &[(&str, &str)]) -> String {
         let Prepared { text: source, placeholders } = &*self.0;
         let value_of = |placeholder: &Range<usize>| {
             let name = &source[placeholder.start + 2..placeholder.end - 1];

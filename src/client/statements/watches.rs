@@ -7,12 +7,11 @@ use crate::client::values::{QueueName, quote};
 /// The schema of the queues of watches. Each queue has the name of its watch.
 pub(crate) const WATCH_SCHEMA: &str = "ssbroker_watch";
 /// The service of a watch is this prefix and the name of the watch.
-#[cfg(feature = "json")]
 pub(crate) const WATCH_SERVICES: &str = "//ssbroker/watch/";
 
 /// Starts the pump again if NEW_BROKER has deleted its timer. It does nothing where there is no watch, or no
 /// permission. Periodic checks append it to their query.
-pub(super) fn resume(database: Option<&str>) -> String {
+pub(crate) fn resume(database: Option<&str>) -> String {
     let database = database.map(|name| format!("{}.", quote(name))).unwrap_or_default();
     let procedure = format!("{database}[ssbroker].[resume_watches]");
     format!(" IF HAS_PERMS_BY_NAME({}, N'OBJECT', N'EXECUTE') = 1 EXEC {procedure};", quoted_text(&procedure))
@@ -25,17 +24,14 @@ pub(super) fn resume_for(queue: &QueueName) -> String {
 }
 
 /// The parts of a snapshot that `ssbroker.pump_state` returns, in order.
-#[cfg(feature = "json")]
 pub(crate) const PUMP_STATE: (&[&str], &str) =
     (&["pumps", "outgoing", "overdue", "schedules", "schedule_dialogs"], "EXEC [ssbroker].[pump_state];");
 
 /// The parts of a snapshot that `ssbroker.watch_states` returns, in order.
-#[cfg(feature = "json")]
 pub(crate) const WATCH_STATES: (&[&str], &str) =
     (&["watches", "watch_queues"], "EXEC [ssbroker].[watch_states];");
 
 /// The state of the watch that has this queue, if this login may read it.
-#[cfg(feature = "activator")]
 pub(crate) fn state_of_queue(database: &str, queue: &str) -> String {
     let procedure = format!("{}.[ssbroker].[watch_states]", quote(database));
     let is_permitted = format!("HAS_PERMS_BY_NAME({}, N'OBJECT', N'EXECUTE') = 1", quoted_text(&procedure));
@@ -43,7 +39,6 @@ pub(crate) fn state_of_queue(database: &str, queue: &str) -> String {
 }
 
 /// The due rows of `ssbroker.delayed_messages`, in a database without `ssbroker.pump_state`.
-#[cfg(feature = "json")]
 pub(crate) const OVERDUE: (&str, &str) = (
     "overdue",
     "IF HAS_PERMS_BY_NAME(N'ssbroker.delayed_messages', N'OBJECT', N'SELECT') = 1 SELECT from_service_name AS \
@@ -53,7 +48,6 @@ pub(crate) const OVERDUE: (&str, &str) = (
 );
 
 /// The parts of a snapshot that describe a pump of version 1, which has no procedure for that.
-#[cfg(feature = "json")]
 pub(crate) const PUMP_1: &[(&str, &str)] = &[
     (
         "pumps",
@@ -81,7 +75,6 @@ pub(crate) const PUMP_1: &[(&str, &str)] = &[
 ];
 
 /// The part of a snapshot that describes the watches of version 1. The trigger shows where a renamed table is now.
-#[cfg(feature = "json")]
 pub(crate) const WATCHES_1: (&str, &str) = (
     "watches",
     "SELECT w.name AS name, ISNULL(OBJECT_SCHEMA_NAME(x.id), w.schema_name) AS [schema], ISNULL(OBJECT_NAME(x.id), \

@@ -75,7 +75,6 @@ impl Envelope {
     }
 
     /// An envelope without a message id, for restoring the headers that a message had.
-    #[cfg(feature = "cli")]
     pub(crate) fn without_headers(body: Body) -> Self {
         Self { headers: Vec::new(), body }
     }
@@ -220,7 +219,6 @@ impl Body {
     }
 
     /// The bytes after the headers of an envelope whose end may have been cut off, or all bytes of another body.
-    #[cfg(feature = "cli")]
     pub(crate) fn after_headers(&self) -> &[u8] {
         let Some(rest) = self.as_bytes().strip_prefix(MAGIC) else { return self.as_bytes() };
         let mut cursor = Cursor(rest);

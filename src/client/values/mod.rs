@@ -30,7 +30,6 @@ mod truncation;
 
 pub use backoff::Backoff;
 pub use body::{Body, Charset, TextEncoding};
-#[cfg(feature = "activator")]
 pub(crate) use body::{Text, detect, redeclare_encoding};
 #[cfg(feature = "json")]
 pub use change::{Change, ChangeSource, Operation};

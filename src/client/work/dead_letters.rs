@@ -24,7 +24,7 @@ const AT_ONCE: u32 = 1000;
 /// The dead letters of a database.
 #[derive(Clone, Debug)]
 pub struct DeadLetters {
-    pub(super) sessions: SessionPool,
+    pub(crate) sessions: SessionPool,
 }
 
 /// A message in the dead-letter queue.
@@ -106,7 +106,7 @@ impl DeadLetters {
     }
 
     /// Checks that messages can be moved, and returns the queue's name as the catalog spells it.
-    pub(super) async fn check_queue(&self, queue: &QueueName) -> Result<QueueName> {
+    pub(crate) async fn check_queue(&self, queue: &QueueName) -> Result<QueueName> {
         verify_tables(&self.sessions, &["dead_letters", "attempts"]).await?;
         as_in_catalog(&self.sessions, queue.clone()).await
     }
@@ -221,7 +221,7 @@ impl DeadLetter {
 }
 
 /// Moves a message to the dead letters. Returns false unless it is the first waiting message of its conversation.
-pub(super) async fn move_first(
+pub(crate) async fn move_first(
     receiver: &mut Receiver,
     conversation: ConversationHandle,
     sequence: i64,

@@ -13,11 +13,9 @@ mod by_name;
 mod circuit_breaker;
 mod cleanup;
 mod control;
-mod dead_letters;
+pub(crate) mod dead_letters;
 mod delivery;
 mod executor;
-#[cfg(all(feature = "cli", feature = "emulator"))]
-mod failing_messages;
 mod handled_messages;
 mod handler;
 mod handlers;
@@ -43,7 +41,6 @@ pub(crate) use handler::AnyHandler;
 pub use handler::{Handler, HandlerFn, Handling, handler_fn};
 pub use long_worker::{LongHandler, LongWorker, WorkItem};
 pub(crate) use needed_tables::verify_tables;
-#[cfg(feature = "activator")]
 pub(crate) use needed_tables::{JOB_TABLES, as_in_catalog};
 pub use routes::UnknownType;
 #[cfg(all(test, feature = "activator"))]

@@ -21,7 +21,6 @@ pub(crate) async fn as_in_catalog(sessions: &SessionPool, queue: QueueName) -> R
 }
 
 /// The names that [`verify_tables`] must find for jobs.
-#[cfg(feature = "activator")]
 pub(crate) const JOB_TABLES: [&str; 3] = ["work_items", "jobs", "dead_letters"];
 
 /// Checks that the needed tables exist, so that a missing table is reported before the first message fails.

@@ -29,7 +29,7 @@ impl Listener {
         let (stop, link) = (self.stop.clone(), self.link.clone());
         while self.foreign_seen.is_some_and(|seen| seen.elapsed() < QUIET) {
             let services = self.board.service_names();
-            let survey = async { link.broker().await?.survey_notifications(queue, &services).await };
+            let survey = async { link.broker().await?.admin().survey_notifications(queue, &services).await };
             let Some(survey) = stop.run_until_cancelled(survey).await else { return Ok(Turn::Stopped) };
             let survey = survey?;
             if let Some((service, message_type)) = &survey.foreign {

@@ -62,11 +62,11 @@ async fn poll_database(
     queues: &[(i32, &Watched)],
 ) -> client::Result<()> {
     let ids: Vec<i32> = queues.iter().map(|(id, _)| *id).collect();
-    let depths = broker.queue_depths(database, &ids).await?;
+    let depths = broker.admin().queue_depths(database, &ids).await?;
     for (id, queue) in queues {
         let depth = depths.get(id).copied();
         let oldest = match depth > Some(0) && queue.is_readable() {
-            true => broker.oldest_message_age(&queue.location).await?,
+            true => broker.admin().oldest_message_age(&queue.location).await?,
             false => None,
         };
         parts.board.set_depth(parts.index, &queue.app.name, depth, oldest.map(|age| age.as_secs()));

@@ -7,6 +7,7 @@
 use crate::activator::config::{Application, write_duration};
 use crate::activator::monitoring::status::Board;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::admin::Admin;
 use crate::client::counted;
 use crate::client::{self, Broker, QueueLocation, QueueState};
 use std::time::{Duration, Instant};
@@ -110,10 +111,11 @@ async fn count_locked(
     queue: &QueueLocation,
     state: &QueueState,
 ) -> client::Result<Option<u64>> {
-    let is_countable = |depth: &u64| *depth <= Broker::MOST_COUNTED.into() && state.ready.missing().is_none();
+    let is_countable = |depth: &u64| *depth <= Admin::MOST_COUNTED.into() && state.ready.missing().is_none();
     match state.depth.known().filter(is_countable) {
         Some(depth) if depth > 0 => {
-            let unlocked = broker.count_ready(queue).await? + broker.count_retained(queue).await?;
+            let unlocked =
+                broker.admin().count_ready(queue).await? + broker.admin().count_retained(queue).await?;
             Ok(Some(depth.saturating_sub(unlocked)))
         }
         depth => Ok(depth),

@@ -41,9 +41,8 @@ use crate::activator::tasks::beat;
 use crate::activator::tasks::guarded;
 use crate::activator::text::errors;
 use crate::activator::watch::reenabling::Reenabling;
-use crate::client::{
-    self, Broker, DatabaseState, Error, ErrorKind, QueueLocation, ServiceName, SessionsOfPoll,
-};
+use crate::admin::queue_snapshot::SessionsOfPoll;
+use crate::client::{self, Broker, DatabaseState, Error, ErrorKind, QueueLocation, ServiceName};
 use crate::diagnosis::watching::Watcher;
 use depths::DepthPoll;
 use missing_handler::NextStep;

@@ -86,7 +86,7 @@ impl StoredPoll {
         queues: &[&Watched],
     ) -> client::Result<()> {
         let health = self.health.entry(database.to_owned()).or_default();
-        let stored = match broker.stored_messages(database).await {
+        let stored = match broker.admin().stored_messages(database).await {
             Ok(stored) => stored,
             Err(error) if !concerns_only(database, parts.link.options().database(), &error) => {
                 return Err(error);
@@ -124,7 +124,7 @@ impl StoredPoll {
         let idle = queues.iter().filter_map(|queue| queue.ready_for_jobs(&parts.board));
         let idle: Vec<QueueName> = idle.filter(|name| stored.misses_consumer(name)).collect();
         if !idle.is_empty()
-            && let Err(error) = broker.note_idle_consumers(database, &idle).await
+            && let Err(error) = broker.admin().note_idle_consumers(database, &idle).await
         {
             tracing::debug!(target: "activator", database, %error, "cannot record that idle feeds are ready for jobs");
         }

@@ -15,9 +15,10 @@ use crate::activator::notification::{Notice, QueueEvent};
 use crate::activator::supervisor::Event;
 use crate::activator::text::errors;
 use crate::activator::text::nearest::nearest;
+use crate::admin::queue_snapshot::SessionsOfPoll;
 use crate::client::{
     self, Broker, DatabaseState, Error, EventNotification, QueueDetails, QueueLocation, QueueName,
-    QueueState, SessionsOfPoll, Visible,
+    QueueState, Visible,
 };
 use crate::diagnosis::watching::Watcher;
 use std::sync::Arc;
@@ -139,7 +140,7 @@ impl Watched {
             busy_seconds: self.busy_seconds(&parts.board, &state),
             ..to.clone()
         };
-        let snapshot = broker.snapshot_of_queue(&state, sessions).await?;
+        let snapshot = broker.admin().snapshot_of_queue(&state, sessions).await?;
         let mut found = findings::of_queue(&self.app.on, &state, &snapshot, &watcher);
         found.retain(|found| findings::concerns(&self.app, found));
         // A queue that holds its jobs back stays notified, because nobody receives.

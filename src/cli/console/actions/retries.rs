@@ -6,6 +6,7 @@ use axum::body::Bytes;
 use axum::response::Redirect;
 
 use super::{Outcome, Tally, Task, incomplete, start};
+use crate::admin::jobs::{JOB_BATCH, JobChange, JobOutcome, JobSettings};
 use crate::cli::console::ids::Ids;
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::console::waiting::Source;
@@ -13,7 +14,6 @@ use crate::cli::exit::CliError;
 use crate::cli::jobs::change::{Changing, describe};
 use crate::cli::jobs::{Report, backlog, settings};
 use crate::cli::terminal;
-use crate::client::inspect::jobs::{JOB_BATCH, JobChange, JobOutcome, JobSettings};
 use crate::client::{QueueName, counted};
 
 const WHY_LEFT: &str = "a consumer has taken them, or another session was faster";
@@ -49,9 +49,11 @@ pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redire
         let mut report = Report::default();
         for (source, ids) in &selected {
             match source {
-                Source::Retries => tally.change_each(&task, ids, |id| broker.change_retry(id, change)).await,
+                Source::Retries => {
+                    tally.change_each(&task, ids, |id| broker.admin().change_retry(id, change)).await
+                }
                 Source::Requeued => {
-                    tally.change_each(&task, ids, |id| broker.change_requeued(id, change)).await
+                    tally.change_each(&task, ids, |id| broker.admin().change_requeued(id, change)).await
                 }
                 Source::Jobs => report = change_jobs(&task, &mut tally, (ids, &queues), change).await?,
             }

@@ -26,7 +26,9 @@ pub(in crate::cli::console) async fn change(visit: Visit, store: Store, form: By
             "requeue" => requeue(&task, store, &ids).await,
             "delete" => {
                 let mut tally = Tally::of(ids.len());
-                tally.change_each(&task, &ids, |id| task.broker().delete_stored(store.table(), id)).await;
+                tally
+                    .change_each(&task, &ids, |id| task.broker().admin().delete_stored(store.table(), id))
+                    .await;
                 tally.outcome(store.noun(), |messages| format!("Deleted {messages}"), WHY_LEFT)
             }
             _ => Err(incomplete()),
@@ -38,7 +40,7 @@ pub(in crate::cli::console) async fn change(visit: Visit, store: Store, form: By
 async fn requeue(task: &Task, store: Store, ids: &Ids) -> Outcome {
     let mut tally = Tally::of(ids.len());
     if store == Store::DeadLetters {
-        tally.change_each(task, ids, |id| task.broker().requeue_dead_letter(id)).await;
+        tally.change_each(task, ids, |id| task.broker().admin().requeue_dead_letter(id)).await;
         return tally.outcome(store.noun(), |messages| format!("Requeued {messages}"), WHY_LEFT);
     }
     let resender = Resender::new(task.broker())?;
@@ -104,7 +106,7 @@ async fn save(
         return Ok(Ok("the body is unchanged".to_owned()));
     }
     let describe = |body: &Body| format!("{} bytes with SHA-256 {}", body.len(), body::version(body));
-    Ok(match visit.broker().replace_stored_body(store.table(), id, &old, &new).await? {
+    Ok(match visit.broker().admin().replace_stored_body(store.table(), id, &old, &new).await? {
         true => Ok(format!("replaced {} by {}", describe(&old), describe(&new))),
         false => Err(Conflict),
     })

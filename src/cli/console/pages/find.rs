@@ -5,6 +5,7 @@ use maud::{Markup, html};
 
 use super::parts::{self, database_field, empty, loaded, moment, paged_table, reason};
 use super::{frame, queue};
+use crate::admin::search::{Found, FoundMessage, Source};
 use crate::cli::console::job_list::RowKey;
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
@@ -12,7 +13,6 @@ use crate::cli::console::{reasons, waiting};
 use crate::cli::find::IN_FLIGHT;
 use crate::cli::preview::preview;
 use crate::client::counted;
-use crate::client::inspect::search::{Found, FoundMessage, Source};
 
 pub(super) const PATH: &str = "/find";
 pub(super) const TITLE: &str = "Find a message";
@@ -34,7 +34,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let text = visit.query.text("q");
     let found = match text {
         "" => None,
-        text => Some(visit.read(visit.broker().search(text, SEARCHED_ROWS)).await),
+        text => Some(visit.read(visit.broker().admin().search(text, SEARCHED_ROWS)).await),
     };
     let content = html! {
         header.page {

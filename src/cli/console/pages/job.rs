@@ -5,13 +5,13 @@ use maud::{Markup, html};
 
 use super::parts::{attachment, badge, loaded, message_body, moment, properties};
 use super::{frame, missing, queue};
+use crate::admin::jobs::{Job, JobState, JobTable};
 use crate::cli::console::job_list::RowKey;
 use crate::cli::console::problems::Health;
 use crate::cli::console::visit::Visit;
 use crate::cli::console::waiting::Source;
 use crate::cli::jobs::list;
 use crate::client::Error;
-use crate::client::inspect::jobs::{Job, JobState, JobTable};
 use crate::printable;
 
 /// How many characters of the body are shown.
@@ -41,8 +41,8 @@ pub(in crate::cli::console) async fn download(visit: Visit) -> Response {
 async fn find(visit: &Visit) -> Result<Option<Job>, Error> {
     match visit.query.parsed::<RowKey>("id") {
         Some(RowKey(Source::Jobs, id)) => list::find(visit.broker(), id).await,
-        Some(RowKey(Source::Retries, id)) => visit.broker().job(JobTable::Retries, id).await,
-        Some(RowKey(Source::Requeued, id)) => visit.broker().job(JobTable::Requeued, id).await,
+        Some(RowKey(Source::Retries, id)) => visit.broker().admin().job(JobTable::Retries, id).await,
+        Some(RowKey(Source::Requeued, id)) => visit.broker().admin().job(JobTable::Requeued, id).await,
         None => Ok(None),
     }
 }

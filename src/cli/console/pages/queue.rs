@@ -106,7 +106,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let after = visit.query.parsed("after").unwrap_or(i64::MIN);
     let (messages, delayed) = tokio::join!(
         visit.read(messages_after(&visit, after, SHOWN + 1)),
-        visit.read(visit.broker().delayed_messages_for(Some(queue.id), retries::DELAYED + 1)),
+        visit.read(visit.broker().admin().delayed_messages_for(Some(queue.id), retries::DELAYED + 1)),
     );
     let has_service = |names: [&String; 2]| names.iter().any(|name| queue.services.contains(name));
     let outbox: Vec<_> = seen.outbox.iter().filter(|row| has_service([&row.from, &row.to])).collect();
@@ -138,7 +138,11 @@ pub(in crate::cli::console) async fn download(visit: Visit) -> Response {
 }
 
 async fn messages_after(visit: &Visit, after: i64, count: u32) -> Result<Vec<(i64, Message)>, Error> {
-    visit.broker().first_arrivals(&QueueName::new(visit.query.text("name"))?.into(), after, count).await
+    visit
+        .broker()
+        .admin()
+        .first_arrivals(&QueueName::new(visit.query.text("name"))?.into(), after, count)
+        .await
 }
 
 fn summary(visit: &Visit, queue: &QueueView) -> Markup {

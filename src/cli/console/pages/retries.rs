@@ -8,6 +8,8 @@ use super::parts::{
     self, empty, loaded, moment, number, paged, properties, reason, search_form, table, tick,
 };
 use super::{frame, job_queues, problem, queue};
+use crate::admin::jobs::{BodyPart, Job, JobFilter, JobState, JobTable};
+use crate::admin::later::DelayedMessage;
 use crate::cli::console::job_list::{self, Cause, RowKey, Selection, Summary};
 use crate::cli::console::problems::{Health, Page};
 use crate::cli::console::reasons;
@@ -17,8 +19,6 @@ use crate::cli::exit::CliError;
 use crate::cli::jobs::list::{content, running_time};
 use crate::cli::preview::preview;
 use crate::client::counted;
-use crate::client::inspect::DelayedMessage;
-use crate::client::inspect::jobs::{BodyPart, Job, JobFilter, JobState, JobTable};
 
 pub(super) const TITLE: &str = "Jobs and retries";
 /// The groups on one page.
@@ -40,7 +40,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let id = name.map(|name| visit.seen().queue(name).map_or(0, |queue| queue.id));
     let (found, delayed) = tokio::join!(
         visit.read(read(&visit)),
-        visit.read(visit.broker().delayed_messages_for(id, DELAYED + 1)),
+        visit.read(visit.broker().admin().delayed_messages_for(id, DELAYED + 1)),
     );
     let problems = visit.seen().problems.iter().filter(|it| {
         it.health == Health::Stuck

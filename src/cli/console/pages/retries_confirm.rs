@@ -8,6 +8,7 @@ use maud::{Markup, html};
 use super::parts::{self, SAMPLE, and_more, confirmation, hidden_fields, number, reason, table};
 use super::retries::{GROUPS, TITLE, cells};
 use super::{frame, job_queues, missing, queue};
+use crate::admin::jobs::{BodyPart, Job, JobChange, JobFilter, JobState};
 use crate::cli::console::actions::retries::change_of;
 use crate::cli::console::ids::Ids;
 use crate::cli::console::job_list::{self, Cause, Selection};
@@ -15,7 +16,6 @@ use crate::cli::console::visit::Visit;
 use crate::cli::console::waiting::Source;
 use crate::cli::exit::CliError;
 use crate::client::counted;
-use crate::client::inspect::jobs::{BodyPart, Job, JobChange, JobFilter, JobState};
 
 /// The maximum number of rows per table that an action changes. The ids of all tables must fit into one form.
 const MAX_CHANGED: usize = 30_000;
@@ -77,7 +77,10 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
 async fn count(visit: &Visit, change: JobChange) -> Result<Counted, CliError> {
     let (broker, selection) = (visit.broker(), Selection::from_fields(&visit.query)?);
     let read = async |table, id, body| {
-        broker.list_jobs((table, &JobFilter { id: Some(id), ..JobFilter::default() }), None, 1, body).await
+        broker
+            .admin()
+            .list_jobs((table, &JobFilter { id: Some(id), ..JobFilter::default() }), None, 1, body)
+            .await
     };
     let (mut rows, mut has_more) = (Vec::new(), false);
     for table in job_list::tables(visit).await? {

@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 
 use super::{Health, Page, Problem, Remedy};
+use crate::admin::repairs::RetryCount;
 use crate::cli::console::observation::{Observation, QueueView};
 use crate::cli::console::reasons;
 use crate::cli::inspect::view::{OutboxRow, TRANSMISSION_QUEUE};
+use crate::client::counted;
 use crate::client::inspect::snapshot::Jobs;
-use crate::client::{RetryCount, counted};
 use crate::diagnosis::{Progress, age, raise_limit};
 
 /// Work that has waited this many seconds is a backlog, and a consumer of jobs that was last seen this long ago is absent.

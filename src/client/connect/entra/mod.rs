@@ -69,7 +69,6 @@ impl EntraLogin {
     }
 
     /// The environment variables that hold this login's credentials, with their values.
-    #[cfg(feature = "activator")]
     pub(crate) fn secret_variables(&self) -> Vec<(&'static str, &str)> {
         let names: &[&str] = match self.identity.method {
             EntraMethod::Default => &[variables::CLIENT_SECRET, variables::IDENTITY_HEADER],

@@ -96,7 +96,6 @@ impl Quoting {
     }
 
     /// The value, quoted if it needs to be.
-    #[cfg(feature = "activator")]
     pub(super) fn write(self, value: &str) -> String {
         let is_plain =
             !value.is_empty() && !value.contains([';', '=', '"', '\'', '{', '}']) && value.trim() == value;

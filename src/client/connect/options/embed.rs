@@ -18,7 +18,6 @@ pub(crate) fn embed_value(before: &str, value: &str, after: &str) -> Option<Stri
 }
 
 /// A connection string with the settings of this string or URL, and with `keyword` set to `value`.
-#[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) fn with_setting(text: &str, keyword: &str, value: &str) -> crate::client::error::Result<String> {
     let pairs = super::keywords::settings(text)?;
     // The name of a driver would change the rules of quoting.

@@ -8,7 +8,6 @@ pub(crate) enum Interface {
     /// `BrokerOptions::new` and its methods.
     Builder,
     /// `-S` and the options that go with it.
-    #[cfg(all(feature = "cli", feature = "emulator"))]
     CommandLine,
 }
 
@@ -34,7 +33,6 @@ impl Interface {
         let column = match self {
             Self::ConnectionString => 0,
             Self::Builder => 1,
-            #[cfg(all(feature = "cli", feature = "emulator"))]
             Self::CommandLine => 2,
         };
         CERTIFICATE_OPTIONS.iter().fold(text.to_owned(), |text, names| text.replace(names[0], names[column]))

@@ -5,7 +5,6 @@
 
 mod authentication;
 mod connection_string;
-#[cfg(feature = "activator")]
 mod embed;
 mod interface;
 mod keyword_table;
@@ -21,21 +20,17 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-#[cfg(feature = "cli")]
 use super::session::LOGS_IN_BY_ITSELF;
 use crate::client::error::{Error, Result};
 use server::ServerAddress;
 
 #[cfg(feature = "entra")]
 pub(super) use authentication::{EntraMethod, Identity};
-#[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use embed::with_setting;
-#[cfg(feature = "activator")]
 pub(crate) use embed::{embed_value, expects_access_token};
 pub(crate) use interface::Interface;
 pub use login::TokenProvider;
 pub(crate) use login::{Login, Secret};
-#[cfg(feature = "activator")]
 pub(crate) use secrets::may_contain_secret;
 pub(super) use token_source::TokenSource;
 #[cfg(feature = "entra")]
@@ -401,13 +396,11 @@ impl BrokerOptions {
     }
 
     /// Whether the login needs a Kerberos ticket that the user has to provide. On Windows the system provides it.
-    #[cfg(feature = "cli")]
     pub(crate) fn needs_ticket(&self) -> bool {
         self.login.is_integrated() && !LOGS_IN_BY_ITSELF
     }
 
     /// The environment variables that hold the credentials of the login, with their values.
-    #[cfg(feature = "activator")]
     pub(crate) fn secret_variables(&self) -> Vec<(&'static str, &str)> {
         match &self.login {
             Login::Token(Some(source)) => source.secret_variables(),

@@ -23,7 +23,6 @@ pub(super) fn contains_secret(text: &str) -> bool {
 }
 
 /// Whether a word of a command line or the text of a file may contain a password. When in doubt, it returns true.
-#[cfg(feature = "activator")]
 pub(crate) fn may_contain_secret(text: &str) -> bool {
     contains_secret(text)
         || text.split_once('=').is_some_and(|(name, _)| mentions_secret(name))

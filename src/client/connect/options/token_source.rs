@@ -109,7 +109,6 @@ impl TokenSource {
     }
 
     /// The environment variables that hold the credentials, with their values.
-    #[cfg(feature = "activator")]
     pub(crate) fn secret_variables(&self) -> Vec<(&'static str, &str)> {
         match self {
             #[cfg(feature = "entra")]

@@ -170,7 +170,6 @@ fn decode(text: &str) -> Result<String> {
 }
 
 /// Percent-encodes everything but letters, digits and `-._~`.
-#[cfg(feature = "activator")]
 pub(super) fn encode(text: &str) -> String {
     let encoded = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
         true => char::from(byte).to_string(),

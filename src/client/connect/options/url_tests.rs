@@ -97,7 +97,6 @@ fn a_url_that_cannot_be_read_is_named_as_one_with_what_to_write() {
     }
 }
 
-#[cfg(feature = "activator")]
 #[test]
 fn an_embedded_password_is_read_back_unchanged_in_every_form() {
     for (before, after) in [

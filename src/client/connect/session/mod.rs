@@ -48,7 +48,6 @@ use stream::Stream;
 #[cfg(feature = "cli")]
 pub(crate) use batch_output::{BatchOutput, OutputListener};
 pub(crate) use callers_connection::Guest;
-#[cfg(feature = "cli")]
 pub(crate) use own_account::LOGS_IN_BY_ITSELF;
 pub(crate) use reset::RESET_AFTER_IDLE;
 pub(crate) use user_sql::CANCEL_TIMEOUT;

@@ -3,7 +3,6 @@
 use tiberius::AuthMethod;
 
 /// Whether the operating system performs this login itself. Elsewhere a Kerberos ticket is needed.
-#[cfg(feature = "cli")]
 pub(crate) const LOGS_IN_BY_ITSELF: bool = cfg!(windows);
 
 /// The driver's authentication method for this login, or `None` if it has none on this platform.

@@ -33,7 +33,6 @@ pub(crate) struct FailedAttempt {
 /// Whether a failure points to the message or to a dependency. It is used only while there is no better evidence
 /// (`outage.rs`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) enum Presumption {
     /// The failure suggests nothing beyond its [`FailureKind`].
     None,
@@ -45,7 +44,6 @@ pub(crate) enum Presumption {
 
 /// Why a failure may be due to a deployment. It matters only for jobs with limited attempts (`jobs/retries.rs`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) enum Excuse {
     /// This replica has no handler for the job, as HTTP status 501 says. Other jobs can succeed meanwhile.
     NoHandler,

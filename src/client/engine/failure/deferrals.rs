@@ -67,7 +67,6 @@ impl Deferrals {
     }
 
     /// How many deferrals have not ended.
-    #[cfg(feature = "activator")]
     pub(crate) fn active(&self, now: Instant) -> usize {
         self.by_end.iter().filter(|(end, _)| *end > now).count()
     }

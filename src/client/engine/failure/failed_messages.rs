@@ -55,7 +55,6 @@ pub(crate) struct Tries {
 
 /// A message that has failed and holds up the rest of its conversation.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) struct Blocker {
     pub(crate) message: MessageKey,
     /// All its failed attempts, whether they count or not.

@@ -29,7 +29,6 @@ pub use decision::DeadLetterCause;
 pub(crate) use decision::FailureKind;
 pub(super) use decision::{Decision, Disposal, Facts, Place, Verdict};
 pub(super) use deferrals::Deferrals;
-#[cfg(feature = "activator")]
 pub(crate) use failed_messages::Blocker;
 pub(crate) use failed_messages::MAX_REMEMBERED;
 pub(super) use failed_messages::{FailedMessages, Tries};

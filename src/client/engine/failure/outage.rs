@@ -291,7 +291,6 @@ impl Outage {
     }
 
     /// The last failure, if the dependency is blamed for it.
-    #[cfg(any(feature = "activator", test))]
     pub(crate) fn reason(&self) -> Option<&str> {
         self.last_outage.as_deref()
     }

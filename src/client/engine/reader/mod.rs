@@ -116,7 +116,6 @@ impl Reader {
     }
 
     /// Returns a channel for watching the reader's connection state.
-    #[cfg(all(feature = "cli", feature = "emulator"))]
     pub(crate) fn connectivity(&self) -> watch::Receiver<Connectivity> {
         self.receiver.connectivity()
     }

@@ -4,8 +4,6 @@
 //! settings and counts: no message body, no secret, nothing a connection string says. It omits everything that the
 //! login cannot see, and [`Server`] says with which permissions it was taken.
 
-#[cfg(feature = "activator")]
-pub(crate) mod of_queue;
 mod parts;
 pub(crate) mod read;
 
@@ -16,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use super::queue::DROPPED_MONITOR;
 use crate::client::error::{Error, ErrorKind, Result};
 
-#[cfg(feature = "cli")]
 pub(crate) use crate::client::statements::snapshot::HELD_MESSAGES;
 pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, QUEUED_MESSAGES};
 pub(crate) use crate::client::statements::stranded::CHECKED_ROWS as STRANDED_ROWS;
@@ -159,19 +156,16 @@ impl Snapshot {
     }
 
     /// The conversation that was asked for, if it is there.
-    #[cfg(feature = "cli")]
     pub(crate) fn conversation(&self) -> Option<&Conversation> {
         self.conversation.as_ref()
     }
 
     /// Whether the database has a service of this name that the login sees.
-    #[cfg(feature = "cli")]
     pub(crate) fn has_service(&self, name: &str) -> bool {
         self.services.iter().any(|service| service.name == name)
     }
 
     /// The databases of the server that have a service of this name.
-    #[cfg(feature = "cli")]
     pub(crate) fn databases_with(&self, service: &str) -> Vec<&str> {
         let has = |database: &&Database| {
             let here = database.name == self.server.database && self.has_service(service);

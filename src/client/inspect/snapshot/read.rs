@@ -45,7 +45,6 @@ pub(crate) async fn snapshot(
 }
 
 /// Takes a snapshot of only these parts.
-#[cfg(feature = "cli")]
 pub(crate) async fn look_at(sessions: &SessionPool, parts: &[&str]) -> Result<Snapshot> {
     let mut taking = Taking::new(sessions);
     taking.parts(|part| parts.contains(&part)).await?;
@@ -69,8 +68,7 @@ pub(crate) async fn look_at(sessions: &SessionPool, parts: &[&str]) -> Result<Sn
 }
 
 /// The server, and the sessions that are blocked, block others or have old changes in any database.
-#[cfg(feature = "activator")]
-pub(super) async fn server_and_sessions(sessions: &SessionPool) -> Result<Snapshot> {
+pub(crate) async fn server_and_sessions(sessions: &SessionPool) -> Result<Snapshot> {
     let mut taking = Taking::new(sessions);
     taking.parts(|_| false).await?;
     if taking.snapshot()?.server.sees_server_state {
@@ -80,8 +78,7 @@ pub(super) async fn server_and_sessions(sessions: &SessionPool) -> Result<Snapsh
 }
 
 /// The versions of ssbroker's objects in a database, and the watch that has the queue `watch_queue` there.
-#[cfg(feature = "activator")]
-pub(super) async fn own_objects(
+pub(crate) async fn own_objects(
     sessions: &SessionPool,
     database: &str,
     watch_queue: Option<&str>,
@@ -95,8 +92,7 @@ pub(super) async fn own_objects(
 }
 
 /// The sessions that hold up the queues of a database.
-#[cfg(feature = "activator")]
-pub(super) async fn blocking_in(sessions: &SessionPool, database: &str) -> Result<Snapshot> {
+pub(crate) async fn blocking_in(sessions: &SessionPool, database: &str) -> Result<Snapshot> {
     let mut taking = Taking::new(sessions);
     taking.document.insert("server".to_owned(), Value::Null);
     taking.blocking(database).await?;

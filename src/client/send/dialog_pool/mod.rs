@@ -52,7 +52,6 @@ pub use repair::Repair;
 pub(crate) use repair::report_received_ends;
 pub(crate) use send::MAX_ATTEMPTS;
 pub(crate) use slots::BorrowedSlot;
-#[cfg(feature = "cli")]
 pub(crate) use slots::groups::DialogOptions;
 pub(crate) use state::MAX_RETIRING;
 pub use state::PoolStats;

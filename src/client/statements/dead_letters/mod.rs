@@ -63,7 +63,7 @@ pub(crate) fn hand_back_dead_letter(id: i64) -> Statement<'static> {
 }
 
 /// Like `hand_back_dead_letter`, with a custom condition that selects the row by `@id`.
-pub(super) fn hand_back_where(row: &str, id: i64) -> Statement<'static> {
+pub(crate) fn hand_back_where(row: &str, id: i64) -> Statement<'static> {
     Statement::new(template!("sql/requeue.sql").fill(&[("row", row)])).bind(
         "@id",
         "bigint",

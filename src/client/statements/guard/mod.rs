@@ -71,7 +71,7 @@ impl EndRule {
 
 pub(super) static COUNT_PENDING: &Template = template!("sql/count_pending.sql");
 
-pub(super) const IS_USER_MESSAGE: &str = "message_type_name NOT IN \
+pub(crate) const IS_USER_MESSAGE: &str = "message_type_name NOT IN \
      (N'http://schemas.microsoft.com/SQL/ServiceBroker/EndDialog', \
      N'http://schemas.microsoft.com/SQL/ServiceBroker/Error', \
      N'http://schemas.microsoft.com/SQL/ServiceBroker/DialogTimer')";

@@ -44,7 +44,6 @@ pub(crate) fn note_consumer(queue: &QueueName, schema: JobSchema) -> Statement<'
 }
 
 /// Like `note_consumer`, for queues of any database. It does nothing without the table or the permissions on it.
-#[cfg(feature = "activator")]
 pub(crate) fn note_idle_consumers(database: &str, queues: &[QueueName]) -> Statement<'static> {
     let table = format!("{}.{JOB_QUEUES}", crate::client::values::quote(database));
     let note = template!("sql/note_consumer.sql").fill(&[("job_queues", &table)]);

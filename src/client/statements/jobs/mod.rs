@@ -23,7 +23,6 @@ use crate::client::values::{ConversationHandle, MessageTypeName, QueueName, SqlV
 
 pub(crate) use completion::{Completion, DIALOG_IS_SHARED, LEASE_IS_LOST};
 pub(super) use control::clear_consumer;
-#[cfg(feature = "activator")]
 pub(crate) use control::note_idle_consumers;
 pub(crate) use control::{JobSchema, MAX_REMOVED, note_consumer};
 pub(crate) use exchange::{
@@ -66,7 +65,7 @@ fn millis(span: Duration) -> i32 {
 }
 
 /// The types of the messages that end a conversation, as a list for IN.
-pub(super) fn last_types() -> String {
+pub(crate) fn last_types() -> String {
     format!(
         "N'{}', N'{}', N'{}'",
         MessageTypeName::END_DIALOG,
@@ -76,7 +75,7 @@ pub(super) fn last_types() -> String {
 }
 
 /// An expression that is 1 if the row `row` ends a conversation whose other rows have to go first, and otherwise 0.
-pub(super) fn waits_for_conversation(row: &str) -> String {
+pub(crate) fn waits_for_conversation(row: &str) -> String {
     template!("sql/waits_for_conversation.sql").fill(&[("row", row), ("last_types", &last_types())])
 }
 

@@ -2,13 +2,9 @@
 
 use super::super::quoted_text;
 use super::super::template::template;
-#[cfg(feature = "cli")]
-use super::super::{Argument, Statement};
-#[cfg(feature = "cli")]
-use crate::client::values::SqlValue;
 
 /// Runs a query only if the table has the columns for jobs. It would not compile otherwise.
-fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> String {
+pub(crate) fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> String {
     format!(
         "IF COL_LENGTH({}, N'lost_leases') IS NOT NULL EXEC sp_executesql {}{parameters};",
         quoted_text(table),
@@ -37,7 +33,6 @@ pub(crate) fn counts() -> String {
 
 /// Like `counts` without `finished_last_minute`, for any database and a login that may lack SELECT permission. If it has
 /// the permission, a row with the single column `has_settings` follows, which is 1 if the view was read.
-#[cfg(feature = "activator")]
 pub(crate) fn counts_if_permitted(database: &str) -> String {
     let [view, table] = ["job_counts", "work_items"]
         .map(|name| format!("{}.[ssbroker].[{name}]", crate::client::values::quote(database)));
@@ -60,18 +55,4 @@ fn count_in_table(table: &str) -> String {
         quoted_text(&query("postponements")),
         if_jobs_exist(table, &query("0"), "")
     )
-}
-
-/// A page of the jobs that have failed or lost their lease, with the columns of [`retries`](super::super::later::retries).
-#[cfg(feature = "cli")]
-pub(crate) fn failed(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
-    let parameters = ", N'@limit int, @after bigint, @queue nvarchar(300)', @limit, @after, @queue";
-    Statement::look(if_jobs_exist(
-        "[ssbroker].[work_items]",
-        template!("sql/list_jobs.sql").text(),
-        parameters,
-    ))
-    .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
-    .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
-    .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
 }

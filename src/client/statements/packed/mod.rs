@@ -14,12 +14,12 @@ pub(super) static SEND_NEXT: &Template = template!("sql/send_next.sql", body = B
 
 impl Statement<'_> {
     /// Adds `@count`, the number of items.
-    pub(super) fn bind_length(self, count: usize) -> Self {
+    pub(crate) fn bind_length(self, count: usize) -> Self {
         self.bind_int("@count", i32::try_from(count).unwrap_or(i32::MAX))
     }
 
     /// Adds `@handles`: 16 bytes for each, in the byte order of `uniqueidentifier`.
-    pub(super) fn bind_handles(self, handles: impl Iterator<Item = ConversationHandle>) -> Self {
+    pub(crate) fn bind_handles(self, handles: impl Iterator<Item = ConversationHandle>) -> Self {
         self.bind_binary("@handles", handles.flat_map(|handle| handle.as_uuid().to_bytes_le()).collect())
     }
 
@@ -46,7 +46,7 @@ impl Statement<'_> {
         statement.bind_binary("@spans", spans).bind_binary("@bodies", bodies)
     }
 
-    pub(super) fn bind_binary(self, name: &'static str, bytes: Vec<u8>) -> Self {
+    pub(crate) fn bind_binary(self, name: &'static str, bytes: Vec<u8>) -> Self {
         self.bind(name, "varbinary(max)", Argument::Value(SqlValue::Bytes(bytes)))
     }
 }

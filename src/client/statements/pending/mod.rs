@@ -30,20 +30,6 @@ pub(crate) fn undelivered(handle: ConversationHandle) -> Statement<'static> {
         .bind_handle("@handle", handle)
 }
 
-/// How many messages of the application are on a queue, for each conversation or for one. It reads the whole
-/// queue. Rows: `conversation_handle`, `unread`.
-#[cfg(feature = "cli")]
-pub(crate) fn unread_counts(queue: &QueueName, only: Option<ConversationHandle>) -> Statement<'static> {
-    let filter = if only.is_some() { " AND conversation_handle = @handle" } else { "" };
-    let statement = Statement::look(format!(
-        "SELECT conversation_handle, COUNT_BIG(*) AS unread FROM {} WITH (NOLOCK) WHERE status = 1 AND \
-         {}{filter} GROUP BY conversation_handle;",
-        queue.quoted(),
-        super::guard::IS_USER_MESSAGE
-    ));
-    only.into_iter().fold(statement, |statement, handle| statement.bind_handle("@handle", handle))
-}
-
 /// The conversation group of a conversation; no row when there is none.
 pub(crate) fn group_of(handle: ConversationHandle) -> Statement<'static> {
     Statement::look(

@@ -73,7 +73,7 @@ pub(crate) enum Bodies {
 }
 
 /// The columns of RECEIVE except the body.
-pub(super) const HEADER_COLUMNS: &str = "conversation_group_id, conversation_handle, message_sequence_number, \
+pub(crate) const HEADER_COLUMNS: &str = "conversation_group_id, conversation_handle, message_sequence_number, \
      service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority";
 
 /// The tables in which messages wait outside their queue, each with the condition that selects them.
@@ -81,7 +81,7 @@ pub(super) const RETRIES: (&str, &str) = ("retries", "");
 pub(super) const REQUEUED: (&str, &str) = ("dead_letters", " AND cause = N'requeued'");
 pub(super) const JOBS: (&str, &str) = ("work_items", " AND lost_leases IS NOT NULL");
 
-pub(super) static RECEIVED_TABLE: &Template = template!("sql/received_table.sql");
+pub(crate) static RECEIVED_TABLE: &Template = template!("sql/received_table.sql");
 
 /// The hints of a statement that changes waiting rows, and skips those that are in flight.
 pub(super) const LOCKING: &str = "UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK";
@@ -316,7 +316,7 @@ fn waiting(receive: &str, wait: Option<Duration>) -> String {
 
 /// Copies `@received` to the work items. `queue` and `due` are expressions, and `more` holds extra columns with their
 /// expressions.
-pub(super) fn insert_received(queue: &str, due: &str, more: &[(&str, &str)]) -> String {
+pub(crate) fn insert_received(queue: &str, due: &str, more: &[(&str, &str)]) -> String {
     let (columns, values): (String, String) =
         more.iter().map(|(column, value)| (format!("{column}, "), format!("{value}, "))).unzip();
     template!("sql/insert_received.sql").fill(&[

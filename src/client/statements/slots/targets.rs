@@ -77,14 +77,12 @@ pub(crate) fn foreign_end(
 }
 
 /// One row about a service: `activation_procedure` and `target_rule`.
-#[cfg(feature = "cli")]
 pub(crate) fn reader_of_service(service: &str) -> Statement<'_> {
     let text = template!("sql/reader_of_service.sql", read_rule = READ_RULE);
     Statement::look(text).bind("@to", "nvarchar(256)", Argument::Text(service))
 }
 
 /// Keeps the rule from learning anything from the END CONVERSATION that follows in this transaction.
-#[cfg(feature = "cli")]
 pub(crate) fn announce_end(conversation: ConversationHandle) -> Statement<'static> {
     let text = "IF OBJECT_ID(N'ssbroker_internal.announce_end') IS NOT NULL \
          AND HAS_PERMS_BY_NAME(N'ssbroker_internal.announce_end', N'OBJECT', N'EXECUTE') = 1 \

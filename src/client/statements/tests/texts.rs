@@ -74,8 +74,6 @@ pub(super) fn every_text() -> Vec<String> {
         undelivered(handle),
         Statement::look(RECEIVABLE_QUEUES),
         has_message(&QueueName::new("dbo.q").unwrap(), handle),
-        #[cfg(feature = "cli")]
-        unread_counts(&QueueName::new("dbo.q").unwrap(), Some(handle)),
         precheck::try_send(&full, &with_body.message_type),
         precheck::local_target(&full),
         precheck::validation_of(&with_body.message_type),
@@ -113,10 +111,8 @@ pub(super) fn every_text() -> Vec<String> {
     texts.extend(set_up_texts());
     texts.extend(inspection_texts());
     #[cfg(feature = "activator")]
-    texts.extend(activator_texts());
+    texts.extend(crate::admin::statements::examples::texts());
     texts.extend(snapshot_texts());
-    #[cfg(feature = "cli")]
-    texts.extend(search_texts());
     texts.extend(variant_texts());
     texts
 }
@@ -142,12 +138,6 @@ fn variant_texts() -> Vec<String> {
     ];
     let groups = receive(&ReceiveSpec { max_groups: 8, ..ReceiveSpec::new(queue.clone()) }, None);
     statements.iter().map(|statement| statement.text().to_owned()).chain([groups]).collect()
-}
-
-#[cfg(feature = "cli")]
-fn search_texts() -> Vec<String> {
-    let sources = search::sources(["[dbo].[a ]]queue]".to_owned()]);
-    sources.into_iter().map(|source| search::search(&source, "it's", 1, 1).text().to_owned()).collect()
 }
 
 fn snapshot_texts() -> Vec<String> {
@@ -374,36 +364,13 @@ fn table_texts() -> Vec<String> {
         list_unsent(0, 100),
         get_unsent(1, true),
         replace_unsent_body(1, &no_body),
-        #[cfg(feature = "console")]
-        later::delayed_messages(Some(1), 20),
         delete_unsent(1),
         purge_unsent(Duration::from_secs(1), 1000),
     ];
     let mut texts: Vec<String> = statements.iter().map(|statement| statement.text().to_owned()).collect();
     texts.push(format!("BEGIN TRANSACTION; {}", take_cause(&queue, handle)));
     texts.extend([PENDING_RIGHTS.text(), NEXT_DUE].map(str::to_owned));
-    #[cfg(feature = "cli")]
-    texts.extend(job_control::examples().iter().map(|statement| statement.text().to_owned()));
-    #[cfg(feature = "console")]
-    texts.extend(repairs::examples().iter().map(|statement| statement.text().to_owned()));
     texts
-}
-
-#[cfg(feature = "activator")]
-fn activator_texts() -> Vec<String> {
-    let queue = QueueName::in_schema("dbo", "a ]queue").unwrap();
-    vec![
-        activator_checks::unlocked_rows(&QueueLocation::from(&queue), false, 10).text().to_owned(),
-        activator_checks::object_permission("ssbroker.runs", "INSERT").text().to_owned(),
-        activator_checks::ownership(&queue).text().to_owned(),
-        activator_checks::DATABASE_USER.to_owned(),
-        inspect::depths("other ] database", false).text().to_owned(),
-        inspect::depths("other ] database", true).text().to_owned(),
-        stored_messages::summary("other ] database").text().to_owned(),
-        notification_queue::survey(&queue, &["a".to_owned(), "b".to_owned()]).text().to_owned(),
-        #[cfg(feature = "scaler")]
-        notification_queue::wait_for_message(&queue, Duration::from_secs(1)),
-    ]
 }
 
 pub(super) fn inspection_texts() -> Vec<String> {
@@ -544,6 +511,5 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
         jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), false),
         defer_left_job(received, 1, "a reason", second),
         Statement::new(jobs::overview::counts_if_permitted("it's] db")),
-        jobs::overview::failed(None, 0, 1),
     ]
 }

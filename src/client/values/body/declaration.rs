@@ -9,7 +9,6 @@ pub(super) fn declared_encoding(document: &str) -> Option<&str> {
 
 /// Makes a document that is about to be written in `charset` declare that encoding. Any other text, and a document
 /// that declares none, stays as it is.
-#[cfg(feature = "activator")]
 pub(crate) fn redeclare_encoding(mut document: String, charset: super::Charset) -> String {
     let is_other = |name: &Range<usize>| !document[name.clone()].eq_ignore_ascii_case(charset.name());
     if let Some(name) = position_of_encoding(&document).filter(is_other) {
@@ -27,7 +26,7 @@ fn position_of_encoding(document: &str) -> Option<Range<usize>> {
     Some(start..start + value[1..].split(quote).next()?.len())
 }
 
-#[cfg(all(test, feature = "activator"))]
+#[cfg(test)]
 mod tests {
     use super::super::Charset;
     use super::redeclare_encoding;

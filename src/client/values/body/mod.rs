@@ -17,9 +17,7 @@ mod xml_characters;
 use std::fmt;
 
 pub use charset::Charset;
-#[cfg(feature = "activator")]
 pub(crate) use charset::Text;
-#[cfg(feature = "activator")]
 pub(crate) use declaration::redeclare_encoding;
 pub use text::TextEncoding;
 

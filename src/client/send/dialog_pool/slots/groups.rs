@@ -47,14 +47,12 @@ impl PoolOptions {
 }
 
 /// What a sender has asked of a dialog. Its endpoint shows neither of these.
-#[cfg(feature = "cli")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DialogOptions {
     pub(crate) names_broker: bool,
     pub(crate) encrypts: bool,
 }
 
-#[cfg(feature = "cli")]
 impl DialogOptions {
     /// Finds the options that give the hash in a dialog's group. `broker` is the instance that its endpoint shows.
     /// `None` for a dialog with a lifetime, and for one that belongs to no slot.

@@ -26,7 +26,6 @@ const SAMPLE: usize = 128;
 /// The lead that the best candidate needs over the second.
 const MARGIN: Bits = 2.0;
 /// The lead that a candidate needs to overrule an encoding that the caller expects.
-#[cfg(any(test, feature = "activator"))]
 const OVERRULE: Bits = 16.0;
 
 /// Reads a body as text. Returns `None` for binary data and when no encoding is clearly the best.
@@ -48,7 +47,6 @@ pub(crate) fn read(bytes: &[u8]) -> Option<Text<'_>> {
 }
 
 /// Reads a body in the expected encoding, unless the bytes clearly show another one.
-#[cfg(any(test, feature = "activator"))]
 pub(crate) fn read_expecting(bytes: &[u8], expected: Charset) -> Option<Text<'_>> {
     let (as_expected, detected) = match (expected.read(bytes), read(bytes)) {
         (Some(as_expected), Some(detected)) => (as_expected, detected),

@@ -1,9 +1,9 @@
 //! The statements that run jobs now, and that move them to the dead letters.
 
-use super::super::Statement;
-use super::super::jobs::{last_types, waits_for_conversation};
-use super::super::template::template;
 use super::is_user_message;
+use crate::client::statements::Statement;
+use crate::client::statements::jobs::{last_types, waits_for_conversation};
+use crate::client::statements::template::template;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JobChange {

@@ -1,6 +1,6 @@
 //! The call of `ssbroker.send` (`sql/16-send.sql`).
 
-use super::{Argument, Statement};
+use crate::client::statements::{Argument, Statement};
 use crate::client::values::{OutgoingMessage, SqlValue};
 
 /// The arguments of `ssbroker.send` that all messages of a command share.

@@ -1,15 +1,16 @@
-//! The methods of [`Broker`] with which the console reads and changes stored messages.
+//! The methods of [`Admin`] with which the console reads and changes stored messages.
 //!
 //! Each change returns false, and does nothing, if its row is gone or is no longer in the state that the change is for.
 
-use super::Broker;
+use super::Admin;
+use super::statements::repairs as texts;
+pub(crate) use super::statements::repairs::StoredTable;
+use crate::admin::jobs::JobChange;
+use crate::client::DeadLetter;
 use crate::client::error::{Error, Result};
-use crate::client::inspect::jobs::JobChange;
 use crate::client::send::UnsentMessage;
-pub(crate) use crate::client::statements::repairs::StoredTable;
-use crate::client::statements::{Statement, repairs as texts};
+use crate::client::statements::Statement;
 use crate::client::values::{Body, Row};
-use crate::client::work::DeadLetter;
 
 /// The messages of one queue that wait in a table for another attempt.
 #[derive(Clone, Debug)]
@@ -21,19 +22,19 @@ pub(crate) struct RetryCount {
     pub(crate) reason: String,
 }
 
-impl Broker {
+impl Admin<'_> {
     /// The dead letters with an id below `before`, newest first and without their bodies.
-    pub(crate) async fn newest_dead_letters(&self, before: i64, limit: u32) -> Result<Vec<DeadLetter>> {
+    pub(crate) async fn newest_dead_letters(self, before: i64, limit: u32) -> Result<Vec<DeadLetter>> {
         self.rows_of(&texts::newest(StoredTable::DeadLetters, before, limit), DeadLetter::from_row).await
     }
 
     /// The same for unsent messages.
-    pub(crate) async fn newest_unsent(&self, before: i64, limit: u32) -> Result<Vec<UnsentMessage>> {
+    pub(crate) async fn newest_unsent(self, before: i64, limit: u32) -> Result<Vec<UnsentMessage>> {
         self.rows_of(&texts::newest(StoredTable::Unsent, before, limit), UnsentMessage::from_row).await
     }
 
     /// The first bytes of the bodies of these rows, each with its id.
-    pub(crate) async fn body_starts(&self, table: StoredTable, ids: &[i64]) -> Result<Vec<(i64, Body)>> {
+    pub(crate) async fn body_starts(self, table: StoredTable, ids: &[i64]) -> Result<Vec<(i64, Body)>> {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
@@ -44,28 +45,28 @@ impl Broker {
     }
 
     /// Counts the rows of `ssbroker.retries` for each queue.
-    pub(crate) async fn count_retries(&self) -> Result<Vec<RetryCount>> {
+    pub(crate) async fn count_retries(self) -> Result<Vec<RetryCount>> {
         self.rows_of(&texts::count_retries(), retry_count).await
     }
 
     /// Counts the requeued letters in `ssbroker.dead_letters` for each queue. This reads the whole table.
-    pub(crate) async fn count_requeued(&self) -> Result<Vec<RetryCount>> {
+    pub(crate) async fn count_requeued(self) -> Result<Vec<RetryCount>> {
         self.rows_of(&texts::count_requeued(), retry_count).await
     }
 
     /// Requeues a dead letter as `dlq requeue` does, unless it is requeued already.
-    pub(crate) async fn requeue_dead_letter(&self, id: i64) -> Result<bool> {
+    pub(crate) async fn requeue_dead_letter(self, id: i64) -> Result<bool> {
         self.change_row(&texts::requeue(id)).await
     }
 
     /// Deletes a row, unless it was requeued.
-    pub(crate) async fn delete_stored(&self, table: StoredTable, id: i64) -> Result<bool> {
+    pub(crate) async fn delete_stored(self, table: StoredTable, id: i64) -> Result<bool> {
         self.change_row(&texts::delete(table, id)).await
     }
 
     /// Replaces a body, unless it was requeued or differs from `old`.
     pub(crate) async fn replace_stored_body(
-        &self,
+        self,
         table: StoredTable,
         id: i64,
         old: &Body,
@@ -74,19 +75,19 @@ impl Broker {
         self.change_row(&texts::replace_body(table, id, old, new)).await
     }
 
-    pub(crate) async fn change_retry(&self, id: i64, change: JobChange) -> Result<bool> {
+    pub(crate) async fn change_retry(self, id: i64, change: JobChange) -> Result<bool> {
         self.change_row(&texts::change_retry(id, change)).await
     }
 
-    pub(crate) async fn change_requeued(&self, id: i64, change: JobChange) -> Result<bool> {
+    pub(crate) async fn change_requeued(self, id: i64, change: JobChange) -> Result<bool> {
         self.change_row(&texts::change_requeued(id, change)).await
     }
 
-    async fn rows_of<T>(&self, statement: &Statement<'_>, read: fn(Row) -> Result<T>) -> Result<Vec<T>> {
+    async fn rows_of<T>(self, statement: &Statement<'_>, read: fn(Row) -> Result<T>) -> Result<Vec<T>> {
         self.session().await?.execute(statement).await?.into_rows().into_iter().map(read).collect()
     }
 
-    async fn change_row(&self, statement: &Statement<'_>) -> Result<bool> {
+    async fn change_row(self, statement: &Statement<'_>) -> Result<bool> {
         let results = self.session().await?.execute(statement).await.map_err(Error::into_commit_outcome)?;
         Ok(results.row_counts().iter().sum::<u64>() > 0)
     }

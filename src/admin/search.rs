@@ -1,12 +1,13 @@
 //! Searches the bodies in every place where a message can be, and records what it could not search.
 
-use super::snapshot::read::{AT_MOST, look_at};
-use super::snapshot::{Queue, Snapshot};
+use super::Admin;
+use super::statements::containing::MAX_SEARCHED_BYTES;
+pub(crate) use super::statements::search::Source;
+use super::statements::search::{search as query, sources};
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::statements::containing::MAX_SEARCHED_BYTES;
-pub(crate) use crate::client::statements::search::Source;
-use crate::client::statements::search::{search as query, sources};
+use crate::client::inspect::snapshot::read::{AT_MOST, look_at};
+use crate::client::inspect::snapshot::{Queue, Snapshot};
 use crate::client::values::{Body, ConversationHandle, FromSqlValue, Results, Row, SqlDateTime, counted};
 
 /// The most matches that are returned for one table or queue.
@@ -99,7 +100,7 @@ fn optional<T: FromSqlValue>(row: &Row, column: &str) -> Result<Option<T>> {
 }
 
 /// Searches the first `rows` of each table and queue. A place that the login may not read is a gap, and no error.
-pub(crate) async fn search(sessions: &SessionPool, text: &str, rows: i32) -> Result<Found> {
+async fn search(sessions: &SessionPool, text: &str, rows: i32) -> Result<Found> {
     if text.is_empty() || text.len() > MAX_SEARCHED_BYTES {
         return Err(Error::config(format!("the text to find must have 1 to {MAX_SEARCHED_BYTES} bytes")));
     }
@@ -201,4 +202,11 @@ fn described(source: &Source) -> String {
         Source::History => "the history",
     };
     format!("{words} ({})", source.name().replace(['[', ']'], ""))
+}
+
+impl Admin<'_> {
+    /// Finds the messages whose body contains a text, among the first `rows` of each table and queue.
+    pub(crate) async fn search(self, text: &str, rows: i32) -> Result<Found> {
+        search(self.sessions, text, rows).await
+    }
 }

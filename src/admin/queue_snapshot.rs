@@ -5,13 +5,14 @@
 
 use std::collections::hash_map::Entry;
 
-use super::read::{blocking_in, own_objects, server_and_sessions};
-use super::{
+use super::Admin;
+use crate::client::connect::SessionPool;
+use crate::client::error::Result;
+use crate::client::inspect::snapshot::read::{blocking_in, own_objects, server_and_sessions};
+use crate::client::inspect::snapshot::{
     Contents, Contract, Conversations, Database, Held, Monitor, Notification, Offer, Queue, Server, Service,
     Snapshot,
 };
-use crate::client::connect::SessionPool;
-use crate::client::error::Result;
 use crate::client::inspect::{EventNotification, QueueDetails, QueueState, ServiceState, Visible};
 use crate::client::runtime::HashMap;
 use crate::client::statements::inspect::EVENT_NOTIFICATIONS;
@@ -27,8 +28,7 @@ pub(crate) struct SessionsOfPoll {
     own_objects: HashMap<(String, Option<String>), Snapshot>,
 }
 
-/// See [`Broker::snapshot_of_queue`](crate::Broker::snapshot_of_queue).
-pub(crate) async fn with_sessions(
+async fn with_sessions(
     pool: &SessionPool,
     state: &QueueState,
     read: &mut SessionsOfPoll,
@@ -176,4 +176,15 @@ impl Snapshot {
 
 fn saturating(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
+}
+
+impl Admin<'_> {
+    /// Turns the inspected state of one queue into a snapshot, and adds the sessions that block the queue.
+    pub(crate) async fn snapshot_of_queue(
+        self,
+        state: &QueueState,
+        read: &mut SessionsOfPoll,
+    ) -> Result<Snapshot> {
+        with_sessions(self.sessions, state, read).await
+    }
 }

@@ -1,6 +1,6 @@
 //! The queries with which the activator and the scaler count the rows of a queue and check their permissions.
 
-use super::{Argument, Statement};
+use crate::client::statements::{Argument, Statement};
 use crate::client::values::{QueueLocation, QueueName};
 
 /// How many conversations [`ownership`] examines; a database may have millions.

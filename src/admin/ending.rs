@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use super::Broker;
+use super::Admin;
+use super::statements::queues::unread_counts;
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::conversation::{self, pending};
@@ -13,29 +14,29 @@ use crate::client::statements::slots::targets::announce_end;
 use crate::client::statements::{self, Scope, Statement};
 use crate::client::values::{ConversationHandle, Message, MessageKind, QueueName, ServiceName};
 
-impl Broker {
+impl Admin<'_> {
     /// Our service of a conversation; `None` if it does not exist or this login cannot see it.
-    pub(crate) async fn service_of(&self, conversation: ConversationHandle) -> Result<Option<ServiceName>> {
+    pub(crate) async fn service_of(self, conversation: ConversationHandle) -> Result<Option<ServiceName>> {
         let endpoint = pending::read_endpoint(&mut *self.session().await?, conversation).await?;
         Ok(endpoint.map(|endpoint| endpoint.spec.from))
     }
 
     /// The status of a conversation, counting only the application's messages as pending.
-    pub(crate) async fn undelivered(&self, conversation: ConversationHandle) -> Result<DeliveryStatus> {
+    pub(crate) async fn undelivered(self, conversation: ConversationHandle) -> Result<DeliveryStatus> {
         delivery_status::undelivered(&mut *self.session().await?, conversation).await
     }
 
     /// How many messages of the application are on the queue of a service, for each conversation or for one.
     /// `None` if this login may not read the queue.
     pub(crate) async fn unread_counts(
-        &self,
+        self,
         service: &ServiceName,
         only: Option<ConversationHandle>,
     ) -> Result<Option<BTreeMap<ConversationHandle, u64>>> {
         let mut session = self.session().await?;
         let reading = async {
             let queue = conversation::queue_of(&mut session, service).await?;
-            let rows = session.execute(&statements::unread_counts(&queue, only)).await?.into_rows();
+            let rows = session.execute(&unread_counts(&queue, only)).await?.into_rows();
             rows.iter()
                 .map(|row| Ok((row.get("conversation_handle")?, row.get::<i64>("unread")?.unsigned_abs())))
                 .collect::<Result<_>>()
@@ -51,7 +52,7 @@ impl Broker {
     /// Ends our side of a conversation, with an error code and text or without, unless that would
     /// delete a message of the application. Returns whether it was ended; if not, nothing has changed.
     pub(crate) async fn end_if_empty(
-        &self,
+        self,
         conversation: ConversationHandle,
         error: Option<(i32, &str)>,
     ) -> Result<bool> {
@@ -81,7 +82,7 @@ impl Broker {
     /// there is one, with the conversation as `@handle`.
     #[allow(clippy::disallowed_methods, reason = "the user has confirmed it, or nothing is deleted")]
     pub(crate) async fn end_unguarded(
-        &self,
+        self,
         handle: ConversationHandle,
         error: Option<(i32, &str)>,
         statement: Option<&str>,

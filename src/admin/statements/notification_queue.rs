@@ -1,7 +1,7 @@
 //! The texts for reading event notifications from a queue that may also hold messages of an application.
 
-use super::inspect::EVENT_NOTIFICATIONS;
-use super::{Argument, Statement};
+use crate::client::statements::inspect::EVENT_NOTIFICATIONS;
+use crate::client::statements::{Argument, Statement};
 use crate::client::values::QueueName;
 
 /// The maximum number of conversations in one survey. The next survey finds the rest.
@@ -27,7 +27,6 @@ pub(crate) fn survey<'a>(queue: &QueueName, services: &'a [String]) -> Statement
 
 /// Waits until any message is ready, and receives none. Outside a transaction the lock on its conversation
 /// group ends with the statement.
-#[cfg(feature = "scaler")]
 pub(crate) fn wait_for_message(queue: &QueueName, wait: std::time::Duration) -> String {
     format!(
         "DECLARE @group uniqueidentifier; WAITFOR (GET CONVERSATION GROUP @group FROM {}), TIMEOUT {};",

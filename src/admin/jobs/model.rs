@@ -1,15 +1,10 @@
 //! Jobs and their queues as `ssbroker jobs` and the console see them.
 
-#![cfg_attr(not(feature = "console"), allow(dead_code, reason = "only the console uses some of it"))]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::{JOB_BATCH, JobState, JobTable};
 use crate::client::error::Result;
-pub(crate) use crate::client::statements::containing::MAX_SEARCHED_BYTES;
-pub(crate) use crate::client::statements::job_control::changes::{JobChange, JobOutcome};
-pub(crate) use crate::client::statements::job_control::lists::{BodyPart, JobFilter, JobState, JobTable};
-pub(crate) use crate::client::statements::job_control::{JOB_BATCH, JobSettings};
 use crate::client::values::{Body, ConversationHandle, FromSqlValue, Row, SqlDateTime};
 
 /// A job, or the retry of an ordered message. A field is `None` if the job or its table has no such value.

@@ -3,14 +3,12 @@
 //! Reads take no locks. A change seeks each row by its id, and skips a row that another session has locked. The statements
 //! are in the folder `sql`, and the Rust files fill their placeholders and bind their parameters.
 
-#![cfg_attr(not(feature = "console"), allow(dead_code, reason = "only the console uses some of it"))]
-
 pub(crate) mod backlog;
 pub(crate) mod changes;
 pub(crate) mod lists;
 
-use super::template::template;
-use super::{Argument, Statement};
+use crate::client::statements::template::template;
+use crate::client::statements::{Argument, Statement};
 use crate::client::values::{END_OF_STREAM, MessageTypeName, SqlValue};
 
 /// The most rows that one request changes.
@@ -95,7 +93,7 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         either: text(),
     };
     let mut all = vec![
-        super::jobs::overview::failed(None, 0, 50),
+        super::later::failed_jobs(None, 0, 50),
         job_columns(),
         queue_access(queue),
         check_settings(),

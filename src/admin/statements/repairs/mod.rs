@@ -4,8 +4,8 @@
 //! changes nothing if another session has requeued or edited the row since.
 
 use super::job_control::changes::JobChange;
-use super::template::template;
-use super::{Argument, Statement};
+use crate::client::statements::template::template;
+use crate::client::statements::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
 
 /// How many bytes of a body a preview reads.
@@ -73,13 +73,13 @@ pub(crate) fn previews(table: StoredTable, ids: &[i64]) -> Statement<'static> {
 
 pub(crate) fn delete(table: StoredTable, id: i64) -> Statement<'static> {
     match table {
-        StoredTable::DeadLetters => super::discard_dead_letter(id, true),
+        StoredTable::DeadLetters => crate::client::statements::discard_dead_letter(id, true),
         StoredTable::Unsent => with_id(format!("DELETE FROM {} WHERE {};", table.name(), table.row()), id),
     }
 }
 
 pub(crate) fn requeue(id: i64) -> Statement<'static> {
-    super::dead_letters::hand_back_where(StoredTable::DeadLetters.row(), id)
+    crate::client::statements::dead_letters::hand_back_where(StoredTable::DeadLetters.row(), id)
 }
 
 /// Replaces a body that is still `old`.
@@ -96,12 +96,12 @@ pub(crate) fn replace_body<'a>(table: StoredTable, id: i64, old: &'a Body, new: 
 
 /// For each queue, the `count` of its retries and their most common error as `reason`.
 pub(crate) fn count_retries() -> Statement<'static> {
-    Statement::look(super::failures::of_retries())
+    Statement::look(crate::client::statements::failures::of_retries())
 }
 
 /// Like `count_retries`, for the requeued letters that wait in the dead-letter table.
 pub(crate) fn count_requeued() -> Statement<'static> {
-    Statement::look(super::failures::of_requeued())
+    Statement::look(crate::client::statements::failures::of_requeued())
 }
 
 /// Makes a retry due or moves it to the dead letters, unless a consumer is trying it. A retry that is already due keeps

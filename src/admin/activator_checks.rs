@@ -1,8 +1,9 @@
 //! Further queries for the activator and the scaler: the row counts of a queue, and their own permissions.
 
-use super::Broker;
+use super::Admin;
+use super::statements::activator_checks as texts;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::statements::{Statement, activator_checks as texts};
+use crate::client::statements::Statement;
 use crate::client::values::{QueueLocation, QueueName, Row};
 
 /// Whether a login may end the conversations of a queue.
@@ -23,36 +24,36 @@ pub(crate) struct Ownership {
     pub(crate) foreign_conversations: u64,
 }
 
-impl Broker {
+impl Admin<'_> {
     /// Counting the rows of a queue stops at this number.
     pub(crate) const MOST_COUNTED: u32 = 100_000;
 
     /// Counts the messages that can be received and are not locked, up to [`Self::MOST_COUNTED`].
-    pub(crate) async fn count_ready(&self, queue: &QueueLocation) -> Result<u64> {
+    pub(crate) async fn count_ready(self, queue: &QueueLocation) -> Result<u64> {
         self.count(&texts::unlocked_rows(queue, true, Self::MOST_COUNTED)).await
     }
 
     /// Counts the rows that cannot be received and are not locked, up to [`Self::MOST_COUNTED`]. These are mostly
     /// messages that `RETENTION = ON` keeps.
-    pub(crate) async fn count_retained(&self, queue: &QueueLocation) -> Result<u64> {
+    pub(crate) async fn count_retained(self, queue: &QueueLocation) -> Result<u64> {
         self.count(&texts::unlocked_rows(queue, false, Self::MOST_COUNTED)).await
     }
 
     /// Whether the login has a permission on an object; `None` if the object is missing or hidden.
-    pub(crate) async fn has_permission(&self, object: &str, permission: &str) -> Result<Option<bool>> {
+    pub(crate) async fn has_permission(self, object: &str, permission: &str) -> Result<Option<bool>> {
         let row = self.only_row(&texts::object_permission(object, permission)).await?;
         let is_granted = is_set(&row, "granted")?;
         Ok(row.get::<Option<i32>>("id")?.map(|_| is_granted))
     }
 
     /// The connection's database, and the login's user in it.
-    pub(crate) async fn database_user(&self) -> Result<(String, String)> {
+    pub(crate) async fn database_user(self) -> Result<(String, String)> {
         let row = self.only_row(&Statement::look(texts::DATABASE_USER)).await?;
         Ok((row.get("database_name")?, row.get("user_name")?))
     }
 
     /// Whether the login may end the conversations of a queue in the connection's database.
-    pub(crate) async fn ownership(&self, queue: &QueueName) -> Result<Ownership> {
+    pub(crate) async fn ownership(self, queue: &QueueName) -> Result<Ownership> {
         let user = self.only_row(&Statement::look(texts::DATABASE_USER)).await?;
         let mut ownership = Ownership {
             user: user.get("user_name")?,
@@ -77,11 +78,11 @@ impl Broker {
         Ok(ownership)
     }
 
-    async fn count(&self, statement: &Statement<'_>) -> Result<u64> {
+    async fn count(self, statement: &Statement<'_>) -> Result<u64> {
         Ok(self.only_row(statement).await?.get::<i64>("messages")?.unsigned_abs())
     }
 
-    async fn only_row(&self, statement: &Statement<'_>) -> Result<Row> {
+    async fn only_row(self, statement: &Statement<'_>) -> Result<Row> {
         let row = self.session().await?.execute(statement).await?.into_rows().pop();
         row.ok_or_else(|| Error::new(ErrorKind::Protocol, "the server returned no row"))
     }

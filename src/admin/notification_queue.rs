@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use super::Broker;
+use super::Admin;
+use super::statements::notification_queue as texts;
 use crate::client::error::Result;
 use crate::client::runtime::Instant;
-use crate::client::statements::notification_queue as texts;
 use crate::client::values::{ConversationHandle, QueueName, Row};
 
 /// The ready messages of a notification queue.
@@ -22,14 +22,10 @@ pub(crate) struct Survey {
     pub(crate) took: Duration,
 }
 
-impl Broker {
+impl Admin<'_> {
     /// Finds the event notifications for `services` and receives nothing. It needs SELECT on the queue, which RECEIVE
     /// covers.
-    pub(crate) async fn survey_notifications(
-        &self,
-        queue: &QueueName,
-        services: &[String],
-    ) -> Result<Survey> {
+    pub(crate) async fn survey_notifications(self, queue: &QueueName, services: &[String]) -> Result<Survey> {
         let mut session = self.session().await?;
         let started = Instant::now();
         let results = session.execute(&texts::survey(queue, services)).await?;
@@ -45,25 +41,24 @@ impl Broker {
 }
 
 /// Receiving over a pooled session, for a reader that has only one connection.
-#[cfg(feature = "scaler")]
 mod pooled {
-    use super::{Broker, ConversationHandle, Duration, QueueName, Result, texts};
+    use super::{Admin, ConversationHandle, Duration, QueueName, Result, texts};
     use crate::client::conversation::guard::{self, EndRule};
     use crate::client::error::ErrorKind;
     use crate::client::receive::Received;
     use crate::client::statements::{self, ReceiveSpec, Selection};
     use crate::client::values::{Message, MessageKind};
 
-    impl Broker {
+    impl Admin<'_> {
         /// Waits up to `wait` until any message is ready in a queue, and receives none.
-        pub(crate) async fn wait_for_message(&self, queue: &QueueName, wait: Duration) -> Result<()> {
+        pub(crate) async fn wait_for_message(self, queue: &QueueName, wait: Duration) -> Result<()> {
             self.session().await?.batch(&texts::wait_for_message(queue, wait)).await.map(drop)
         }
 
         /// Receives the notifications of one conversation at most once. If the server has ended the conversation, this
         /// also receives all remaining messages, because an Error message overtakes them. It then ends our side.
         pub(crate) async fn take_notifications(
-            &self,
+            self,
             queue: &QueueName,
             conversation: ConversationHandle,
         ) -> Result<Vec<Message>> {

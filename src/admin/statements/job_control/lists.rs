@@ -1,9 +1,9 @@
 //! The queries that list and count jobs. They also read the history, and the retries of ordered messages.
 
-use super::super::Statement;
 use super::super::containing::contains;
-use super::super::jobs::last_types;
-use super::super::template::template;
+use crate::client::statements::Statement;
+use crate::client::statements::jobs::last_types;
+use crate::client::statements::template::template;
 
 /// Where a job or a retry is stored. Each table has its own ids, except that a finished job keeps its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

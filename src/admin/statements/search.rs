@@ -1,9 +1,9 @@
 //! The queries of `ssbroker find`: one for each table or queue in which a message can be.
 
-use super::Statement;
 use super::containing::contains;
-use super::guard::IS_USER_MESSAGE;
-use super::template::template;
+use crate::client::statements::Statement;
+use crate::client::statements::guard::IS_USER_MESSAGE;
+use crate::client::statements::template::template;
 
 /// The most bytes of a body that are returned.
 const BODY_BYTES: i32 = 65_536;

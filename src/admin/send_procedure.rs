@@ -1,11 +1,12 @@
 //! Sending through `ssbroker.send`, whose dialogs and delayed messages outlive the sending process.
 
+use super::Admin;
+pub(crate) use super::statements::send_procedure::ProcedureCall;
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::conversation::validation::Rejections;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
-pub(crate) use crate::client::statements::send_procedure::ProcedureCall;
 use crate::client::values::OutgoingMessage;
 
 /// The error with which the procedure rejects its arguments. The transaction stays usable.
@@ -13,7 +14,7 @@ const REJECTED: u32 = 50_000;
 const NO_SUCH_PROCEDURE: u32 = 2812;
 
 /// Sends in one transaction. Each message has its own outcome.
-pub(crate) async fn send(
+async fn send(
     session: &mut Session,
     call: &ProcedureCall,
     messages: &[OutgoingMessage],
@@ -51,4 +52,23 @@ pub(crate) async fn send(
     }
     session.commit().await?;
     Ok(outcomes)
+}
+
+impl Admin<'_> {
+    /// Sends through `ssbroker.send`, in one transaction.
+    pub(crate) async fn send_by_procedure(
+        self,
+        call: &ProcedureCall,
+        messages: &[OutgoingMessage],
+    ) -> Result<Vec<SendOutcome>> {
+        send(&mut *self.session().await?, call, messages).await
+    }
+
+    /// The activation procedure of a service's queue, and the pump's rule for it as a target, as far as they are visible.
+    pub(crate) async fn procedure_and_rule(self, service: &str) -> Result<(Option<String>, Option<String>)> {
+        let statement = crate::client::statements::slots::targets::reader_of_service(service);
+        let results = self.session().await?.execute(&statement).await?;
+        let Some(row) = results.first_row() else { return Ok((None, None)) };
+        Ok((row.get("activation_procedure")?, row.get("target_rule")?))
+    }
 }

@@ -1,6 +1,6 @@
 //! The text that summarises `ssbroker.dead_letters` and `ssbroker.retries` for all queues of a database.
 
-use super::{Argument, Statement};
+use crate::client::statements::{Argument, Statement};
 use crate::client::values::quote;
 
 /// Reads each table once, and skips one that is missing or that this login may not read. Every row has a
@@ -13,7 +13,7 @@ use crate::client::values::quote;
 ///
 /// Rows in flight are locked and left out. The counts of the jobs follow, with other columns.
 ///
-/// It also [resumes the watches](super::watches::resume) of that database, whose queues would otherwise stay empty.
+/// It also [resumes the watches](crate::client::statements::watches::resume) of that database, whose queues would otherwise stay empty.
 pub(crate) fn summary(database: &str) -> Statement<'static> {
     let table = |name| format!("{}.[ssbroker].[{name}]", quote(database));
     let (dead_letters, retries) = (table("dead_letters"), table("retries"));
@@ -25,8 +25,8 @@ pub(crate) fn summary(database: &str) -> Statement<'static> {
          N'SELECT') = 1 SELECT CASE WHEN MIN(due) <= SYSUTCDATETIME() THEN 'due' ELSE 'later' END AS kind, \
          queue_name, COUNT_BIG(*) AS messages FROM {retries} WITH (READPAST, READCOMMITTEDLOCK) GROUP BY \
          queue_name; {}{}",
-        super::jobs::overview::counts_if_permitted(database),
-        super::watches::resume(Some(database))
+        crate::client::statements::jobs::overview::counts_if_permitted(database),
+        crate::client::statements::watches::resume(Some(database))
     ))
     .bind("@dead_letters", "nvarchar(400)", Argument::Value(dead_letters.into()))
     .bind("@retries", "nvarchar(400)", Argument::Value(retries.into()))

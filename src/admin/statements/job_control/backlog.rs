@@ -4,11 +4,11 @@
 
 use uuid::Uuid;
 
-use super::super::Statement;
 use super::super::containing::contains;
-use super::super::receiving::{HEADER_COLUMNS, RECEIVED_TABLE, insert_received};
-use super::super::template::template;
 use super::{JOB_BATCH, is_user_message};
+use crate::client::statements::Statement;
+use crate::client::statements::receiving::{HEADER_COLUMNS, RECEIVED_TABLE, insert_received};
+use crate::client::statements::template::template;
 use crate::client::values::{ConversationHandle, GroupMark};
 
 /// A place in which a message waits before it reaches its queue.
@@ -74,7 +74,7 @@ pub(crate) fn groups(queue: &str, last: i64) -> Statement<'static> {
 
 /// Turns a batch of the messages in these groups into jobs. Returns one row: `moved`.
 pub(crate) fn move_groups(queue: &str, groups: &[Uuid]) -> Statement<'static> {
-    let receive = template!("../jobs/sql/receive_groups.sql")
+    let receive = template!("../../../client/statements/jobs/sql/receive_groups.sql")
         .fill(&[("header_columns", HEADER_COLUMNS), ("queue", queue)]);
     Statement::new(template!("sql/move_backlog.sql").fill(&[
         ("received_table", RECEIVED_TABLE.text()),

@@ -1,10 +1,11 @@
 //! How many dead letters, retries and jobs each queue of a database has, and whether one is due for its handler.
 
-use super::snapshot::Jobs;
+use super::Admin;
+use super::statements::stored_messages as texts;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
+use crate::client::inspect::snapshot::Jobs;
 use crate::client::runtime::HashMap;
-use crate::client::statements::stored_messages as texts;
 use crate::client::values::{QueueName, Row};
 
 /// A summary of `ssbroker.dead_letters` and `ssbroker.retries` in one database. Queue names compare without
@@ -115,7 +116,7 @@ impl StoredMessages {
 }
 
 /// Summarises the tables of a database in one request. A table that is missing or not permitted is not an error.
-pub(crate) async fn read(sessions: &SessionPool, database: &str) -> Result<StoredMessages> {
+async fn read(sessions: &SessionPool, database: &str) -> Result<StoredMessages> {
     let mut session = sessions.get().await?;
     let mut stored = StoredMessages::default();
     for row in session.execute(&texts::summary(database)).await?.into_rows() {
@@ -138,13 +139,31 @@ pub(crate) async fn read(sessions: &SessionPool, database: &str) -> Result<Store
     Ok(stored)
 }
 
-/// Counts only the jobs of a database.
-#[cfg(feature = "scaler")]
-pub(crate) async fn jobs(sessions: &SessionPool, database: &str) -> Result<JobsByQueue> {
-    let statement = crate::client::statements::Statement::look(
-        crate::client::statements::jobs::overview::counts_if_permitted(database),
-    );
-    let mut jobs = JobsByQueue::default();
-    sessions.get().await?.execute(&statement).await?.into_rows().iter().try_for_each(|row| jobs.add(row))?;
-    Ok(jobs)
+impl Admin<'_> {
+    /// Summarises the dead letters and retries of a database.
+    pub(crate) async fn stored_messages(self, database: &str) -> Result<StoredMessages> {
+        read(self.sessions, database).await
+    }
+
+    /// Records that these queues of jobs have a consumer, which starts when a job is waiting.
+    pub(crate) async fn note_idle_consumers(self, database: &str, queues: &[QueueName]) -> Result<()> {
+        let statement = crate::client::statements::jobs::note_idle_consumers(database, queues);
+        self.session().await?.execute(&statement).await.map(drop)
+    }
+
+    /// Counts the jobs of a database.
+    pub(crate) async fn jobs_in(self, database: &str) -> Result<JobsByQueue> {
+        let statement = crate::client::statements::Statement::look(
+            crate::client::statements::jobs::overview::counts_if_permitted(database),
+        );
+        let mut jobs = JobsByQueue::default();
+        self.session()
+            .await?
+            .execute(&statement)
+            .await?
+            .into_rows()
+            .iter()
+            .try_for_each(|row| jobs.add(row))?;
+        Ok(jobs)
+    }
 }

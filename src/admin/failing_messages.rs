@@ -5,12 +5,12 @@
 
 use std::time::Duration;
 
-use super::dead_letters::{DeadLetters, move_first};
 use crate::client::error::Result;
 use crate::client::receive::Receive;
 use crate::client::runtime::Instant;
 use crate::client::statements::{Statement, snapshot};
 use crate::client::values::{ConversationHandle, QueueName, Row};
+use crate::client::work::dead_letters::{DeadLetters, move_first};
 
 /// The queue counts as free when no message has failed for this long. A paused consumer probes once a second.
 const QUIET_TIME: Duration = Duration::from_secs(5);
@@ -86,6 +86,7 @@ impl DeadLetters {
 }
 
 #[cfg(test)]
+#[cfg(feature = "emulator")]
 mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,22 +1,25 @@
-//! The methods of [`Broker`] with which `ssbroker jobs` and the console read and steer jobs.
+//! The methods of [`Admin`] with which `ssbroker jobs` and the console read and steer jobs.
 //!
 //! A `queue` of type `&str` is a quoted name, as the tables store it.
+
+mod model;
 
 use std::time::Duration;
 
 use uuid::Uuid;
 
-use super::Broker;
+use super::Admin;
+pub(crate) use super::statements::containing::MAX_SEARCHED_BYTES;
+pub(crate) use super::statements::job_control::changes::{JobChange, JobOutcome};
+pub(crate) use super::statements::job_control::lists::{BodyPart, JobFilter, JobState, JobTable};
+use super::statements::job_control::{self as texts, backlog, changes, lists};
+pub(crate) use super::statements::job_control::{JOB_BATCH, JobSettings};
+use crate::admin::stored_messages::jobs_of;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
-use crate::client::inspect::jobs::{
-    Activity, Backlog, BodyPart, Incoming, JOB_BATCH, Job, JobChange, JobFilter, JobGroup, JobOutcome,
-    JobSettings, JobTable, QueueAccess,
-};
 use crate::client::inspect::snapshot::Jobs;
-use crate::client::inspect::stored_messages::jobs_of;
-use crate::client::statements::job_control::{self as texts, backlog, changes, lists};
 use crate::client::statements::{Statement, jobs};
 use crate::client::values::{QueueName, Row};
+pub(crate) use model::{Activity, Backlog, Incoming, Job, JobGroup, QueueAccess};
 
 /// How often a change tries a job or a conversation group that is locked, and the pause in between.
 const LOCKED_TRIES: u32 = 10;
@@ -34,9 +37,9 @@ fn or_upgrade(error: Error, what: &str) -> Error {
     if error.kind() == ErrorKind::ObjectMissing { needs_upgrade(what) } else { error }
 }
 
-impl Broker {
+impl Admin<'_> {
     /// The table of jobs. It fails if the database has none, or if this login may not read it.
-    pub(crate) async fn job_table(&self) -> Result<JobTable> {
+    pub(crate) async fn job_table(self) -> Result<JobTable> {
         let row = self.job_row(&texts::job_columns()).await?;
         match row.get::<Option<i32>>("jobs")? {
             Some(_) => Ok(JobTable::Jobs { has_holder: row.get::<Option<i32>>("holder")?.is_some() }),
@@ -44,7 +47,7 @@ impl Broker {
         }
     }
 
-    pub(crate) async fn queue_access(&self, queue: &QueueName) -> Result<QueueAccess> {
+    pub(crate) async fn queue_access(self, queue: &QueueName) -> Result<QueueAccess> {
         let row = self.job_row(&texts::queue_access(&queue.quoted())).await?;
         let flag = |name: &str| row.get::<i32>(name).map(|flag| flag == 1);
         let (name, may_receive) = (row.get::<Option<String>>("name")?, flag("may_receive")?);
@@ -60,7 +63,7 @@ impl Broker {
 
     /// The matching jobs that follow the id `after` in the order of their table.
     pub(crate) async fn list_jobs(
-        &self,
+        self,
         (table, filter): (JobTable, &JobFilter),
         after: Option<i64>,
         limit: u32,
@@ -75,7 +78,7 @@ impl Broker {
     }
 
     /// One job with its body.
-    pub(crate) async fn job(&self, table: JobTable, id: i64) -> Result<Option<Job>> {
+    pub(crate) async fn job(self, table: JobTable, id: i64) -> Result<Option<Job>> {
         let filter = JobFilter { id: Some(id), ..JobFilter::default() };
         Ok(self.list_jobs((table, &filter), None, 1, BodyPart::Whole).await?.pop())
     }
@@ -83,7 +86,7 @@ impl Broker {
     /// Counts the matching jobs for each queue and state, and with `by_error` for each last error. It returns at most
     /// `limit` groups, the largest first.
     pub(crate) async fn group_jobs(
-        &self,
+        self,
         (table, filter): (JobTable, &JobFilter),
         by_error: bool,
         limit: u32,
@@ -96,7 +99,7 @@ impl Broker {
     }
 
     /// Changes at most [`JOB_BATCH`] jobs, and returns the outcome for each. A job that is locked gets a second.
-    pub(crate) async fn change_jobs(&self, ids: &[i64], change: JobChange) -> Result<Vec<JobOutcome>> {
+    pub(crate) async fn change_jobs(self, ids: &[i64], change: JobChange) -> Result<Vec<JobOutcome>> {
         let mut outcomes = vec![JobOutcome::Locked; ids.len()];
         for round in 0..LOCKED_TRIES {
             let open: Vec<usize> = (0..ids.len()).filter(|at| outcomes[*at] == JobOutcome::Locked).collect();
@@ -115,7 +118,7 @@ impl Broker {
     }
 
     /// Makes the ends of conversations due that waited for jobs which are gone. They would wait for up to 15 minutes.
-    pub(crate) async fn release_conversation_ends(&self, queue: &str) -> Result<()> {
+    pub(crate) async fn release_conversation_ends(self, queue: &str) -> Result<()> {
         let rows = self.job_rows(&changes::waiting_ends(queue)).await?;
         let ids = rows.iter().map(|row| row.get("id")).collect::<Result<Vec<i64>>>()?;
         for batch in ids.chunks(JOB_BATCH as usize) {
@@ -125,33 +128,33 @@ impl Broker {
     }
 
     /// The counts and the settings of each queue that has jobs, settings or the mark of a consumer.
-    pub(crate) async fn job_queues(&self) -> Result<Vec<Jobs>> {
+    pub(crate) async fn job_queues(self) -> Result<Vec<Jobs>> {
         self.job_rows(&Statement::look(jobs::overview::counts())).await?.iter().map(jobs_of).collect()
     }
 
     /// Fails if the database has no settings for jobs, or if this login may not read them.
-    pub(crate) async fn check_job_settings(&self) -> Result<()> {
+    pub(crate) async fn check_job_settings(self) -> Result<()> {
         let checked = self.job_rows(&texts::check_settings()).await;
         checked.map(drop).map_err(|error| or_upgrade(error, "settings for jobs"))
     }
 
-    pub(crate) async fn set_jobs(&self, queue: &str, settings: &JobSettings) -> Result<()> {
+    pub(crate) async fn set_jobs(self, queue: &str, settings: &JobSettings) -> Result<()> {
         self.job_rows(&texts::set_jobs(queue, settings)).await.map(drop).map_err(Error::into_commit_outcome)
     }
 
-    pub(crate) async fn job_activity(&self, queue: &str) -> Result<Activity> {
+    pub(crate) async fn job_activity(self, queue: &str) -> Result<Activity> {
         Activity::from_rows(&self.job_rows(&backlog::sample_activity(&requoted(queue)?)).await?)
     }
 
     /// Counts the messages of a queue up to the position `last`.
-    pub(crate) async fn backlog(&self, queue: &str, containing: Option<&str>, last: i64) -> Result<Backlog> {
+    pub(crate) async fn backlog(self, queue: &str, containing: Option<&str>, last: i64) -> Result<Backlog> {
         let row = self.job_row(&backlog::count(&requoted(queue)?, containing, last)).await?;
         Ok(Backlog { messages: row.get("messages")?, matches: row.get("matches")?, last: row.get("last")? })
     }
 
     /// Turns the next messages up to the position `last` into jobs, and returns how many. It returns 0 if none is left,
     /// if the next ones stay locked, or if the queue is not a paused queue of jobs.
-    pub(crate) async fn move_backlog(&self, queue: &str, last: i64) -> Result<u64> {
+    pub(crate) async fn move_backlog(self, queue: &str, last: i64) -> Result<u64> {
         let queue = requoted(queue)?;
         for _ in 0..LOCKED_TRIES {
             let rows = self.job_rows(&backlog::groups(&queue, last)).await?;
@@ -170,7 +173,7 @@ impl Broker {
     }
 
     /// Counts the matching messages that are on their way to a queue.
-    pub(crate) async fn incoming(&self, queue: &QueueAccess, containing: Option<&str>) -> Result<Incoming> {
+    pub(crate) async fn incoming(self, queue: &QueueAccess, containing: Option<&str>) -> Result<Incoming> {
         let mut incoming = Incoming { is_incomplete: !queue.sees_definitions, ..Incoming::default() };
         for place in backlog::INCOMING {
             let count = if place.is_delayed { &mut incoming.delayed } else { &mut incoming.pending };
@@ -184,11 +187,11 @@ impl Broker {
         Ok(incoming)
     }
 
-    async fn job_rows(&self, statement: &Statement<'_>) -> Result<Vec<Row>> {
+    async fn job_rows(self, statement: &Statement<'_>) -> Result<Vec<Row>> {
         Ok(self.session().await?.execute(statement).await?.into_rows())
     }
 
-    async fn job_row(&self, statement: &Statement<'_>) -> Result<Row> {
+    async fn job_row(self, statement: &Statement<'_>) -> Result<Row> {
         let row = self.job_rows(statement).await?.pop();
         row.ok_or_else(|| Error::new(ErrorKind::Protocol, "a statement about jobs returned no row"))
     }

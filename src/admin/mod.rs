@@ -1,0 +1,38 @@
+//! What the command line, the console and the activator read and change in a database, beyond the client library.
+//!
+//! The methods of [`Admin`] are in one file for each subject, and their T-SQL is in `statements`.
+
+pub(crate) mod activator_checks;
+mod ending;
+mod failing_messages;
+pub(crate) mod jobs;
+pub(crate) mod later;
+mod notification_queue;
+pub(crate) mod queue_snapshot;
+mod queues;
+pub(crate) mod repairs;
+pub(crate) mod search;
+pub(crate) mod send_procedure;
+pub(crate) mod statements;
+pub(crate) mod stored_messages;
+
+use crate::client::connect::{PooledSession, SessionPool};
+use crate::client::{Broker, Result};
+
+/// An operator's access to a database, over the connections of a [`Broker`].
+#[derive(Clone, Copy)]
+pub(crate) struct Admin<'a> {
+    sessions: &'a SessionPool,
+}
+
+impl Broker {
+    pub(crate) fn admin(&self) -> Admin<'_> {
+        Admin { sessions: self.sessions() }
+    }
+}
+
+impl Admin<'_> {
+    async fn session(self) -> Result<PooledSession> {
+        self.sessions.get().await
+    }
+}

@@ -1,0 +1,65 @@
+//! Reads the arrivals, depths and ages of queues, without receiving a message.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::Admin;
+use super::statements::queues as texts;
+use crate::client::inspect::messages::{QueuePosition, read};
+use crate::client::inspect::queue;
+use crate::client::{Message, QueueLocation, Result};
+
+impl Admin<'_> {
+    /// The messages that arrived in a queue after a position, in the order of arrival, at most `count`.
+    pub(crate) async fn arrivals(
+        self,
+        queue: &QueueLocation,
+        after: QueuePosition,
+        count: u32,
+    ) -> Result<Vec<(QueuePosition, Message)>> {
+        let mut session = self.session().await?;
+        read(session.execute(&texts::arrivals(queue, after, count)).await?)
+    }
+
+    /// Like `arrivals`, but searches only a bounded number of the queue's first messages.
+    pub(crate) async fn first_arrivals(
+        self,
+        queue: &QueueLocation,
+        after: QueuePosition,
+        count: u32,
+    ) -> Result<Vec<(QueuePosition, Message)>> {
+        read(self.session().await?.execute(&texts::first_arrivals(queue, after, count)).await?)
+    }
+
+    /// The position of the last message of a queue.
+    pub(crate) async fn last_arrival(self, queue: &QueueLocation) -> Result<QueuePosition> {
+        let mut session = self.session().await?;
+        let results = session.execute(&texts::last_arrival(queue)).await?;
+        let place =
+            results.first_row().map(|row| row.get::<Option<QueuePosition>>("queuing_order")).transpose()?;
+        Ok(place.flatten().unwrap_or(QueuePosition::MIN))
+    }
+
+    /// The depths of a database's queues by `object_id`, in one request, or in two if the login sees a `wanted` one
+    /// only with VIEW DATABASE STATE.
+    pub(crate) async fn queue_depths(self, database: &str, wanted: &[i32]) -> Result<BTreeMap<i32, u64>> {
+        let mut session = self.session().await?;
+        let mut depths = BTreeMap::new();
+        for by_state in [false, true] {
+            if wanted.iter().all(|id| depths.contains_key(id)) {
+                break;
+            }
+            for row in session.execute(&texts::depths(database, by_state)).await?.into_rows() {
+                let depth =
+                    row.get::<Option<i64>>("depth")?.map(|depth| u64::try_from(depth).unwrap_or_default());
+                depths.extend(row.get::<Option<i32>>("queue_id")?.zip(depth));
+            }
+        }
+        Ok(depths)
+    }
+
+    /// As [`QueueState::oldest`](crate::client::QueueState::oldest).
+    pub(crate) async fn oldest_message_age(self, location: &QueueLocation) -> Result<Option<Duration>> {
+        queue::oldest(&mut self.session().await?, location).await
+    }
+}

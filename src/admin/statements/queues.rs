@@ -1,0 +1,62 @@
+//! Queries for the arrivals, depths and unread messages of queues. None of them waits for an open transaction.
+
+use crate::client::statements::guard::IS_USER_MESSAGE;
+use crate::client::statements::snapshot::QUEUED_MESSAGES;
+use crate::client::statements::{Argument, RECEIVE_COLUMNS, Statement};
+use crate::client::values::{ConversationHandle, QueueLocation, QueueName, SqlValue, quote};
+
+/// The ready, unlocked messages whose `queuing_order` is above `after`, in the order of arrival.
+pub(crate) fn arrivals(location: &QueueLocation, after: i64, count: u32) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT TOP ({count}) {RECEIVE_COLUMNS}, queuing_order FROM {} WITH (READPAST, READCOMMITTEDLOCK) \
+         WHERE status = 1 AND queuing_order > @after ORDER BY queuing_order;",
+        location.quoted()
+    ))
+    .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
+}
+
+/// Like [`arrivals`], but only among the first messages that the server reads, so that its cost does not grow with the
+/// queue. No index has the order of arrival.
+pub(crate) fn first_arrivals(location: &QueueLocation, after: i64, count: u32) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT TOP ({count}) * FROM (SELECT TOP ({}) {RECEIVE_COLUMNS}, queuing_order FROM {} WITH (READPAST, \
+         READCOMMITTEDLOCK) WHERE status = 1) AS m WHERE queuing_order > @after ORDER BY queuing_order;",
+        QUEUED_MESSAGES,
+        location.quoted()
+    ))
+    .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
+}
+
+/// The `queuing_order` of the last ready message; NULL if there is none.
+pub(crate) fn last_arrival(location: &QueueLocation) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT MAX(queuing_order) AS queuing_order FROM {} WITH (READPAST, READCOMMITTEDLOCK) WHERE status = \
+         1;",
+        location.quoted()
+    ))
+}
+
+/// The depth of every queue of a database, from `sys.partitions` or from the view that needs VIEW DATABASE STATE. One
+/// row for each queue that is visible there: `queue_id` and `depth`.
+pub(crate) fn depths(database: &str, by_state: bool) -> Statement<'static> {
+    let database = quote(database);
+    let (view, rows) = if by_state { ("dm_db_partition_stats", "row_count") } else { ("partitions", "rows") };
+    Statement::look(format!(
+        "SELECT t.parent_object_id AS queue_id, SUM(p.{rows}) AS depth FROM {database}.sys.internal_tables AS t \
+         WITH (NOLOCK) JOIN {database}.sys.{view} AS p WITH (NOLOCK) ON p.object_id = t.object_id WHERE \
+         p.index_id = 1 GROUP BY t.parent_object_id;"
+    ))
+}
+
+/// How many messages of the application are on a queue, for each conversation or for one. It reads the whole
+/// queue. Rows: `conversation_handle`, `unread`.
+pub(crate) fn unread_counts(queue: &QueueName, only: Option<ConversationHandle>) -> Statement<'static> {
+    let filter = if only.is_some() { " AND conversation_handle = @handle" } else { "" };
+    let statement = Statement::look(format!(
+        "SELECT conversation_handle, COUNT_BIG(*) AS unread FROM {} WITH (NOLOCK) WHERE status = 1 AND \
+         {}{filter} GROUP BY conversation_handle;",
+        queue.quoted(),
+        IS_USER_MESSAGE
+    ));
+    only.into_iter().fold(statement, |statement, handle| statement.bind_handle("@handle", handle))
+}
