@@ -77,10 +77,11 @@ mod tests {
     /// Polls at these milliseconds, each time with one waiting conversation. Returns the times at which it may be
     /// taken.
     fn taken_at(looks: impl IntoIterator<Item = (u64, u128)>) -> Vec<u64> {
-        let (start, mut absences) = (Instant::now(), AbsentRequesters::default());
+        let start = Instant::now();
+        let mut absences = AbsentRequesters::default();
         let may_take = |(at, conversation): &(u64, u128)| {
-            let (waiting, now) =
-                ([Uuid::from_u128(*conversation).into()], start + Duration::from_millis(*at));
+            let waiting = [Uuid::from_u128(*conversation).into()];
+            let now = start + Duration::from_millis(*at);
             absences.observe(Uuid::nil().into(), &waiting, now).is_none()
         };
         looks.into_iter().filter(may_take).map(|(at, _)| at).collect()

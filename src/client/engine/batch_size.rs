@@ -161,7 +161,8 @@ mod tests {
             let mut size = BatchSize::new(MAX_MESSAGES, false);
             for _ in 0..10 {
                 let groups = size.limits().groups as usize;
-                let (count, time) = (groups * each, cost * (groups * each) as u32);
+                let count = groups * each;
+                let time = cost * (groups * each) as u32;
                 size.learn(Measured { received: count, handled: count, time, groups, ..Measured::default() });
             }
             size.limits().groups

@@ -96,11 +96,13 @@ impl EndRequest<'_> {
         if let Some(report) = self.result {
             return Ok(report);
         }
-        let (queue, rule) = (self.queue.clone(), self.rule.clone());
-        let (conversation, table) = (self.conversation, self.waiting_table);
+        let queue = self.queue.clone();
+        let rule = self.rule.clone();
+        let conversation = self.conversation;
+        let table = self.waiting_table;
         self.batch
             .on_session(move |session| {
-                Box::pin(async move { guarded_end(session, (&queue, table), conversation, &rule).await })
+                Box::pin(async move { guarded_end(session, &queue, table, conversation, &rule).await })
             })
             .await
     }

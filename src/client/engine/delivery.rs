@@ -133,9 +133,10 @@ impl MessageScope {
     }
 
     async fn perform(&self, action: Action) -> Result<Results> {
-        match self.is_job {
-            true => self.effects.perform_alone(&self.transaction, action).await,
-            false => self.effects.perform(&self.transaction, self.position, action).await,
+        if self.is_job {
+            self.effects.perform_alone(&self.transaction, action).await
+        } else {
+            self.effects.perform(&self.transaction, self.position, action).await
         }
     }
 }

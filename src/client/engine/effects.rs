@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex};
 use super::failure::is_transient;
 use super::forwarded::Forwarded;
 use super::lock;
-use super::replies::{self, Reply, Undelivered};
+use super::replies::{self, Reply, SentTogether, Undelivered};
 use crate::client::connect::Session;
 use crate::client::conversation::{self, guard::EndRule};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -142,7 +142,7 @@ impl Effects {
             let mut recorded = lock(&self.0);
             (recorded.record(position, &action), recorded.deferred.len())
         };
-        let result = self.run(transaction, (position, deferred), action).await;
+        let result = self.run(transaction, position, deferred, action).await;
         if let Some(index) = index {
             lock(&self.0).done[index].result = Some(fingerprint(&result));
         }
@@ -262,7 +262,9 @@ impl Effects {
         let (done, unrecorded) = {
             let mut recorded = lock(&self.0);
             recorded.undelivered.clear();
-            (recorded.sent, recorded.rejected, recorded.session_user) = (0, None, None);
+            recorded.sent = 0;
+            recorded.rejected = None;
+            recorded.session_user = None;
             (recorded.done.clone(), recorded.unrecorded)
         };
         if let Some(position) = unrecorded.filter(|position| *position < count) {
@@ -271,7 +273,7 @@ impl Effects {
         for Done { position, action, deferred, result } in
             done.into_iter().filter(|done| done.position < count)
         {
-            let repeated = self.run(transaction, (position, deferred), action).await;
+            let repeated = self.run(transaction, position, deferred, action).await;
             if let Some((position, error)) = self.take_rejected() {
                 return Ok(Some(NotApplied::Rejected(position, error)));
             }
@@ -308,14 +310,15 @@ impl Effects {
     async fn run(
         self: &Arc<Self>,
         transaction: &Transaction,
-        (position, deferred): (usize, usize),
+        position: usize,
+        deferred: usize,
         action: Arc<Action>,
     ) -> Result<Results> {
         let effects = Arc::clone(self);
         transaction
             .on_session(move |session| {
                 Box::pin(async move {
-                    effects.isolate(session, position, (deferred, &action)).await?;
+                    effects.isolate(session, position, deferred, &action).await?;
                     let earlier_user = lock(&effects.0).session_user.replace(position);
                     if earlier_user != Some(position) {
                         session.clear_user_state().await;
@@ -341,7 +344,8 @@ impl Effects {
         &self,
         session: &mut Session,
         position: usize,
-        (deferred, action): (usize, &Arc<Action>),
+        deferred: usize,
+        action: &Arc<Action>,
     ) -> Result<()> {
         let pending = lock(&self.0).take_shortener(deferred, action);
         if let Some(shortener) = pending {
@@ -394,9 +398,9 @@ impl Effects {
         let Some((first, _)) = replies.first() else { return Ok(()) };
         let sent = Box::pin(replies::send_together(session, &replies)).await;
         let mut recorded = lock(&self.0);
-        match sent.unwrap_or_else(|error| Err((*first, error))) {
-            Ok(undelivered) => recorded.undelivered.extend(undelivered),
-            Err((position, error)) => {
+        match sent.unwrap_or_else(|error| SentTogether::Rejected(*first, error)) {
+            SentTogether::Done(undelivered) => recorded.undelivered.extend(undelivered),
+            SentTogether::Rejected(position, error) => {
                 return Err(recorded.rejected.get_or_insert((position, error)).1.clone());
             }
         }
@@ -476,7 +480,8 @@ impl Action {
 
 /// A hash of everything that a handler can learn from a result.
 fn fingerprint(result: &Result<Results>) -> u64 {
-    let (mut hasher, mut scratch) = (DefaultHasher::new(), String::new());
+    let mut hasher = DefaultHasher::new();
+    let mut scratch = String::new();
     match result {
         Err(error) => (error.kind(), error.server_number()).hash(&mut hasher),
         Ok(results) => {

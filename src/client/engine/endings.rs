@@ -97,7 +97,9 @@ impl Endings {
         }
         if self.waiting.len() >= MAX_ENDINGS {
             let stalest = self.waiting.iter().max_by_key(|(_, waiting)| waiting.checks).map(|(key, _)| *key);
-            stalest.into_iter().for_each(|stalest| self.remove(stalest));
+            if let Some(stalest) = stalest {
+                self.remove(stalest);
+            }
         }
         self.waiting.insert(conversation, Waiting { wanted, due, checks: 0, is_reported: false });
         self.earliest = Some(self.earliest.map_or(due, |earliest| earliest.min(due)));
@@ -145,7 +147,9 @@ impl Endings {
 
     /// Makes every check due, for a consumer that is about to exit.
     pub(super) fn make_all_due(&mut self, now: Instant) {
-        self.waiting.values_mut().for_each(|waiting| waiting.due = now);
+        for waiting in self.waiting.values_mut() {
+            waiting.due = now;
+        }
         self.earliest = Some(now);
     }
 
@@ -172,7 +176,8 @@ mod tests {
 
     #[test]
     fn checks_back_off_until_the_conversation_is_ended_and_pending_messages_are_reported_once() {
-        let (mut endings, start) = (Endings::default(), Instant::now());
+        let mut endings = Endings::default();
+        let start = Instant::now();
         assert!(endings.add(handle(1), WantedEnd::by(EndRule::Requested), start));
         assert!(!endings.add(handle(1), WantedEnd::by(EndRule::PeerEnded), start));
         assert_eq!(endings.take_due(start, 9), [(handle(1), EndRule::PeerEnded)]);
@@ -185,7 +190,8 @@ mod tests {
 
     #[test]
     fn the_list_is_bounded() {
-        let (mut endings, start) = (Endings::default(), Instant::now());
+        let mut endings = Endings::default();
+        let start = Instant::now();
         for number in 0..=MAX_ENDINGS as u128 {
             endings.add(handle(number), WantedEnd::by(EndRule::IfFinished), start);
         }

@@ -33,7 +33,9 @@ impl Drop for Claim<'_> {
     fn drop(&mut self) {
         let Self(engine, firsts) = self;
         let in_flight = &mut engine.state().in_flight;
-        firsts.iter().for_each(|first| _ = in_flight.remove(first));
+        for first in firsts.iter() {
+            in_flight.remove(first);
+        }
         engine.released.notify_waiters();
     }
 }

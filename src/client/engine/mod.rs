@@ -53,8 +53,8 @@ pub use delivery::DeliveryRef;
 pub(crate) use delivery::MessageScope;
 pub(crate) use effects::Effects;
 pub(crate) use end_first::EndFirst;
+pub(crate) use failure::{Admission, Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};
 pub(crate) use failure::{Blocker, Excuse, Presumption, ways_out};
-pub(crate) use failure::{Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};
 pub use failure::{DeadLetterCause, HandlerContext, HandlerError, PoisonAction, PoisonPolicy, RetrySchedule};
 #[cfg(feature = "json")]
 pub(crate) use failure::{WITHOUT_ORDER, describe_pause};

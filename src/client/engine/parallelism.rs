@@ -64,7 +64,8 @@ mod tests {
 
     #[test]
     fn a_lasting_backlog_beside_an_idle_reader_is_reported_once() {
-        let (start, old) = (Instant::now(), 2 * BACKLOG_TIME);
+        let start = Instant::now();
+        let old = 2 * BACKLOG_TIME;
         let reports = |idle, is_full, age| {
             let mut readers = Parallelism { readers: 4, idle, ..Parallelism::default() };
             (0..5).filter(|step| readers.is_newly_capped(is_full, age, start + *step * BACKLOG_TIME)).count()

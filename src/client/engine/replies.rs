@@ -58,7 +58,8 @@ impl AcceptedReplies {
         }
         let mut kinds = lock(&self.0);
         if kinds.len() < MAX_KINDS {
-            let (service, contract) = (received.service.clone(), received.contract.clone());
+            let service = received.service.clone();
+            let contract = received.contract.clone();
             kinds.push(ReplyKind {
                 service,
                 contract,
@@ -76,7 +77,8 @@ impl AcceptedReplies {
 
 impl Reply {
     pub(super) fn to(received: &Message, message: OutgoingMessage) -> Self {
-        let (service, contract) = (received.service.clone(), received.contract.clone());
+        let service = received.service.clone();
+        let contract = received.contract.clone();
         Self { conversation: received.conversation, service, contract, message }
     }
 
@@ -98,15 +100,22 @@ impl Reply {
     }
 }
 
-/// Sends replies, each with the position of its message in the batch, in as few requests as possible. The inner
-/// error is the first reply that the server rejected.
+/// The result of sending several replies.
+pub(super) enum SentTogether {
+    /// All were sent, except those whose conversation is over.
+    Done(Vec<Undelivered>),
+    /// The server has rejected the reply to the message at this position.
+    Rejected(usize, Error),
+}
+
+/// Sends replies, each with the position of its message in the batch, in as few requests as possible.
 pub(super) async fn send_together(
     session: &mut Session,
     mut replies: &[(usize, Arc<Reply>)],
-) -> Result<Result<Vec<Undelivered>, (usize, Error)>> {
+) -> Result<SentTogether> {
     for (position, reply) in replies {
         if let Err(too_large) = conversation::check_bodies(session, [&reply.message]) {
-            return Ok(Err((*position, too_large)));
+            return Ok(SentTogether::Rejected(*position, too_large));
         }
     }
     let mut undelivered = Vec::new();
@@ -125,11 +134,11 @@ pub(super) async fn send_together(
         }
         for (error, (position, reply)) in errors {
             if is_rolled_back || !error.dialog_is_over() {
-                return Ok(Err((*position, error)));
+                return Ok(SentTogether::Rejected(*position, error));
             }
             undelivered.push(reply.keep(session, &error).await?);
         }
         replies = rest;
     }
-    Ok(Ok(undelivered))
+    Ok(SentTogether::Done(undelivered))
 }

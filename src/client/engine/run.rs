@@ -71,7 +71,9 @@ impl Engine {
     /// Runs one reader for a host, until `stop` is cancelled, the reader is idle, the host is done, or an error occurs
     /// that the host does not retry. A batch in flight is settled first.
     pub(crate) async fn run<R: Reading>(host: &mut impl Host<R>, stop: &CancellationToken) -> Result<Exit> {
-        let (mut lifecycle, mut reader, mut last_error) = (Lifecycle::new(), None::<R>, None);
+        let mut lifecycle = Lifecycle::new();
+        let mut reader = None::<R>;
+        let mut last_error = None;
         loop {
             let event = match (lifecycle.phase, &mut reader) {
                 (Phase::Closing(exit), _) => {
@@ -96,7 +98,9 @@ impl Engine {
                 }
             };
             let event = event.unwrap_or_else(|error| {
-                reader.iter().for_each(|reader| reader.engine().note_error(&error));
+                if let Some(reader) = &reader {
+                    reader.engine().note_error(&error);
+                }
                 let reaction = host.react(last_error.insert(error), lifecycle.errors);
                 Event::Failed { reaction, jitter: random_fraction() }
             });

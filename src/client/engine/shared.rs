@@ -239,11 +239,12 @@ impl Engine {
         let replies = undelivered.len() as u64;
         count_many(&self.counters.undelivered_replies, replies);
         telemetry::undelivered_replies(&self.queue, replies);
-        let fate = match first.is_kept {
-            true => "they are kept in ssbroker.unsent",
-            false => &format!(
+        let fate = if first.is_kept {
+            "they are kept in ssbroker.unsent"
+        } else {
+            &format!(
                 "they are dropped; run sql/07-sending.sql or {CREATE_TABLES} to keep such replies in ssbroker.unsent"
-            ),
+            )
         };
         tracing::warn!(
             queue = &*self.queue, conversation = %first.conversation, replies,
@@ -279,7 +280,8 @@ impl Engine {
 /// `waiting_table`.
 pub(super) async fn guarded_end(
     session: &mut Session,
-    (queue, waiting_table): (&QueueName, Option<&'static str>),
+    queue: &QueueName,
+    waiting_table: Option<&'static str>,
     conversation: ConversationHandle,
     rule: &EndRule,
 ) -> Result<EndReport> {

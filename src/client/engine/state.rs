@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::absent_requesters::AbsentRequesters;
 use super::endings::Endings;
-use super::failure::{Deferrals, FailedMessages, Outage, Probe};
+use super::failure::{Admission, Deferrals, FailedMessages, Outage, Probe};
 use super::health::Connections;
 use super::jobs::Slowdown;
 use super::parallelism::Parallelism;
@@ -71,7 +71,9 @@ impl State {
     /// The groups or conversations to try for a batch that takes this many of them.
     pub(super) fn candidates(&mut self, groups: u32, now: Instant) -> Vec<Candidate> {
         let ended: Vec<_> = std::iter::from_fn(|| self.deferrals.take_ended(now)).collect();
-        ended.into_iter().rev().for_each(|unit| self.listing.push_front(unit));
+        for unit in ended.into_iter().rev() {
+            self.listing.push_front(unit);
+        }
         let count = groups as usize + SPARE_CANDIDATES;
         if !self.is_paused() {
             return self.listing.first(count);
@@ -113,7 +115,8 @@ impl State {
     pub(super) fn admit_work_item(&mut self, now: Instant) -> Result<ItemOrder, Instant> {
         let Some(probes) = self.outage.next_probes() else { return Ok(ItemOrder::Oldest) };
         // The rarer probe goes first, because the caller cannot say that no untried item is left.
-        match probes.into_iter().rev().find(|(probe, _)| self.outage.admit(*probe, now).is_ok()) {
+        match probes.into_iter().rev().find(|(probe, _)| self.outage.admit(*probe, now) == Admission::AsProbe)
+        {
             Some((Probe::Failed, _)) => Ok(ItemOrder::LongestDue),
             Some((Probe::Untried { is_newest }, _)) => Ok(ItemOrder::Untried { is_newest }),
             None => Err(probes[0].1.min(probes[1].1)),

@@ -1,7 +1,7 @@
 //! What an error means around a failover: whether its connection is still usable, whether a commit may have
 //! happened, and whether connecting again can help.
 
-use super::{Advice, Error, ErrorKind, ServerError};
+use super::{Advice, Detail, Error, ErrorKind, ServerError};
 
 impl Error {
     /// Whether the connection no longer leads to the writable copy of the database.
@@ -11,7 +11,9 @@ impl Error {
 
     /// Whether a request reached an old primary and had no effect, so that a new connection can repeat it.
     pub(crate) fn is_rejected_by_old_primary(&self) -> bool {
-        self.is_failover() && self.kind() != ErrorKind::CommitUnknown && !self.inner.may_connect_later
+        self.is_failover()
+            && self.kind() != ErrorKind::CommitUnknown
+            && self.inner.detail != Some(Detail::MayConnectLater)
     }
 
     /// Classifies the error of a request that commits. If the response was lost or the server ended the session, the
@@ -48,7 +50,7 @@ impl Error {
 
     /// Makes the error of an attempt to connect retryable, whatever its kind.
     pub(crate) fn connecting_may_succeed_later(mut self) -> Self {
-        self.inner.may_connect_later = true;
+        self.inner.detail = Some(Detail::MayConnectLater);
         self
     }
 }

@@ -46,10 +46,17 @@ struct Inner {
     conversation: Option<ConversationHandle>,
     body: Option<Body>,
     cause: Option<Arc<dyn StdError + Send + Sync>>,
-    /// Whether a connection attempt failed for a reason that may be temporary.
-    may_connect_later: bool,
-    /// Whether an unreadable body is valid JSON, which only does not fit the type that was asked for.
-    is_other_shape: bool,
+    detail: Option<Detail>,
+}
+
+/// What the library has to know about an error beyond its public kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Detail {
+    /// A connection attempt has failed for a reason that may be temporary.
+    MayConnectLater,
+    /// An unreadable body is valid JSON, which only does not fit the type that was asked for.
+    OtherShape,
+    UnreadReplies,
 }
 
 impl Error {
@@ -65,6 +72,17 @@ impl Error {
         Self::of(error.kind(), String::new(), Some(error))
     }
 
+    /// A dialog that has ended or failed cannot be repaired until a reader has received its replies.
+    pub(crate) fn unread_replies(dialog: ConversationHandle) -> Self {
+        let mut error = Self::new(ErrorKind::Transient, format!("dialog {dialog} has unread replies"));
+        error.inner.detail = Some(Detail::UnreadReplies);
+        error
+    }
+
+    pub(crate) fn is_unread_replies(&self) -> bool {
+        self.inner.detail == Some(Detail::UnreadReplies)
+    }
+
     fn of(kind: ErrorKind, text: String, server: Option<ServerError>) -> Self {
         let shown = server.as_ref().filter(|server| server.has_printable_text() && explain(server).is_none());
         let inner = Inner {
@@ -75,8 +93,7 @@ impl Error {
             conversation: None,
             body: None,
             cause: None,
-            may_connect_later: false,
-            is_other_shape: false,
+            detail: None,
         };
         Self { inner: Box::new(inner) }
     }
@@ -101,12 +118,12 @@ impl Error {
 
     #[cfg(feature = "json")]
     pub(crate) fn with_other_shape(mut self, is_other_shape: bool) -> Self {
-        self.inner.is_other_shape = is_other_shape;
+        self.inner.detail = is_other_shape.then_some(Detail::OtherShape);
         self
     }
 
     pub(crate) fn is_other_shape(&self) -> bool {
-        self.inner.is_other_shape
+        self.inner.detail == Some(Detail::OtherShape)
     }
 
     /// The same error with a cause below it.
@@ -220,7 +237,7 @@ impl Error {
                 | ErrorKind::Connect
                 | ErrorKind::Failover
         ) || self.advice() == Some(Advice::Retry)
-            || self.inner.may_connect_later
+            || self.inner.detail == Some(Detail::MayConnectLater)
     }
 
     /// Whether the connection is gone or of no use any more, including when a commit was on its way.

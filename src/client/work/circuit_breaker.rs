@@ -4,7 +4,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use crate::client::engine::Circuit;
+use crate::client::engine::{Admission, Circuit};
 use crate::client::runtime::{HashMap, Instant};
 use crate::client::values::Backoff;
 
@@ -36,7 +36,10 @@ impl Breaker {
     /// How long messages of this type have to wait, or `None` if this message may be tried. An open breaker lets one
     /// message through after each pause.
     pub(super) fn wait(&self, message_type: &str, now: Instant) -> Option<Duration> {
-        self.with(|by_type| by_type.get_mut(message_type)?.admit(now).err()).map(|until| until - now)
+        self.with(|by_type| match by_type.get_mut(message_type)?.admit(now) {
+            Admission::NotBefore(until) => Some(until - now),
+            Admission::Free | Admission::AsProbe => None,
+        })
     }
 
     /// Records a success. Returns whether that has closed the breaker.

@@ -35,12 +35,14 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// Handles a failed commit. If the handlers left the transaction unusable and the batch had only one message, the
     /// failure is counted against that message.
     pub(super) async fn commit_failed(&mut self, error: Error) -> Result<()> {
-        let (held, handled) = (self.held, self.handled);
+        let held = self.held;
+        let handled = self.handled;
         self.not_committed();
         if error.kind() != ErrorKind::TransactionDoomed {
             let recorded = self.record_elsewhere().await;
             if error.kind() == ErrorKind::CommitUnknown {
-                (self.held, self.handled) = (held, handled);
+                self.held = held;
+                self.handled = handled;
                 // Any other error would report these messages as certainly committed.
                 return Err(error);
             }
@@ -58,8 +60,13 @@ impl<C: Consumer> BatchRun<'_, C> {
         tracing::warn!(queue = &*self.engine.queue, %error, "the work of the handlers cannot be committed");
         {
             let failed = &mut self.engine.state().failed;
-            self.messages.iter().take(1).for_each(|first| _ = failed.rolled_back(first.key()));
-            self.messages[..count].iter().for_each(|message| _ = failed.entry(message.key()));
+            if let Some(first) = self.messages.first() {
+                failed.rolled_back(first.key());
+            }
+            // A message with an entry is admitted alone.
+            for message in &self.messages[..count] {
+                failed.entry(message.key());
+            }
         }
         self.record_elsewhere().await
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::super::consumer::Consumer;
-use super::super::failure::Probe;
+use super::super::failure::{Admission, Probe};
 use super::super::parallelism::Sharing;
 use super::super::settings::Source;
 use super::super::shared::Engine;
@@ -111,18 +111,24 @@ impl<C: Consumer> BatchRun<'_, C> {
             // The long worker was admitted before it began the work.
             return self.messages.len();
         }
-        let (settings, mut state, now) = (&self.engine.settings, self.engine.state(), Instant::now());
-        let (mut count, mut probe) = (self.messages.len(), Probe::Failed);
+        let settings = &self.engine.settings;
+        let mut state = self.engine.state();
+        let now = Instant::now();
+        let mut count = self.messages.len();
+        let mut probe = Probe::Failed;
         if is_from_queue(self.selection) {
             let waiting = self.messages.iter().position(|it| state.must_wait(it, settings.unit_of(it), now));
             count = waiting.unwrap_or(count);
             probe = state.outage.probe_of(settings.unit_of(&self.messages[0]));
         }
         // Admitting a probe starts the pause before the next one, so ask only if there is a message to try.
-        match (count > 0).then(|| state.outage.admit(probe, now)) {
-            Some(Ok(false)) => count,
-            Some(Ok(true)) => 1,
-            Some(Err(_)) | None => 0,
+        if count == 0 {
+            return 0;
+        }
+        match state.outage.admit(probe, now) {
+            Admission::Free => count,
+            Admission::AsProbe => 1,
+            Admission::NotBefore(_) => 0,
         }
     }
 

@@ -26,7 +26,8 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// that sees signs of a recent rollback holds the message briefly and then reads the attempts again. Otherwise the
     /// message would pass from replica to replica until the fifth rollback disables the queue.
     pub(super) async fn learn_attempts(&mut self, batch: &mut Batch) -> Result<()> {
-        let (engine, first) = (self.engine, &self.messages[0]);
+        let engine = self.engine;
+        let first = &self.messages[0];
         let known = engine.state().failed.get(first.key()).cloned();
         if !is_from_queue(self.selection) {
             // Another replica has moved the message to this table, so this process's record from the queue is out of
@@ -52,15 +53,18 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// Returns whether the table has more attempts for a message of this conversation than this process knew of.
     async fn read_attempts_on(&mut self, batch: &mut Batch, message: &Message) -> Result<bool> {
         let rows = batch.run(statements::attempts_on(message.conversation)).await?.into_rows();
-        let (failed, mut has_learned) = (&mut self.engine.state().failed, false);
+        let failed = &mut self.engine.state().failed;
+        let mut has_learned = false;
         for row in rows {
             let key = (message.conversation, row.get("message_sequence_number")?);
             if !self.messages.iter().any(|received| received.key() == key) {
                 continue;
             }
-            let (tries, attempts) = (failed.entry(key), row.get::<i32>("attempts")?.unsigned_abs());
+            let tries = failed.entry(key);
+            let attempts = row.get::<i32>("attempts")?.unsigned_abs();
             has_learned |= attempts > tries.attempts;
-            (tries.attempts, tries.was_in_queue) = (tries.attempts.max(attempts), true);
+            tries.attempts = tries.attempts.max(attempts);
+            tries.was_in_queue = true;
             if attempts >= self.engine.settings.retries.max_attempts() && tries.verdict.is_none() {
                 let reason: Option<String> = row.get("last_reason")?;
                 tries.verdict = reason.map(|reason| (DeadLetterCause::Interrupted, reason));
@@ -107,7 +111,8 @@ impl<C: Consumer> BatchRun<'_, C> {
 
     /// Counts an attempt for each message on another connection. Returns how many messages may be handled.
     pub(super) async fn open_ledger(&mut self, mut count: usize) -> Result<usize> {
-        let (engine, first) = (self.engine, &self.messages[0]);
+        let engine = self.engine;
+        let first = &self.messages[0];
         let mut session = self.sessions.get().await?;
         while engine.state().failed.get(first.key()).is_none() {
             let tried_before = session.execute(&statements::open_ledger(&self.messages[..count])).await?;

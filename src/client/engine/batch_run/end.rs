@@ -43,15 +43,20 @@ impl<C: Consumer> BatchRun<'_, C> {
                 }
             }
         };
-        let (held, endings) = (&self.messages[..self.held], &self.engine.state().endings);
+        let held = &self.messages[..self.held];
+        let endings = &self.engine.state().endings;
         if !endings.is_empty() {
             for run in held.chunk_by(|left, right| left.conversation == right.conversation) {
                 let conversation = run[0].conversation;
-                endings.get(conversation).into_iter().for_each(|it| want(conversation, it.clone(), None));
+                if let Some(wanted) = endings.get(conversation) {
+                    want(conversation, wanted.clone(), None);
+                }
             }
         }
         for message in held {
-            WantedEnd::after(message).into_iter().for_each(|it| want(message.conversation, it, None));
+            if let Some(wanted) = WantedEnd::after(message) {
+                want(message.conversation, wanted, None);
+            }
         }
         for (position, conversation, rule) in self.effects.ends(self.with_effects()) {
             want(conversation, WantedEnd::by(rule), Some(position));
@@ -76,7 +81,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         batch: &mut Batch,
         ends: &WantedEnds,
     ) -> Result<HashMap<ConversationHandle, EndReport>> {
-        let (settings, repairs) = (&self.engine.settings, self.consumer.repairs_dialogs());
+        let settings = &self.engine.settings;
+        let repairs = self.consumer.repairs_dialogs();
         let mut results = HashMap::default();
         for rule in [EndRule::Requested, EndRule::PeerEnded] {
             let table = settings.waiting_table(&rule);
@@ -87,7 +93,8 @@ impl<C: Consumer> BatchRun<'_, C> {
             if usual.len() < 2 {
                 continue;
             }
-            let (queue, conversations) = (settings.queue.clone(), usual.clone());
+            let queue = settings.queue.clone();
+            let conversations = usual.clone();
             let endings = batch.on_session(move |session| {
                 Box::pin(
                     async move { guard::attempt_each(session, (&queue, table), &conversations, &rule).await },
@@ -105,7 +112,8 @@ impl<C: Consumer> BatchRun<'_, C> {
     }
 
     pub(super) async fn end_conversations(&mut self, batch: &mut Batch) -> Result<Option<Setback>> {
-        let (settings, ends) = (&self.engine.settings, self.wanted_ends());
+        let settings = &self.engine.settings;
+        let ends = self.wanted_ends();
         let results = self.end_together(batch, &ends).await?;
         for (conversation, (wanted, depends)) in ends {
             // Ending with an error deletes pending messages. Only the commit shows whether those that this
@@ -169,13 +177,19 @@ impl<C: Consumer> BatchRun<'_, C> {
     pub(super) async fn dead_letter_instead(&mut self, batch: &mut Batch) -> Result<()> {
         let tables = batch.run(Statement::look(statements::MESSAGE_TABLES)).await?;
         let disposal = if self.engine.note_tables(&tables)? { Disposal::DeadLetter } else { Disposal::Stop };
-        self.failure.iter_mut().for_each(|failure| failure.disposal = Some(disposal));
+        if let Some(failure) = &mut self.failure {
+            failure.disposal = Some(disposal);
+        }
         Ok(())
     }
 
     /// Removes the entries that this batch has added to the list of conversations to end.
     pub(super) fn forget_endings(&mut self) {
         let endings = &mut self.engine.state().endings;
-        self.ended.drain(..).filter(|it| it.is_new).for_each(|it| endings.remove(it.conversation));
+        for ended in self.ended.drain(..) {
+            if ended.is_new {
+                endings.remove(ended.conversation);
+            }
+        }
     }
 }

@@ -45,9 +45,10 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.note_failure(position, attempt);
         batch.check_transaction().await?;
         // Counting in advance has already shown what other processes have counted, but not when.
-        let in_table = match self.shares_delay() || (self.counts_in_table() && self.in_ledger == 0) {
-            true => Counted::read(&batch.run(statements::read_attempts(&self.messages[position])).await?)?,
-            false => Counted::default(),
+        let in_table = if self.shares_delay() || (self.counts_in_table() && self.in_ledger == 0) {
+            Counted::read(&batch.run(statements::read_attempts(&self.messages[position])).await?)?
+        } else {
+            Counted::default()
         };
         self.decide(in_table, false);
         self.choose_disposal(batch).await
@@ -74,19 +75,23 @@ impl<C: Consumer> BatchRun<'_, C> {
         let Message { conversation, sequence_number: sequence, .. } = self.messages[position];
         if attempt.kind.is_from_handler() {
             count(&self.engine.counters.failures);
-            let (queue, reason) = (&*self.engine.queue, attempt.reason.as_str());
+            let queue = &*self.engine.queue;
+            let reason = attempt.reason.as_str();
             tracing::warn!(queue, %conversation, sequence, reason, "a message failed");
         }
-        (self.undecided, self.failure) = (Some((position, attempt)), None);
+        self.undecided = Some((position, attempt));
+        self.failure = None;
     }
 
     /// Gets the verdict and remembers it, under one lock.
     pub(super) fn decide(&mut self, in_table: Counted, is_rolled_back: bool) {
         let Some((position, attempt)) = self.undecided.take() else { return };
-        let (engine, message, now) = (self.engine, &self.messages[position], Instant::now());
+        let engine = self.engine;
+        let message = &self.messages[position];
+        let now = Instant::now();
         let mut state = engine.state();
         let was_paused = state.outage.is_paused();
-        let facts = self.gather(&mut state, (message, &attempt), in_table, is_rolled_back, now);
+        let facts = self.gather(&mut state, message, &attempt, in_table, is_rolled_back, now);
         let verdict = engine.settings.retries.decide(facts, random_fraction());
         state.failed.record(
             message.key(),
@@ -113,8 +118,19 @@ impl<C: Consumer> BatchRun<'_, C> {
         });
     }
 
+    fn place(&self) -> Place {
+        if self.is_work_item() {
+            Place::Item
+        } else if self.has_own_row() {
+            Place::Row
+        } else {
+            Place::Queue
+        }
+    }
+
     fn report_pause(&self, reason: &str, is_new: bool) {
-        let (engine, queue) = (self.engine, &*self.engine.queue);
+        let engine = self.engine;
+        let queue = &*self.engine.queue;
         if is_new {
             count(&engine.counters.outages);
             telemetry::outage(queue);
@@ -133,18 +149,21 @@ impl<C: Consumer> BatchRun<'_, C> {
     fn gather(
         &self,
         state: &mut State,
-        (message, attempt): (&Message, &FailedAttempt),
+        message: &Message,
+        attempt: &FailedAttempt,
         in_table: Counted,
         is_rolled_back: bool,
         now: Instant,
     ) -> Facts {
-        let (settings, rule) = (&self.engine.settings, &self.engine.settings.retries);
+        let settings = &self.engine.settings;
+        let rule = &self.engine.settings.retries;
         let endangers_queue = is_rolled_back && is_from_queue(self.selection) && self.engine.detects_poison();
         let rollbacks = endangers_queue.then(|| state.failed.rolled_back(message.key()));
-        let is_transient = match is_rolled_back {
+        let is_transient = if is_rolled_back {
             // A handler may have hidden the deadlock behind an error of its own.
-            true => attempt.is_transient || self.effects.ends_with_transient(),
-            false => attempt.is_transient && attempt.kind == FailureKind::Error,
+            attempt.is_transient || self.effects.ends_with_transient()
+        } else {
+            attempt.is_transient && attempt.kind == FailureKind::Error
         };
         let tries = state.failed.entry(message.key());
         // Counting in advance includes this attempt, and after a rollback perhaps that of the next replica too.
@@ -154,9 +173,10 @@ impl<C: Consumer> BatchRun<'_, C> {
         let attempts = self.attempts_in_row().saturating_add(known);
         // If this process made the last attempt, it has already deferred the message. If another process did, its
         // jitter is unknown, so assume the longest delay.
-        let delay_left = match self.shares_delay() && in_table.attempts > tries.counted_here + in_advance {
-            true => rule.delay.after(attempts.saturating_sub(1), 1.0).saturating_sub(in_table.elapsed),
-            false => Duration::ZERO,
+        let delay_left = if self.shares_delay() && in_table.attempts > tries.counted_here + in_advance {
+            rule.delay.after(attempts.saturating_sub(1), 1.0).saturating_sub(in_table.elapsed)
+        } else {
+            Duration::ZERO
         };
         let mut facts = Facts {
             kind: attempt.kind,
@@ -171,11 +191,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             delay: rule.delay.after(attempts, random_fraction()),
             is_scheduled: rule.delay.is_scheduled(),
             delay_left,
-            place: match self.has_own_row() {
-                true if self.is_work_item() => Place::Item,
-                true => Place::Row,
-                false => Place::Queue,
-            },
+            place: self.place(),
             has_tables: self.engine.counts_in_table(),
             ..Facts::default()
         };
@@ -184,7 +200,8 @@ impl<C: Consumer> BatchRun<'_, C> {
             state.outage.answered();
             return facts;
         }
-        let (unit, is_new_evidence) = (settings.unit_of(message), facts.is_new_evidence());
+        let unit = settings.unit_of(message);
+        let is_new_evidence = facts.is_new_evidence();
         let subject = Subject { message: message.key(), unit, ticket: self.ticket, is_new_evidence };
         (facts.kind, facts.health) = state.outage.failed(subject, attempt, rule.outage_patience, now);
         if rule.only_waits(&facts) {

@@ -165,6 +165,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         };
         let next = plan_next(measured, self.messages);
         let ends_after_commit = self.ended.iter().any(|ended| ended.after_commit.is_some());
+        // After anything unusual the reader has to choose its next batch anew, so it takes none with the commit.
         let is_usual =
             self.held > 0 && self.failure.is_none() && self.blocked.is_none() && !ends_after_commit;
         let committed = match next.filter(|_| is_usual && self.consumer.wants_more()) {
@@ -202,7 +203,9 @@ impl<C: Consumer> BatchRun<'_, C> {
             self.effects.isolate_statements(batch.shortener(&self.messages[..admitted]));
         }
         self.ticket = self.engine.state().outage.begin();
-        let (mut failed, mut rejected, begun) = (None, None, Instant::now());
+        let mut failed = None;
+        let mut rejected = None;
+        let begun = Instant::now();
         for message in &self.messages[..admitted] {
             let is_complete = self.effects.is_complete() || self.effects.is_isolating();
             if is_complete || self.consumer.is_stopping() || self.delays_other_group(begun) {
@@ -219,6 +222,7 @@ impl<C: Consumer> BatchRun<'_, C> {
                 Ok(()) if batch.is_over() => Some(FailedAttempt::hidden_rollback()),
                 result => result.err(),
             };
+            // An action of this handler may have sent what earlier ones had deferred.
             rejected = self.effects.take_rejected();
             if failed.is_some() || rejected.is_some() {
                 break;
@@ -260,7 +264,8 @@ impl<C: Consumer> BatchRun<'_, C> {
             let _ = batch.check_transaction().await;
         }
         if let Some(kept) = self.effects.take_isolated().transpose()? {
-            (self.held, self.handled) = (kept, self.handled.min(kept));
+            self.held = kept;
+            self.handled = self.handled.min(kept);
         }
         Ok(self.held > 0)
     }
@@ -313,7 +318,10 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// The transaction was not committed, or its outcome is unknown.
     fn not_committed(&mut self) {
         self.forget_endings();
-        (self.held, self.handled, self.failure, self.blocked) = (0, 0, None, None);
+        self.held = 0;
+        self.handled = 0;
+        self.failure = None;
+        self.blocked = None;
     }
 
     async fn report(&mut self, is_unknown: bool) {

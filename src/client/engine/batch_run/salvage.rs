@@ -106,7 +106,9 @@ impl<C: Consumer> BatchRun<'_, C> {
         let sent = send_staged(&mut session, &staged, &[]).await.map_err(|not_sent| not_sent.error)?;
         if let Sent::Open(holds) = sent {
             session.commit().await?;
-            holds.into_iter().for_each(DialogHold::committed);
+            for hold in holds {
+                hold.committed();
+            }
         }
         Ok(())
     }

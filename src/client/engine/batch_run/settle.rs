@@ -39,7 +39,8 @@ impl<C: Consumer> BatchRun<'_, C> {
     pub(super) async fn choose_disposal(&mut self, batch: &mut Batch) -> Result<()> {
         let is_final = |failure: &&mut Failure| matches!(failure.verdict.decision, Decision::GiveUp(_));
         let Some(failure) = self.failure.as_mut().filter(is_final) else { return Ok(()) };
-        let (engine, message) = (self.engine, &self.messages[failure.position]);
+        let engine = self.engine;
+        let message = &self.messages[failure.position];
         let has_table = engine.note_tables(&batch.run(Statement::look(statements::MESSAGE_TABLES)).await?)?;
         failure.disposal = Some(engine.settings.retries.disposal(message, has_table));
         if engine.settings.notifies_sender && failure.disposal == Some(Disposal::DeadLetter) {
@@ -86,6 +87,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         }
         let keep = self.handled + usize::from(self.leaving().is_some());
         if keep < self.held {
+            // RECEIVE came first, so returning any message also undoes the work of all handlers.
             if !batch.keep_only(&self.messages[..keep]).await? {
                 self.held = 0;
                 return Ok(Some(Setback::ReturnFrom(0)));
@@ -96,10 +98,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         let is_undone = must_undo || keep < self.held;
         self.held = keep;
         let transaction = batch.transaction();
-        let mut not_applied = match is_undone {
-            true => self.effects.repeat(&transaction, self.handled).await?,
-            false => None,
-        };
+        let mut not_applied =
+            if is_undone { self.effects.repeat(&transaction, self.handled).await? } else { None };
         if not_applied.is_none() {
             not_applied = self.effects.send_deferred(&transaction, self.with_effects()).await?;
         }
@@ -110,6 +110,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             }
             None => {}
         }
+        // Sending locks shared dialogs, so it comes last if it can commit in the same request.
         let forwards_with_commit = self.forwards_with_commit();
         if !forwards_with_commit && let Some(setback) = self.forward(batch).await? {
             return Ok(Some(setback));
@@ -134,7 +135,9 @@ impl<C: Consumer> BatchRun<'_, C> {
 
     fn return_from(&mut self, position: usize) {
         self.handled = self.handled.min(position);
-        self.failure.iter_mut().for_each(|failure| failure.stays = true);
+        if let Some(failure) = &mut self.failure {
+            failure.stays = true;
+        }
     }
 
     /// Leaves a message on the queue because it can be neither handled nor dead-lettered. Its attempts in memory are
@@ -152,16 +155,19 @@ impl<C: Consumer> BatchRun<'_, C> {
 
     /// The statements that record the failure of a message that returns to its queue or table.
     pub(super) fn record_return(&self, failure: &Failure) -> Vec<Statement<'static>> {
-        let (message, reason) = (&self.messages[failure.position], failure.attempt.reason.as_str());
+        let message = &self.messages[failure.position];
+        let reason = failure.attempt.reason.as_str();
         let Verdict { decision, delay, is_counted, attempts, retries } = failure.verdict;
-        let in_attempts = match failure.verdict.counts_in_place() {
-            true if failure.position < self.in_ledger => Some(statements::note_reason(message, reason)),
+        let in_attempts = if !failure.verdict.counts_in_place() {
+            is_from_queue(self.selection).then(|| statements::note_uncounted(message, reason))
+        } else if failure.position < self.in_ledger {
+            // The attempt was counted in advance.
+            Some(statements::note_reason(message, reason))
+        } else if self.shares_delay() && !self.engine.detects_poison() {
             // After a rollback, the next replica may have failed with the message and counted the same attempt.
-            true if self.shares_delay() && !self.engine.detects_poison() => {
-                Some(statements::count_attempt_once(message, reason, attempts))
-            }
-            true => Some(statements::count_attempt(message, reason)),
-            false => is_from_queue(self.selection).then(|| statements::note_uncounted(message, reason)),
+            Some(statements::count_attempt_once(message, reason, attempts))
+        } else {
+            Some(statements::count_attempt(message, reason))
         };
         let in_row = match self.selection {
             Selection::DueRetries => {
@@ -185,7 +191,8 @@ impl<C: Consumer> BatchRun<'_, C> {
     async fn move_failed(&mut self, batch: &mut Batch) -> Result<()> {
         let Some(failure) = self.leaving() else { return Ok(()) };
         let Verdict { decision, delay, attempts, retries, .. } = failure.verdict;
-        let (message, reason) = (self.messages[failure.position].clone(), failure.attempt.reason.clone());
+        let message = self.messages[failure.position].clone();
+        let reason = failure.attempt.reason.clone();
         let failed = Failed { message, queue: self.engine.queue.to_string(), attempts, retries, reason };
         let statement = match (decision, failure.disposal) {
             (Decision::RetryLater, _) => statements::schedule_retry(&failed, delay),
@@ -203,8 +210,10 @@ impl<C: Consumer> BatchRun<'_, C> {
 
     /// Counts and logs what happened to the failed message.
     pub(super) fn failure_committed(&self, failure: &Failure) {
-        let (engine, queue) = (self.engine, &*self.engine.queue);
-        let (conversation, reason) = (self.messages[failure.position].conversation, &*failure.attempt.reason);
+        let engine = self.engine;
+        let queue = &*self.engine.queue;
+        let conversation = self.messages[failure.position].conversation;
+        let reason = &*failure.attempt.reason;
         let Verdict { decision, delay, attempts, .. } = failure.verdict;
         match (decision, failure.disposal) {
             (Decision::Return, _) => {

@@ -19,6 +19,15 @@ enum State {
     Open { probes: u32, next_probe: Instant },
 }
 
+/// Whether a call may start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Admission {
+    Free,
+    /// It may start, as the only call until the next pause has passed.
+    AsProbe,
+    NotBefore(Instant),
+}
+
 impl Circuit {
     pub(crate) const fn new(threshold: u32, pauses: Backoff) -> Self {
         Self { threshold, pauses, state: State::Closed { failures: 0 } }
@@ -44,15 +53,14 @@ impl Circuit {
         was_open
     }
 
-    /// Asks whether a call may start now. `Ok` says whether the call is a probe, and `Err` holds the time of the next
-    /// probe.
-    pub(crate) fn admit(&mut self, now: Instant) -> Result<bool, Instant> {
+    /// Asks whether a call may start now.
+    pub(crate) fn admit(&mut self, now: Instant) -> Admission {
         match self.state {
-            State::Closed { .. } => Ok(false),
-            State::Open { next_probe, .. } if now < next_probe => Err(next_probe),
+            State::Closed { .. } => Admission::Free,
+            State::Open { next_probe, .. } if now < next_probe => Admission::NotBefore(next_probe),
             State::Open { probes, .. } => {
                 self.state = self.open_after(probes.saturating_add(1), now);
-                Ok(true)
+                Admission::AsProbe
             }
         }
     }

@@ -212,9 +212,10 @@ impl RetryRule {
                 RetryAfter(asked) | BreakerOpen(asked) => asked,
                 _ => schedule.pause(retries, jitter),
             };
-            match schedule.is_over(facts.age, pause) {
-                true => facts.give_up(Expired, counts),
-                false => facts.move_to_retries(pause, counts),
+            if schedule.is_over(facts.age, pause) {
+                facts.give_up(Expired, counts)
+            } else {
+                facts.move_to_retries(pause, counts)
             }
         };
         let out_of_attempts =
@@ -239,11 +240,14 @@ impl RetryRule {
             (FailureKind::Error | FailureKind::TimedOut, _) if !facts.delay_left.is_zero() => {
                 facts.stay(facts.delay_left, false)
             }
-            _ if has_attempts_left && !matches!(kind, RetryAfter(_)) => match facts.is_scheduled {
-                // The position in `http.retry_schedule` follows from the attempts alone, so no retry is used up.
-                true if !facts.is_rolled_back => facts.verdict(Decision::RetryLater, delay, true),
-                _ => facts.stay(delay, true),
-            },
+            _ if has_attempts_left && !matches!(kind, RetryAfter(_)) => {
+                if facts.is_scheduled && !facts.is_rolled_back {
+                    // The position in `http.retry_schedule` follows from the attempts alone, so no retry is used up.
+                    facts.verdict(Decision::RetryLater, delay, true)
+                } else {
+                    facts.stay(delay, true)
+                }
+            }
             (_, Some(schedule)) if retries >= schedule.most() => facts.give_up(Retries, true),
             (_, Some(schedule)) => later(schedule, true),
             (_, None) => out_of_attempts,
@@ -302,9 +306,8 @@ impl Facts {
 
     /// Whether the message has to leave the queue before another rollback disables the queue.
     pub(crate) fn is_last_rollback(&self) -> bool {
-        self.rollbacks.is_some_and(|(all, own)| match self.is_transient {
-            true => own >= MAX_TRANSIENT_ROLLBACKS,
-            false => all >= MAX_ROLLBACKS,
+        self.rollbacks.is_some_and(|(all, own)| {
+            if self.is_transient { own >= MAX_TRANSIENT_ROLLBACKS } else { all >= MAX_ROLLBACKS }
         })
     }
 
@@ -312,9 +315,11 @@ impl Facts {
     /// therefore counts as an attempt, even during an outage, during a delay, or if the handler asked to wait.
     fn protecting_queue(mut self, max_attempts: u32) -> Self {
         if self.rollbacks.is_some() {
-            (self.health, self.delay_left) = (Health::Working, Duration::ZERO);
+            self.health = Health::Working;
+            self.delay_left = Duration::ZERO;
             if let FailureKind::RetryAfter(asked) = self.kind {
-                (self.kind, self.delay) = (FailureKind::Error, asked);
+                self.kind = FailureKind::Error;
+                self.delay = asked;
             }
         }
         if self.is_last_rollback() && self.is_transient {
@@ -403,7 +408,8 @@ mod tests {
 
     #[test]
     fn an_outage_counts_no_attempt_until_the_patience_has_run_out() {
-        let (policy, waits) = (PoisonPolicy::default(), (Return, 2, 0, 0));
+        let policy = PoisonPolicy::default();
+        let waits = (Return, 2, 0, 0);
         let paused = Facts { health: Health::Paused, uncounted: 9, ..failed(2) };
         assert_eq!(after(policy, paused), waits);
         assert_eq!(after(policy.with_retries(RetrySchedule::default()), paused), (RetryLater, 2, 0, 3));

@@ -82,8 +82,12 @@ mod tests {
 
     #[test]
     fn a_group_is_deferred_until_its_time_and_then_forgotten() {
-        let (mut deferrals, now, second) = (Deferrals::default(), Instant::now(), Duration::from_secs(1));
-        let (one, other, message) = (Uuid::from_u128(1), Uuid::from_u128(2), (Uuid::nil().into(), 7));
+        let mut deferrals = Deferrals::default();
+        let now = Instant::now();
+        let second = Duration::from_secs(1);
+        let one = Uuid::from_u128(1);
+        let other = Uuid::from_u128(2);
+        let message = (Uuid::nil().into(), 7);
         deferrals.defer(one, message, second, now);
         assert_eq!((deferrals.cause_of(one, now), deferrals.cause_of(other, now)), (Some(message), None));
         assert_eq!((deferrals.cause_of(one, now + second), deferrals.last_end(now + second)), (None, None));

@@ -95,7 +95,8 @@ impl FailedMessages {
             self.forget_taken_before(key);
             self.heads.insert(key.0, key.1);
         }
-        let (tries, is_transient) = (self.entry(key), facts.is_transient);
+        let tries = self.entry(key);
+        let is_transient = facts.is_transient;
         if verdict.is_counted {
             tries.counted_here = verdict.attempts;
         }
@@ -109,7 +110,8 @@ impl FailedMessages {
             Decision::GiveUp(cause) => Some((cause, reason.to_owned())),
             _ => None,
         };
-        (tries.was_in_queue, tries.was_rolled_back) = (is_in_queue, facts.is_rolled_back);
+        tries.was_in_queue = is_in_queue;
+        tries.was_rolled_back = facts.is_rolled_back;
         tries.last_failure = is_blocking.then(|| (reason.to_owned(), now));
     }
 
@@ -192,7 +194,9 @@ mod tests {
     fn the_oldest_of_too_many_messages_is_forgotten() {
         let mut failed = FailedMessages::default();
         let handle = ConversationHandle::from_uuid(uuid::Uuid::nil());
-        (0..=MAX_REMEMBERED as i64).for_each(|number| failed.entry((handle, number)).attempts = 1);
+        for number in 0..=MAX_REMEMBERED as i64 {
+            failed.entry((handle, number)).attempts = 1;
+        }
         assert_eq!(failed.tries.len(), MAX_REMEMBERED);
         assert!(failed.get((handle, 0)).is_none() && failed.get((handle, 1)).is_some());
     }

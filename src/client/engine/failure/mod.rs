@@ -24,7 +24,7 @@ pub(crate) use advice::{describe_pause, ways_out};
 pub(crate) use attempt::Presumption;
 pub(super) use attempt::is_transient;
 pub(crate) use attempt::{Excuse, FailedAttempt, call_handler};
-pub(crate) use circuit::Circuit;
+pub(crate) use circuit::{Admission, Circuit};
 pub use decision::DeadLetterCause;
 pub(crate) use decision::FailureKind;
 pub(super) use decision::{Decision, Disposal, Facts, Place, Verdict};

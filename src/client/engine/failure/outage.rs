@@ -10,7 +10,7 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::attempt::{FailedAttempt, Presumption};
-use super::circuit::Circuit;
+use super::circuit::{Admission, Circuit};
 use super::decision::FailureKind;
 use super::deferrals::LONGEST_DEFERRAL;
 use crate::client::runtime::{HashMap, HashSet, Instant};
@@ -231,14 +231,16 @@ impl Outage {
 
     fn resume(&mut self) -> bool {
         self.unexplained.clear();
-        (self.waiting_since, self.last_outage, self.quiet_from, self.reported) = (None, None, None, None);
+        self.waiting_since = None;
+        self.last_outage = None;
+        self.quiet_from = None;
+        self.reported = None;
         self.untried_probes.succeeded();
         self.failed_probes.succeeded()
     }
 
-    /// Asks whether a reader may handle messages of this kind now. `Ok` says whether it must probe with a single
-    /// message, and `Err` holds the time of the next such probe.
-    pub(crate) fn admit(&mut self, probe: Probe, now: Instant) -> Result<bool, Instant> {
+    /// Asks whether a reader may handle messages of this kind now. A probe has a single message.
+    pub(crate) fn admit(&mut self, probe: Probe, now: Instant) -> Admission {
         match probe {
             Probe::Untried { .. } => self.untried_probes.admit(now),
             Probe::Failed => self.failed_probes.admit(now),
@@ -340,7 +342,8 @@ mod tests {
     /// Runs a sequence of attempts: an uppercase letter fails and a lowercase letter succeeds. Returns the failures
     /// that are blamed on their message.
     fn blamed(presumption: Presumption, attempts: &str) -> String {
-        let (mut outage, now) = (Outage::default(), Instant::now());
+        let mut outage = Outage::default();
+        let now = Instant::now();
         let is_blamed = |letter: &char| {
             if letter.is_lowercase() {
                 succeed(&mut outage);
@@ -382,7 +385,8 @@ mod tests {
 
     #[test]
     fn a_group_is_untried_again_when_its_failed_message_has_been_taken() {
-        let (mut outage, unit) = (paused(Instant::now()), Uuid::from_u128(5));
+        let mut outage = paused(Instant::now());
+        let unit = Uuid::from_u128(5);
         assert_eq!(
             (outage.check_failed(unit, 0), outage.probe_of(unit)),
             (Some((unit.into(), 0)), Probe::Failed)
@@ -400,7 +404,8 @@ mod tests {
 
     #[test]
     fn a_success_proves_nothing_unless_it_lies_between_two_failures() {
-        let (mut outage, now) = (Outage::default(), Instant::now());
+        let mut outage = Outage::default();
+        let now = Instant::now();
         let earlier = outage.begin();
         fail_as(&mut outage, 1, NOT_FOUND, now);
         outage.succeeded(earlier);
@@ -414,7 +419,8 @@ mod tests {
 
     #[test]
     fn a_success_during_a_slow_attempt_is_not_later_than_its_failure() {
-        let (mut outage, now) = (Outage::default(), Instant::now());
+        let mut outage = Outage::default();
+        let now = Instant::now();
         let subject = begin(&mut outage, 1);
         succeed(&mut outage);
         let attempt =
@@ -425,7 +431,9 @@ mod tests {
 
     #[test]
     fn a_requeued_letter_is_not_blamed_for_what_it_did_before() {
-        let (mut outage, now, unit) = (Outage::default(), Instant::now(), Uuid::from_u128(1));
+        let mut outage = Outage::default();
+        let now = Instant::now();
+        let unit = Uuid::from_u128(1);
         fail_as(&mut outage, 1, NOT_FOUND, now);
         succeed(&mut outage);
         assert_eq!(fail_as(&mut outage, 1, NOT_FOUND, now).0, FailureKind::Error);
@@ -440,21 +448,25 @@ mod tests {
             let mut now = Instant::now();
             let mut outage = paused(now);
             for step in 0..9 {
-                let next = outage.admit(probe, now).unwrap_err();
+                let Admission::NotBefore(next) = outage.admit(probe, now) else { panic!("no pause") };
                 assert_eq!((next - now).as_millis(), longest.min(100 << step));
                 now = next;
-                assert_eq!(outage.admit(probe, now), Ok(true));
-                assert!(outage.admit(probe, now).is_err(), "a second reader has to wait");
+                assert_eq!(outage.admit(probe, now), Admission::AsProbe);
+                assert!(
+                    matches!(outage.admit(probe, now), Admission::NotBefore(_)),
+                    "a second reader has to wait"
+                );
                 fail(&mut outage, if probe == untried { 10 + step } else { 5 }, now);
             }
             assert!(succeed(&mut outage));
-            assert_eq!((outage.admit(probe, now), outage.reason()), (Ok(false), None));
+            assert_eq!((outage.admit(probe, now), outage.reason()), (Admission::Free, None));
         }
     }
 
     #[test]
     fn a_group_is_remembered_as_failed_until_its_message_leaves_the_queue() {
-        let (mut outage, unit) = (paused(Instant::now()), Uuid::from_u128(5));
+        let mut outage = paused(Instant::now());
+        let unit = Uuid::from_u128(5);
         succeed(&mut outage);
         assert_eq!(outage.probe_of(unit), Probe::Failed);
         outage.forget([((unit.into(), 0), unit)].into_iter());

@@ -98,7 +98,8 @@ impl PoisonPolicy {
     /// use [`with_retries`](Self::with_retries) for more attempts.
     #[must_use]
     pub fn new(max_attempts: u32, action: PoisonAction) -> Self {
-        let (max_attempts, outage_patience) = (max_attempts.max(1), OUTAGE_PATIENCE);
+        let max_attempts = max_attempts.max(1);
+        let outage_patience = OUTAGE_PATIENCE;
         Self { max_attempts, action, ledger: false, retries: None, retry_delay: None, outage_patience }
     }
 

@@ -31,7 +31,8 @@ impl Batch {
     /// As [`attempts_on`](Self::attempts_on). Cancelling is safe: the statement may still run, and takes effect if the
     /// batch is committed.
     pub async fn count_attempt(&mut self, message: &Message, reason: impl Into<String>) -> Result<()> {
-        let (message, reason) = (message.clone(), reason.into());
+        let message = message.clone();
+        let reason = reason.into();
         self.on_session(move |session| {
             Box::pin(
                 async move { session.execute(&statements::count_attempt(&message, &reason)).await.map(drop) },
@@ -62,7 +63,8 @@ impl Batch {
         cause: DeadLetterCause,
         reason: impl Into<String>,
     ) -> Result<()> {
-        let (queue, reason) = (self.queue().to_owned(), reason.into());
+        let queue = self.queue().to_owned();
+        let reason = reason.into();
         let failed = Failed { message, queue, attempts, retries: 0, reason };
         self.kept(move |session| {
             Box::pin(

@@ -46,7 +46,8 @@ impl Commit<'_> {
     /// `CommitUnknown` if the response was lost. After any other error nothing is committed.
     pub(super) async fn run(self, session: &mut Session) -> Result<()> {
         let Self { engine, row, effects, dead_letter, schema } = self;
-        let (message, mut completion) = (&row.message, Completion::new(row.key));
+        let message = &row.message;
+        let mut completion = Completion::new(row.key);
         let deferred = effects.map(Effects::deferred).unwrap_or_default();
         let sends: Vec<_> = deferred.iter().map(|reply| (reply.conversation, &reply.message)).collect();
         conversation::check_bodies(session, sends.iter().map(|(_, message)| *message))?;
@@ -78,7 +79,7 @@ impl Commit<'_> {
         let forwarded = forwarded.transpose().map_err(|(_, error)| error)?.unwrap_or_default();
         let staged: Vec<&Staged> = forwarded.iter().map(|(_, staged)| &**staged).collect();
         let rows = commit(session, completion, &staged).await?;
-        note_results(engine, message, wanted, (&rows, has_sent))
+        note_results(engine, message, wanted, &rows, has_sent)
     }
 }
 
@@ -124,7 +125,9 @@ async fn commit(session: &mut Session, completion: Completion, staged: &[&Staged
     let wait = conversation::longest_lock_wait(session);
     match conversation::send_and_commit(session, (&[], false), wait, Some(&completion)).await? {
         CommitAttempt::Committed(rows) => {
-            holds.into_iter().for_each(DialogHold::committed);
+            for hold in holds {
+                hold.committed();
+            }
             Ok(rows)
         }
         _ => Err(Error::new(
@@ -139,9 +142,12 @@ fn note_results(
     engine: &Engine,
     message: &Message,
     wanted: Option<WantedEnd>,
-    (rows, has_sent): (&[Row], bool),
+    rows: &[Row],
+    has_sent: bool,
 ) -> Result<()> {
-    let (conversation, mut undelivered, mut report) = (message.conversation, Vec::new(), None);
+    let conversation = message.conversation;
+    let mut undelivered = Vec::new();
+    let mut report = None;
     for row in rows {
         match row.columns().first().map(String::as_str) {
             Some("kept") => {
@@ -156,7 +162,9 @@ fn note_results(
         engine.note_shared(conversation);
         return Ok(());
     }
-    report.into_iter().for_each(|report| engine.note_ending(conversation, report));
+    if let Some(report) = report {
+        engine.note_ending(conversation, report);
+    }
     let is_only_prepared = has_sent && wanted.rule.before_error() != wanted.rule;
     if is_only_prepared || report.is_none_or(|report| report.ending != Ending::Ended) {
         engine.state().endings.add(conversation, wanted, Instant::now());

@@ -3,7 +3,7 @@
 use uuid::Uuid;
 
 use super::super::settings::Source;
-use super::listing::Candidate;
+use super::listing::{Candidate, Listed};
 use super::{Found, Reader};
 use crate::client::error::Result;
 use crate::client::runtime::Instant;
@@ -16,8 +16,8 @@ const LISTED: usize = 10_000;
 impl Reader {
     /// Receives a group that is not deferred. During a pause that is one message, as a probe.
     pub(super) async fn choose(&mut self) -> Result<Found> {
-        let (now, is_alone) =
-            (Instant::now(), matches!(self.engine.settings.source, Source::Conversation(_)));
+        let now = Instant::now();
+        let is_alone = matches!(self.engine.settings.source, Source::Conversation(_));
         if let Some(until) = self.engine.state().nothing_to_choose_until(is_alone, now) {
             return Ok(Found::Deferred(until));
         }
@@ -54,11 +54,13 @@ impl Reader {
 
     fn found_no_candidate(&mut self) -> Found {
         let state = self.engine.state();
-        let (until, (number, is_empty)) = (state.next_candidate(Instant::now()), state.listing.latest());
-        match is_empty {
-            Some(false) => Found::Deferred(until),
+        let until = state.next_candidate(Instant::now());
+        let number = state.listing.number();
+        match state.listing.latest() {
+            Listed::Messages => Found::Deferred(until),
             // Only a new listing shows that the queue is still empty.
-            Some(true) if std::mem::replace(&mut self.last_listing, number) != number => {
+            Listed::Nothing if self.last_listing != number => {
+                self.last_listing = number;
                 if self.state.expects_messages() { Found::Empty } else { Found::Nothing }
             }
             _ => Found::Later(until),
@@ -66,7 +68,8 @@ impl Reader {
     }
 
     async fn list_if_due(&self, now: Instant) -> Result<()> {
-        let (engine, settings) = (&self.engine, &self.engine.settings);
+        let engine = &self.engine;
+        let settings = &self.engine.settings;
         let (most, from_newest) = {
             let mut state = engine.state();
             let has_candidates = !state.candidates(1, now).is_empty();
@@ -75,21 +78,24 @@ impl Reader {
             }
             state.listing.begin(now);
             // During a pause, more failing groups than one listing holds must not hide the good ones behind them.
-            (LISTED + state.deferrals.len(), state.is_paused() && state.listing.latest().0.is_multiple_of(2))
+            (LISTED + state.deferrals.len(), state.is_paused() && state.listing.number().is_multiple_of(2))
         };
-        let (mut session, begun) = (self.sessions.get().await?, Instant::now());
+        let mut session = self.sessions.get().await?;
+        let begun = Instant::now();
         let statement = consuming::waiting_units(&settings.queue, settings.own_group(), (most, from_newest));
         let mut rows = session.execute(&statement).await?.into_rows();
         if from_newest {
             rows.reverse();
         }
-        let (mut state, mut units, now) = (engine.state(), Vec::with_capacity(rows.len()), Instant::now());
+        let mut state = engine.state();
+        let mut units = Vec::with_capacity(rows.len());
+        let now = Instant::now();
         for row in &rows {
             let unit: Uuid = row.get("id")?;
             units.extend((!state.is_still_deferred(unit, row.get("first_sequence")?, now)).then_some(unit));
         }
         let has_work_for_others = units.len() > 1 && !state.is_paused();
-        state.listing.replace(units, (rows.len(), most), now - begun, now);
+        state.listing.replace(units, rows.len(), most, now - begun, now);
         if has_work_for_others {
             engine.changed.notify_waiters();
         }

@@ -35,8 +35,19 @@ pub(crate) struct Listing {
     is_partial: bool,
     /// How many listings in a row have led to no batch.
     idle_listings: u32,
-    /// The number of the latest listing, and whether it found the queue empty. That is unknown while it is running.
-    latest: (u64, Option<bool>),
+    /// The number of the latest listing.
+    number: u64,
+    latest: Listed,
+}
+
+/// What a listing has found in the queue.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) enum Listed {
+    /// It has not finished.
+    #[default]
+    Unknown,
+    Nothing,
+    Messages,
 }
 
 impl Listing {
@@ -48,22 +59,26 @@ impl Listing {
     /// Records that a reader is about to list the groups, so that other readers do not.
     pub(super) fn begin(&mut self, now: Instant) {
         let pause = self.due.map_or(MAX_AGE, |(soon, latest)| (latest - soon).max(MAX_AGE));
-        (self.due, self.is_partial) = (Some((now + pause, now + pause)), false);
-        self.latest = (self.latest.0 + 1, None);
+        self.due = Some((now + pause, now + pause));
+        self.is_partial = false;
+        self.number += 1;
+        self.latest = Listed::Unknown;
     }
 
     /// Stores a new listing. `units` leaves out the deferred ones among the `rows` that the server has returned.
     pub(super) fn replace(
         &mut self,
         units: Vec<Uuid>,
-        (rows, most): (usize, usize),
+        rows: usize,
+        most: usize,
         took: Duration,
         now: Instant,
     ) {
         let pause = (took * PAUSE_FACTOR).min(LONGEST_PAUSE);
         self.due = Some((now + pause.max(POLLING.longest(self.idle_listings)), now + pause.max(MAX_AGE)));
         self.idle_listings = self.idle_listings.saturating_add(1);
-        (self.is_partial, self.latest.1) = (rows >= most, Some(rows == 0));
+        self.is_partial = rows >= most;
+        self.latest = if rows == 0 { Listed::Nothing } else { Listed::Messages };
         self.units = (0..).zip(units).collect();
     }
 
@@ -72,7 +87,11 @@ impl Listing {
         self.due.map(|(soon, _)| soon)
     }
 
-    pub(super) fn latest(&self) -> (u64, Option<bool>) {
+    pub(super) fn number(&self) -> u64 {
+        self.number
+    }
+
+    pub(super) fn latest(&self) -> Listed {
         self.latest
     }
 
@@ -150,13 +169,14 @@ mod tests {
     fn listed(units: u128, most: usize, took: Duration, now: Instant) -> Listing {
         let mut listing = Listing::default();
         listing.begin(now);
-        listing.replace((0..units).map(Uuid::from_u128).collect(), (units as usize, most), took, now);
+        listing.replace((0..units).map(Uuid::from_u128).collect(), units as usize, most, took, now);
         listing
     }
 
     #[test]
     fn a_slow_listing_is_repeated_rarely_unless_it_was_partial_and_is_used_up() {
-        let (now, took) = (Instant::now(), Duration::from_millis(300));
+        let now = Instant::now();
+        let took = Duration::from_millis(300);
         let mut listing = listed(3, 3, took, now);
         assert!(!listing.is_due(true, now + 9 * took) && listing.is_due(true, now + 10 * took));
         listing.tried(&listing.first(9), None);

@@ -83,7 +83,8 @@ impl Engine {
         &self,
         sessions: &SessionPool,
     ) -> Result<(Vec<Selection>, bool)> {
-        let (settings, is_first) = (&self.settings, !self.state().schedule.has_checked_tables);
+        let settings = &self.settings;
+        let is_first = !self.state().schedule.has_checked_tables;
         let statement = consuming::next_due(
             &settings.receive_spec(),
             is_first,
@@ -91,7 +92,8 @@ impl Engine {
             !settings.runs_jobs(),
         );
         let results = pooled_session(sessions).await?.execute(&statement).await?;
-        let (mut due, mut is_waiting) = (Vec::new(), false);
+        let mut due = Vec::new();
+        let mut is_waiting = false;
         let Some(row) = results.first_row() else { return Ok((due, is_waiting)) };
         self.state().schedule.has_checked_tables = row.get::<Option<i64>>("requeued")?.is_none();
         let tables = [
@@ -123,7 +125,8 @@ impl Engine {
                 rows.iter().map(|row| row.get("conversation_handle")).collect::<Result<_>>()?
             }
         };
-        let (endings, now) = (&mut self.state().endings, Instant::now());
+        let endings = &mut self.state().endings;
+        let now = Instant::now();
         for conversation in found {
             endings.add(conversation, WantedEnd::by(EndRule::IfFinished), now);
         }
@@ -175,7 +178,7 @@ impl Engine {
         session.begin().await?;
         session.batch(consuming::DO_NOT_WAIT_FOR_LOCKS).await?;
         let ended =
-            guarded_end(session, (&settings.queue, settings.waiting_table(rule)), conversation, rule).await;
+            guarded_end(session, &settings.queue, settings.waiting_table(rule), conversation, rule).await;
         session.batch(consuming::WAIT_FOR_LOCKS).await?;
         match ended {
             Ok(report) => session.commit().await.map(|()| self.note_ending(conversation, report)),
@@ -243,7 +246,8 @@ impl Reader {
     /// Checks conversations that were due by `now`, but soon returns to the queue. Each check takes several round
     /// trips, so on a slow network a long list would keep new messages waiting for seconds.
     async fn end_for_a_while(&self, now: Instant) -> Result<()> {
-        let (begun, mut most) = (Instant::now(), 1);
+        let begun = Instant::now();
+        let mut most = 1;
         while self.engine.state().endings.next_due().is_some_and(|due| due <= now)
             && begun.elapsed() < ENDING_TIME
         {
@@ -256,7 +260,9 @@ impl Reader {
     /// Offers the tables that have a due row to this reader. Returns whether any row waits, due or not.
     async fn check_tables(&mut self) -> Result<bool> {
         let (due, is_waiting) = self.engine.due_tables(&self.sessions).await?;
-        due.into_iter().for_each(|selection| _ = self.offer(selection));
+        for selection in due {
+            self.offer(selection);
+        }
         Ok(is_waiting)
     }
 }

@@ -91,8 +91,12 @@ impl Reader {
     /// Opens the reader's connection.
     pub(crate) async fn open(engine: Arc<Engine>, sessions: SessionPool) -> Result<Self> {
         engine.check_queue(&sessions).await?;
-        let (settings, receive) = (&engine.settings, receive(&engine, &sessions));
-        let receiver = settings.own_group().into_iter().fold(receive, Receive::owning).open().await?;
+        let settings = &engine.settings;
+        let mut receive = receive(&engine, &sessions);
+        if let Some(group) = settings.own_group() {
+            receive = receive.owning(group);
+        }
+        let receiver = receive.open().await?;
         engine.state().schedule = Schedule::default();
         engine.state().connections.add(receiver.connectivity());
         Ok(Self {
@@ -143,7 +147,8 @@ impl Reader {
             return Ok(Some(batch));
         }
         let deadline_from_now = || limit.and_then(|limit| Instant::now().checked_add(limit));
-        let (engine, mut deadline) = (Arc::clone(&self.engine), deadline_from_now());
+        let engine = Arc::clone(&self.engine);
+        let mut deadline = deadline_from_now();
         loop {
             self.do_maintenance().await;
             // Subscribing before the state is read ensures that no later change is missed by a wait.
@@ -183,7 +188,9 @@ impl Reader {
     /// dead-lettered; the messages before it are committed.
     pub(crate) async fn process(&mut self, batch: Batch, consumer: &mut impl Consumer) -> Result<()> {
         self.report_idle_readers(&batch);
-        let (selection, mut size, mut candidates) = (batch.selection(), self.size, Vec::new());
+        let selection = batch.selection();
+        let mut size = self.size;
+        let mut candidates = Vec::new();
         let plan_next = |measured: Measured, messages: &[Message]| {
             self.relist_if_full(&messages[..measured.handled]);
             size.learn(measured);
@@ -200,7 +207,8 @@ impl Reader {
         if self.engine.is_for_another_reader(&self.sessions, &batch, batch.messages()).await? {
             return batch.give_back().await;
         }
-        let (count, mut candidates) = (batch.messages().len(), Vec::new());
+        let count = batch.messages().len();
+        let mut candidates = Vec::new();
         self.relist_if_full(batch.messages());
         self.size.learn(Measured { received: count, handled: count, ..Measured::default() });
         match self
@@ -250,7 +258,8 @@ impl Reader {
 
     async fn step(&mut self, deadline: Option<Instant>, changed: Pin<&mut Notified<'_>>) -> Result<Found> {
         let situation = {
-            let (mut state, now) = (self.engine.state(), Instant::now());
+            let mut state = self.engine.state();
+            let now = Instant::now();
             Situation {
                 urgent: state.failed.take_urgent(),
                 must_choose: state.must_choose(now),
@@ -305,7 +314,8 @@ impl Reader {
 
     /// The next time at which the reader has work that does not come from its queue.
     fn next_own_work(&self) -> Option<Instant> {
-        let (state, now) = (self.engine.state(), Instant::now());
+        let state = self.engine.state();
+        let now = Instant::now();
         let offers = (self.state.has_offers() && !state.holds_offers(now)).then_some(now);
         offers.or_else(|| self.engine.next_maintenance(&state, self.state.is_idle(), now))
     }
@@ -324,7 +334,8 @@ impl Reader {
         limits: BatchLimits,
         candidates: &mut Vec<Candidate>,
     ) -> Option<NextBatch> {
-        let (mut state, now) = (self.engine.state(), Instant::now());
+        let mut state = self.engine.state();
+        let now = Instant::now();
         let has_other_work = self.state.has_offers()
             || self.engine.next_maintenance(&state, self.state.is_idle(), now).is_some_and(|due| due <= now);
         if !matches!(last, Selection::NextGroup | Selection::Listed) || has_other_work || state.is_paused() {
@@ -354,7 +365,8 @@ impl Reader {
 
     /// Keeps the last group of a full batch among the candidates, which saves listing the queue for its next batch.
     fn relist_if_full(&self, handled: &[Message]) {
-        let (mut state, is_full) = (self.engine.state(), handled.len() >= self.size.get() as usize);
+        let mut state = self.engine.state();
+        let is_full = handled.len() >= self.size.get() as usize;
         if let Some(last) = handled.last().filter(|_| is_full && state.must_choose(Instant::now())) {
             state.listing.push_back(self.engine.settings.unit_of(last));
         }
@@ -372,7 +384,8 @@ impl Reader {
 
     /// Warns once if a backlog is in too few conversation groups to occupy all readers.
     fn report_idle_readers(&self, batch: &Batch) {
-        let (messages, readers) = (batch.messages(), &mut self.engine.state().parallelism);
+        let messages = batch.messages();
+        let readers = &mut self.engine.state().parallelism;
         let Some(first) = messages.first().filter(|_| readers.readers > 1) else { return };
         if readers.is_newly_capped(messages.len() >= self.size.get() as usize, first.age(), Instant::now()) {
             tracing::warn!(
@@ -408,5 +421,8 @@ fn receive(engine: &Engine, sessions: &SessionPool) -> Receive {
     let settings = &engine.settings;
     let spec = ReceiveSpec { reports_failures: engine.reads_attempts(), ..settings.receive_spec() };
     let receive = Receive::new(sessions.clone(), Ok(settings.queue.clone())).with_spec(spec);
-    settings.statement_timeout.into_iter().fold(receive, Receive::statement_timeout)
+    match settings.statement_timeout {
+        Some(timeout) => receive.statement_timeout(timeout),
+        None => receive,
+    }
 }

@@ -139,8 +139,8 @@ mod tests {
 
     #[test]
     fn a_reader_with_an_idle_limit_waits_only_after_the_server_has_said_that_the_queue_is_empty() {
-        let (mut state, limited) =
-            (ReaderState::default(), Situation { has_idle_limit: true, ..Situation::default() });
+        let mut state = ReaderState::default();
+        let limited = Situation { has_idle_limit: true, ..Situation::default() };
         let events = [Event::Nothing, Event::Empty, Event::Nothing, Event::Doubt, Event::Empty, Event::Batch];
         let steps = events.map(|event| {
             state.handle(event);
@@ -153,7 +153,8 @@ mod tests {
 
     #[test]
     fn a_table_takes_turns_with_the_queue_until_it_is_empty() {
-        let (mut state, usual) = (ReaderState::default(), Situation::default());
+        let mut state = ReaderState::default();
+        let usual = Situation::default();
         assert!(state.offer(Selection::DueRetries) && !state.offer(Selection::DueRetries));
         for has_found in [true, true, false] {
             assert_eq!(state.next_step(usual), Step::Wait);

@@ -40,7 +40,7 @@ impl Pool {
             let sent =
                 match SharedTable::of(self, destination).filter(|_| !destination.has_dialog_per_message) {
                     Some(table) => Box::pin(table.send(messages)).await,
-                    None => self.send_in_process((destination, slot), messages).await,
+                    None => self.send_in_process(destination, slot, messages).await,
                 };
             if attempt + 1 == MAX_ATTEMPTS || !has_met_old_primary(&sent) {
                 return sent;
@@ -53,15 +53,16 @@ impl Pool {
     /// Sends messages on a dialog of this process.
     async fn send_in_process(
         &self,
-        destination: (&Destination, Option<usize>),
+        destination: &Destination,
+        slot: Option<usize>,
         messages: &[&OutgoingMessage],
     ) -> Result<Vec<SendOutcome>> {
         let mut attempt = 0;
         loop {
             let waits_for_reader = attempt + 1 < MAX_ATTEMPTS;
-            match self.send_in_slot(destination, messages, waits_for_reader).await {
+            match self.send_in_slot(destination, slot, messages, waits_for_reader).await {
                 // The reader of the replies may need the slot for the Error message behind them.
-                Err(error) if is_unread(&error) && waits_for_reader => {
+                Err(error) if error.is_unread_replies() && waits_for_reader => {
                     pause(attempt).await;
                     attempt += 1;
                 }
@@ -74,7 +75,8 @@ impl Pool {
     /// key wait for the lock on a connection outside the pool.
     async fn send_in_slot(
         &self,
-        (destination, mut preferred): (&Destination, Option<usize>),
+        destination: &Destination,
+        mut preferred: Option<usize>,
         messages: &[&OutgoingMessage],
         waits_for_reader: bool,
     ) -> Result<Vec<SendOutcome>> {
@@ -89,6 +91,7 @@ impl Pool {
                 let sharing = destination.sharing();
                 let sent =
                     SlotInUse { waits_for_reader, lock_wait, sharing, ..in_use }.send_all(messages).await;
+                // The slot may have a new dialog even if the send has failed.
                 self.state().note_slot(&lease, &spec);
                 if lock_wait == LockWait::Unlimited || !sent.as_ref().is_err_and(Error::is_lock_timeout) {
                     return Ok(sent?.outcomes);
@@ -98,6 +101,7 @@ impl Pool {
                     other_slots -= 1;
                     break;
                 }
+                // The wait has no limit, so it must not use up a connection that other destinations need.
                 session.detach()?;
                 lock_wait = LockWait::Unlimited;
             }
@@ -149,7 +153,8 @@ impl Pool {
 
     /// The error of a call that has waited too long for a slot.
     pub(super) fn exhausted(&self, route: &Route) -> Error {
-        let (to, limit) = (route.spec(&self.options).to, self.options.place_timeout);
+        let to = route.spec(&self.options).to;
+        let limit = self.options.place_timeout;
         let text = format!(
             "the dialogs to {to} stayed in use for {limit:?}: does a batch that is not decided keep one?"
         );
@@ -176,7 +181,8 @@ impl SlotInUse<'_> {
                 answer => answer?,
             };
             let again = what_to_repeat(&answer);
-            let (rolled_back, dialog) = (answer.rolled_back, answer.conversation);
+            let rolled_back = answer.rolled_back;
+            let dialog = answer.conversation;
             record(&mut outcomes, &pending, answer.outcomes);
             let lost = rolled_back && !again.is_empty();
             attempt += 1;
@@ -190,7 +196,8 @@ impl SlotInUse<'_> {
             pending = again.into_iter().map(|at| pending[at]).collect();
             // The caller can only repeat the whole call.
             if pending.len() < messages.len() {
-                (self.waits_for_reader, self.lock_wait) = (false, LockWait::Unlimited);
+                self.waits_for_reader = false;
+                self.lock_wait = LockWait::Unlimited;
             }
             match dialog {
                 _ if lost => {
@@ -268,7 +275,8 @@ impl SlotInUse<'_> {
             Some(unknown) => unknown.learn(answer)?,
             None => answer?,
         };
-        if let (Some(dialog), false) = (answer.conversation, answer.rolled_back)
+        if let Some(dialog) = answer.conversation
+            && !answer.rolled_back
             && answer.origin != Some(Origin::Finished)
         {
             self.slot.begun(dialog, Instant::now());
@@ -297,12 +305,6 @@ impl SlotInUse<'_> {
             _ => {}
         }
     }
-}
-
-/// Whether the error means that an ended or failed dialog has unread replies. It is repaired once a reader has received
-/// them.
-fn is_unread(error: &Error) -> bool {
-    error.kind() == ErrorKind::Transient && error.server().is_none()
 }
 
 /// Whether a call reached an old primary and sent nothing, so that a new connection can repeat it.

@@ -81,7 +81,8 @@ pub(crate) async fn close(pool: &Pool, selection: Selection<'_>, goal: Goal) -> 
 
 impl Closing<'_> {
     async fn run(mut self) -> Result<()> {
-        let (started, timeout) = (Instant::now(), self.pool.options.close_timeout);
+        let started = Instant::now();
+        let timeout = self.pool.options.close_timeout;
         if self.pool.options.shares_slots() && !matches!(self.selection, Selection::Idle(_)) {
             self.close_leftovers().await?;
         }
@@ -132,7 +133,8 @@ impl Closing<'_> {
 
     /// A pool that closes stops counting as running first, so that the last of several ends the dialogs.
     async fn close_leftovers(&self) -> Result<()> {
-        let (pool, only) = (self.pool, self.selection.route());
+        let pool = self.pool;
+        let only = self.selection.route();
         // This pool may have sent on any slot of the route before it forgot the route.
         if let Some(route) = only.filter(|_| pool.state().routes.has_forgotten) {
             pool.start_using(route, &pool.sessions).await?;
@@ -194,7 +196,9 @@ impl Closing<'_> {
 
     /// Closes the dialogs that are in slots, and returns those that are in them afterwards.
     async fn close_slots(&mut self) -> Result<Vec<ConversationHandle>> {
-        let (pool, only, mut remaining) = (self.pool, self.selection.route(), Vec::new());
+        let pool = self.pool;
+        let only = self.selection.route();
+        let mut remaining = Vec::new();
         if self.goal == Goal::Deliver {
             remaining.extend(pool.state().dialogs.claimed(only.map(Route::number)));
         }
@@ -222,7 +226,8 @@ impl Closing<'_> {
 
     /// Closes the dialogs that are in no slot, and counts what is pending on them and on `remaining`.
     async fn close_aside(&mut self, mut remaining: Vec<ConversationHandle>) -> Result<Undelivered> {
-        let (pool, mut left) = (self.pool, Undelivered::default());
+        let pool = self.pool;
+        let mut left = Undelivered::default();
         let is_selected = |it: &&SetAside| self.selection.includes(it) || self.selected.contains(&it.dialog);
         let aside: Vec<_> = pool.state().dialogs.all_aside().filter(is_selected).cloned().collect();
         if aside.is_empty() && remaining.is_empty() {
@@ -233,7 +238,9 @@ impl Closing<'_> {
         for SetAside { dialog, spec, standing, .. } in aside {
             let successor = self.close_one(dialog, standing, &mut Slot::default(), &spec).await?;
             let dialogs = &mut pool.state().dialogs;
-            successor.into_iter().for_each(|it| dialogs.keep_spare(it, &spec, Instant::now()));
+            if let Some(successor) = successor {
+                dialogs.keep_spare(successor, &spec, Instant::now());
+            }
             // A successor whose last message ends the stream is retiring, and is counted in the next round.
             self.has_successors |= standing == Standing::Retiring && dialogs.aside(dialog).is_none();
             remaining.extend(successor.into_iter().chain([dialog]));

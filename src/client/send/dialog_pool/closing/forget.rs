@@ -50,7 +50,8 @@ async fn check_delivery(pool: &Pool, session: &mut Session, unused: &[Unused]) -
     let mut dialogs = Vec::new();
     for each in unused {
         if pool.end_of_stream.is_some() && pool.options.shared.is_none() {
-            let (spec, known) = (each.route.spec(&pool.options), each.dialogs(&pool.state().dialogs));
+            let spec = each.route.spec(&pool.options);
+            let known = each.dialogs(&pool.state().dialogs);
             for dialog in known.into_iter().filter(|dialog| pool.state().dialogs.is_open(*dialog)) {
                 let mut slot = Slot::default();
                 let mut in_use = SlotInUse::new(pool, session, &mut slot, &spec);
@@ -81,7 +82,9 @@ impl Unused {
         if !state.routes.is_unused_since(&self.route, self.last_use) {
             return None;
         }
-        self.dialogs(&state.dialogs).into_iter().for_each(|dialog| state.dialogs.forget(dialog));
+        for dialog in self.dialogs(&state.dialogs) {
+            state.dialogs.forget(dialog);
+        }
         state.dialogs.forget_claimed(self.route.number());
         state.routes.unconfirmed += u64::from(!is_delivered);
         state.routes.forget(&self.route)

@@ -40,7 +40,8 @@ async fn send_in_turn(broker: &Broker, pool: &DialogPool, tenants: Range<usize>)
 
 /// The entries in the maps that grow with the destinations.
 fn entries(pool: &DialogPool) -> [usize; 4] {
-    let (open, present) = (pool.stats().open as usize, pool.shared.presence.entries());
+    let open = pool.stats().open as usize;
+    let present = pool.shared.presence.entries();
     let state = pool.shared.state();
     [state.routes.len(), state.dialogs.claimed(None).count(), open, present]
 }

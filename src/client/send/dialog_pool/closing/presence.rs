@@ -82,7 +82,8 @@ impl Presence {
         task.take_if(|(commands, _)| commands.is_closed());
         let (commands, _) = task.get_or_insert_with(|| {
             let (commands, receiver) = mpsc::unbounded_channel();
-            let (sessions, state) = (self.sessions.clone(), Arc::downgrade(&self.state));
+            let sessions = self.sessions.clone();
+            let state = Arc::downgrade(&self.state);
             let keeper = Keeper { sessions, state, session: None, locked: BTreeSet::new(), failures: 0 };
             (commands, AbortOnDropHandle::new(tokio::spawn(keeper.run(receiver))))
         });
@@ -138,7 +139,8 @@ impl Keeper {
             self.failures = 0;
             return;
         };
-        (self.session, self.failures) = (None, self.failures.saturating_add(1));
+        self.session = None;
+        self.failures = self.failures.saturating_add(1);
         self.locked.clear();
         tracing::debug!(%error, "the pool could not show that it is running, and tries again");
     }

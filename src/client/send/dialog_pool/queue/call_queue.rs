@@ -82,7 +82,8 @@ pub(crate) async fn admit(
     destination: &Destination,
     messages: &[OutgoingMessage],
 ) -> Result<Admission> {
-    let (queue, width) = (pool.state().routes.queue(&destination.route), pool.options.slots());
+    let queue = pool.state().routes.queue(&destination.route);
+    let width = pool.options.slots();
     // A single dialog keeps all calls in order, with or without a key.
     let slot = destination.order_key().map(|key| slot_of_key(key, width)).or((width == 1).then_some(0));
     let largest = pool.sessions.options().max_body.unwrap_or(usize::MAX).min(MAX_SHARED_BODY);
@@ -97,8 +98,13 @@ impl CallQueue {
     pub(crate) fn new(route: Route, width: usize) -> Self {
         let state =
             QueueState { calls: WaitingCalls::new(width, random_below(width)), tasks: 0, slow_tasks: 0 };
-        let (room, (entrance, changed)) = (Arc::new(Semaphore::new(MAX_WAITING_BYTES)), Default::default());
-        Self { route, state: Mutex::new(state), entrance, room, changed }
+        Self {
+            route,
+            state: Mutex::new(state),
+            entrance: tokio::sync::Mutex::default(),
+            room: Arc::new(Semaphore::new(MAX_WAITING_BYTES)),
+            changed: Notify::new(),
+        }
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, QueueState> {
@@ -121,7 +127,7 @@ impl CallQueue {
         let mut timeout = std::pin::pin!(tokio::time::sleep(pool.options.place_timeout));
         // Tokio's cooperative scheduling could otherwise let a later call of the same task go first.
         let enqueue =
-            tokio::task::unconstrained(self.enqueue(pool, (slot, timeout.deadline()), message, answer));
+            tokio::task::unconstrained(self.enqueue(pool, slot, timeout.deadline(), message, answer));
         let ticket = tokio::select! {
             biased;
             ticket = enqueue => ticket?,
@@ -130,10 +136,8 @@ impl CallQueue {
         let admitted = tokio::select! {
             biased;
             admitted = &mut admission => admitted,
-            () = timeout => match ticket.withdraw() {
-                true => return Err(pool.exhausted(&self.route)),
-                false => admission.await,
-            },
+            // A call that cannot be withdrawn is already in a request, so only its answer says whether it was sent.
+            () = timeout => if ticket.withdraw() { return Err(pool.exhausted(&self.route)) } else { admission.await },
         };
         admitted.unwrap_or_else(|_dropped| Err(task_stopped()))
     }
@@ -141,7 +145,8 @@ impl CallQueue {
     async fn enqueue(
         self: &Arc<Self>,
         pool: &Arc<Pool>,
-        (slot, deadline): (Option<usize>, Instant),
+        slot: Option<usize>,
+        deadline: Instant,
         message: Option<&OutgoingMessage>,
         answer: oneshot::Sender<Result<Admission>>,
     ) -> Result<Ticket<'_>> {

@@ -73,7 +73,8 @@ impl QueueTask {
             let answers = self.send(&mut session, calls, leases).await;
             drop(session);
             self.queue.state().calls.end_request(&std::mem::take(&mut self.slots));
-            let (answered, waiting) = (answers.len(), || self.queue.state().calls.len());
+            let answered = answers.len();
+            let waiting = || self.queue.state().calls.len();
             let expected = answered + waiting();
             for (answer, outcome) in answers {
                 let _ = answer.send(Ok(Admission::Shared(outcome.at(0))));
@@ -177,7 +178,9 @@ impl QueueTask {
             Ok(Some(answer)) if !answer.rolled_back => answer.outcomes,
             // Nothing was sent. Each call retries by itself to find out whether it caused the error.
             Ok(_) => {
-                calls.into_iter().for_each(|(number, _, call)| self.put_back(number, alone(call)));
+                for (number, _, call) in calls {
+                    self.put_back(number, alone(call));
+                }
                 return Vec::new();
             }
             Err(error) => {
@@ -185,10 +188,14 @@ impl QueueTask {
                 return Vec::new();
             }
         };
-        let (mut answers, mut unusable_slot, now) = (Vec::with_capacity(calls.len()), None, Instant::now());
+        let mut answers = Vec::with_capacity(calls.len());
+        let mut unusable_slot = None;
+        let now = Instant::now();
         for ((number, slot, call), outcome) in calls.into_iter().zip(outcomes) {
             if outcome.error().is_some_and(Error::is_lock_timeout) {
-                leases[slot].iter_mut().for_each(|lease| lease.note_locked(now));
+                if let Some(lease) = &mut leases[slot] {
+                    lease.note_locked(now);
+                }
                 self.put_back(number, call);
             } else if !outcome.error().is_some_and(is_fault_of_dialog) {
                 if let Some(lease) = leases[slot].as_mut().filter(|_| outcome.is_sent()) {
@@ -202,7 +209,9 @@ impl QueueTask {
             }
         }
         let dialogs = &mut self.pool.state().dialogs;
-        answers.iter().for_each(|_| dialogs.reused());
+        for _ in &answers {
+            dialogs.reused();
+        }
         answers
     }
 

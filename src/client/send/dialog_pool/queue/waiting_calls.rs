@@ -114,7 +114,9 @@ impl<T> WaitingCalls<T> {
 
     /// Frees the slots of a shared request. Put its unsent calls back first, so that no later call overtakes them.
     pub(crate) fn end_request(&mut self, slots: &[usize]) {
-        slots.iter().for_each(|slot| self.in_flight[*slot] = 0);
+        for slot in slots.iter() {
+            self.in_flight[*slot] = 0;
+        }
     }
 
     /// How many shared requests the calls that wait or are in flight are worth.
@@ -145,7 +147,8 @@ impl<T> WaitingCalls<T> {
     /// Removes the calls that go next. `slots` has the state of each slot, and `connections` is how many requests
     /// could be in flight with this one.
     pub(crate) fn next_round(&mut self, slots: &[SlotState], connections: usize) -> Round<T> {
-        let (width, in_flight) = (slots.len(), self.in_flight.iter().sum::<usize>());
+        let width = slots.len();
+        let in_flight = self.in_flight.iter().sum::<usize>();
         let without_key = self.calls.values().filter(|call| call.slot.is_none()).count();
         let requests = self.wanted_requests().min(connections).max(1);
         let if_free = |slot: usize| (self.turns[slot] + self.in_flight[slot] == 0).then_some(slots[slot]);
@@ -182,7 +185,9 @@ impl<T> WaitingCalls<T> {
                 }
                 (Choice::Turn(slot), Some(call)) => {
                     self.start_turn(slot);
-                    slot.into_iter().for_each(|slot| self.is_opening[slot] = call.slot.is_none());
+                    if let Some(slot) = slot {
+                        self.is_opening[slot] = call.slot.is_none();
+                    }
                     round.turns.push(Call { slot, ..call });
                 }
                 _ => {}
@@ -200,7 +205,9 @@ impl<T> WaitingCalls<T> {
 
     fn start_turn(&mut self, slot: Option<usize>) {
         self.all_turns += 1;
-        slot.into_iter().for_each(|slot| self.turns[slot] += 1);
+        if let Some(slot) = slot {
+            self.turns[slot] += 1;
+        }
     }
 }
 
@@ -246,7 +253,8 @@ impl Plan {
                 self.slots[slot] = Some(SlotState::Ready(room.after(bytes)));
                 self.slots_left -= usize::from(self.shares[slot] == 0);
                 self.shares[slot] += 1;
-                (self.messages, self.bytes) = (self.messages + 1, self.bytes + bytes);
+                self.messages += 1;
+                self.bytes += bytes;
                 Choice::Share(slot)
             }
             _ if self.shares[slot] > 0 => Choice::Wait,
@@ -264,7 +272,8 @@ impl Plan {
     /// Slots without a dialog come first, so that a burst reaches them all. A slot that another caller uses is waited
     /// for only if no other can be used.
     fn any_slot(&mut self) -> Option<usize> {
-        let (width, first) = (self.slots.len(), self.next_slot);
+        let width = self.slots.len();
+        let first = self.next_slot;
         let mut in_turn = (0..width).map(|step| (first + step) % width);
         if let Some(slot) = in_turn.clone().find(|slot| self.slots[*slot] == Some(SlotState::NeedsDialog)) {
             return Some(slot);
@@ -373,7 +382,8 @@ mod tests {
         ] {
             for has_keys in [false, true] {
                 let all: Vec<_> = (0..count).map(|at| (has_keys.then_some(at % 16), Some(9))).collect();
-                let (mut calls, mut slots) = (waiting(16, &all), Vec::new());
+                let mut calls = waiting(16, &all);
+                let mut slots = Vec::new();
                 for size in &sizes {
                     let round = calls.next_round(&[READY; 16], connections);
                     assert_eq!(round.shared.len(), *size);

@@ -114,9 +114,10 @@ impl Pool {
         for Leftover { dialog, spec, state, .. } in leftovers.into_iter().take(MAX_CLEANED) {
             let mut slot = Slot::default();
             let mut in_use = SlotInUse::new(self, session, &mut slot, &spec);
-            match state.is_finished() {
-                true => in_use.replace(dialog).await?,
-                false => _ = in_use.end_if_delivered(dialog).await?,
+            if state.is_finished() {
+                in_use.replace(dialog).await?
+            } else {
+                _ = in_use.end_if_delivered(dialog).await?
             }
             // If the dialog stays open, this pool is not responsible for closing it.
             self.state().dialogs.disown(dialog);

@@ -80,11 +80,14 @@ impl DialogPool {
             Some((lease, spec)) => (lease, Some(spec)),
             None => (None, self.shared.state().dialogs.aside(dialog).map(|aside| aside.spec.clone())),
         };
-        let (pool, queue, has_slot) = (Arc::clone(&self.shared), batch.queue_name().clone(), lease.is_some());
+        let pool = Arc::clone(&self.shared);
+        let queue = batch.queue_name().clone();
+        let has_slot = lease.is_some();
         let repaired = batch.on_session(move |session| {
             Box::pin(async move { end_received(&pool, session, &queue, dialog, spec, cause, has_slot).await })
         });
-        let (repaired, pool) = (repaired.await?, Arc::clone(&self.shared));
+        let repaired = repaired.await?;
+        let pool = Arc::clone(&self.shared);
         Ok(match repaired {
             Repaired::Unchanged(repair) => repair,
             Repaired::Stuck(cause, why, spec) => {
@@ -139,7 +142,8 @@ struct Reservation {
 impl Reservation {
     fn keep(&self, lease: Option<Lease>) {
         if let Some(in_slot) = self.pool.state().dialogs.in_slot(self.dialog) {
-            (in_slot.is_wanted, in_slot.reserved) = (lease.is_some(), lease);
+            in_slot.is_wanted = lease.is_some();
+            in_slot.reserved = lease;
         }
     }
 }

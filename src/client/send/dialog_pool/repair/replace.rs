@@ -104,7 +104,7 @@ impl SlotInUse<'_> {
             Replaced::Gone => self.vacate(dialog, &EndedDialog::default()),
             Replaced::Ended(ended) => self.vacate(dialog, &ended),
             Replaced::Unread(_) if self.waits_for_reader && self.has_pending(dialog).await? => {
-                return Err(Error::new(ErrorKind::Transient, format!("dialog {dialog} has unread replies")));
+                return Err(Error::unread_replies(dialog));
             }
             Replaced::Unread(cause) => {
                 self.leave_behind();
@@ -179,7 +179,9 @@ impl SlotInUse<'_> {
 
     async fn take_cause_and_end(&mut self, dialog: ConversationHandle) -> Result<Replaced> {
         let queue = self.queue_of(dialog).await?;
-        let (session, options, spec) = (&mut *self.session, &self.pool.options, self.spec);
+        let session = &mut *self.session;
+        let options = &self.pool.options;
+        let spec = self.spec;
         let kinds = match session.batch(&statements::take_cause(&queue, dialog)).await {
             Ok(results) => results.into_rows().into_iter().map(kind).collect::<Result<Vec<_>>>()?,
             Err(error) if error.dialog_is_over() => return Ok(Replaced::Gone),
@@ -283,7 +285,8 @@ pub(super) fn leave_open(
     state.dialogs.count_error(dialog, cause.code);
     if state.dialogs.left_open(dialog, spec, standing, Instant::now()) {
         drop(state);
-        let (code, cause) = (cause.code, cause.reason.as_str());
+        let code = cause.code;
+        let cause = cause.reason.as_str();
         tracing::warn!(%dialog, code, cause, why, "a dialog of the pool is over and was left open");
     }
 }
@@ -296,7 +299,10 @@ fn is_lost(error: &Error) -> bool {
 
 /// Messages that will not arrive are an error for an operator to investigate.
 fn log_end(dialog: ConversationHandle, cause: &Cause, ended: &EndedDialog) {
-    let (resent, unsent, code, cause) = (ended.resent, ended.unsent, cause.code, cause.reason.as_str());
+    let resent = ended.resent;
+    let unsent = ended.unsent;
+    let code = cause.code;
+    let cause = cause.reason.as_str();
     if unsent > 0 {
         tracing::error!(
             %dialog, code, cause, resent, unsent,
@@ -403,7 +409,8 @@ async fn resend<'p>(
     if answer.rolled_back {
         return Err(doomed(answer.outcomes));
     }
-    (ended.successor, ended.origin) = (answer.conversation, ended.origin.or(answer.origin));
+    ended.successor = answer.conversation;
+    ended.origin = ended.origin.or(answer.origin);
     ended.resent += answer.outcomes.iter().filter(|outcome| outcome.is_sent()).count() as u64;
     let refused = answer.outcomes.into_iter().zip(page).filter_map(|(outcome, each)| {
         let error = outcome.into_result().err()?;

@@ -48,10 +48,12 @@ impl DialogPool {
         destination: &Destination,
     ) -> Result<BorrowedSlot> {
         self.start_lending(&sessions, destination).await?;
-        let (mut other_slots, mut attempt) = (self.shared.other_slots(destination), 1);
+        let mut other_slots = self.shared.other_slots(destination);
+        let mut attempt = 1;
         loop {
             let lock_wait = if other_slots > 0 { LockWait::Commit } else { LockWait::Unlimited };
-            match self.lend(&sessions, self.shared.lease(destination, None).await?, lock_wait).await {
+            let (lease, spec) = self.shared.lease(destination, None).await?;
+            match self.lend(&sessions, lease, spec, lock_wait).await {
                 Err(error) if other_slots > 0 && error.is_lock_timeout() => other_slots -= 1,
                 Err(error) if error.is_rejected_by_old_primary() && attempt < MAX_ATTEMPTS => attempt += 1,
                 slot => return slot,
@@ -69,7 +71,8 @@ impl DialogPool {
         else {
             return Ok(None);
         };
-        match self.lend(self.sessions(), slot?, LockWait::SeveralCommits).await {
+        let (lease, spec) = slot?;
+        match self.lend(self.sessions(), lease, spec, LockWait::SeveralCommits).await {
             Err(error) if error.is_lock_timeout() => Ok(None),
             slot => slot.map(Some),
         }
@@ -88,10 +91,12 @@ impl DialogPool {
     async fn lend(
         &self,
         sessions: &SessionPool,
-        (mut lease, spec): (Lease, DialogSpec),
+        mut lease: Lease,
+        spec: DialogSpec,
         lock_wait: LockWait,
     ) -> Result<BorrowedSlot> {
-        let (shared, mut session) = (Arc::clone(&self.shared), sessions.get().await?);
+        let shared = Arc::clone(&self.shared);
+        let mut session = sessions.get().await?;
         let ready = SlotInUse { lock_wait, ..SlotInUse::new(&shared, &mut session, &mut lease, &spec) }
             .make_ready()
             .await;

@@ -31,7 +31,8 @@ impl PoolOptions {
         mut spec: DialogSpec,
         group: Option<ConversationGroup>,
     ) -> DialogSpec {
-        (spec.encryption, spec.lifetime_seconds) = (self.encryption, self.lifetime_seconds);
+        spec.encryption = self.encryption;
+        spec.lifetime_seconds = self.lifetime_seconds;
         let Some(group) = group.and_then(PoolGroup::of).filter(|_| self.shares_slots()) else { return spec };
         // The endpoint shows the id of a broker instance even if the destination named none.
         for broker_instance in [spec.broker_instance.clone(), None, Some("CURRENT DATABASE".to_owned())] {
@@ -108,11 +109,10 @@ pub(crate) fn slot_index(spec: &DialogSpec) -> Option<usize> {
 
 /// Whether a dialog begun with the spec `begun` can be used where the spec `wanted` is needed.
 pub(crate) fn can_stand_in(begun: &DialogSpec, wanted: &DialogSpec) -> bool {
-    match is_of_slot(wanted) {
-        true => {
-            begun.relation == wanted.relation && Route::of(begun).identity() == Route::of(wanted).identity()
-        }
-        false => begun == wanted,
+    if is_of_slot(wanted) {
+        begun.relation == wanted.relation && Route::of(begun).identity() == Route::of(wanted).identity()
+    } else {
+        begun == wanted
     }
 }
 
@@ -166,7 +166,8 @@ mod tests {
     /// Processes of different versions must agree on these values.
     #[test]
     fn the_slot_of_a_key_and_its_group_are_a_stored_format() {
-        let (options, route) = (PoolOptions::default(), Destination::new("web", "orders").unwrap().route);
+        let options = PoolOptions::default();
+        let route = Destination::new("web", "orders").unwrap().route;
         let spec = options.slot_spec(&route, slot_of_key("customer 7", options.slots()));
         assert_eq!(group_of(&spec).as_uuid().to_string(), "55b0c0de-0004-a1e5-68b4-00000000000f");
     }

@@ -59,7 +59,8 @@ impl Slots {
         if let Some(key) = key {
             return wait_for(slot_of_key(key, self.width())).await;
         }
-        let (all, mut busy) = (self.starting_at(preferred), Vec::new());
+        let all = self.starting_at(preferred);
+        let mut busy = Vec::new();
         for slot in all.clone() {
             match self.try_lease(slot) {
                 Some(lease) if !lease.is_locked(Instant::now()) => return (slot, lease),
@@ -94,7 +95,8 @@ mod tests {
     #[tokio::test]
     async fn calls_without_a_key_get_different_slots_and_calls_with_a_key_wait_for_theirs() {
         let slots = Slots::new(2);
-        let (first, second) = (slots.lease_for(None, None).await, slots.lease_for(None, None).await);
+        let first = slots.lease_for(None, None).await;
+        let second = slots.lease_for(None, None).await;
         let third = slots.lease_for(Some("k"), None);
         tokio::pin!(third);
         assert!(futures_util::poll!(third.as_mut()).is_pending(), "both slots are leased");

@@ -76,12 +76,14 @@ impl<'a> SharedTable<'a> {
         waits_for_reader: bool,
     ) -> Result<Sent> {
         let (index, mut slot) = self.claim(session).await?;
-        let (row, before) = ((self.key.route, index), slot.dialog());
+        let row = (self.key.route, index);
+        let before = slot.dialog();
         self.pool.state().dialogs.note_claimed(row, before);
         let in_use = SlotInUse::new(self.pool, session, &mut slot, &self.spec);
         let sent = SlotInUse { scope: Scope::Joined, waits_for_reader, ..in_use }.send_all(messages).await?;
         if !sent.rolled_back {
-            let (dialog, (sends, bytes)) = (slot.dialog(), slot.usage());
+            let dialog = slot.dialog();
+            let (sends, bytes) = slot.usage();
             self.pool.state().dialogs.note_claimed(row, dialog);
             session
                 .execute(&statements::fill_slot(&self.key, index, dialog, dialog != before, sends, bytes))
@@ -92,7 +94,8 @@ impl<'a> SharedTable<'a> {
 
     /// Claims the slot of the destination's key, or any; waits only when all are claimed.
     async fn claim(&self, session: &mut Session) -> Result<(i32, Slot)> {
-        let (key, width) = (&self.key, self.pool.options.slots());
+        let key = &self.key;
+        let width = self.pool.options.slots();
         let wanted = match self.destination.order_key() {
             Some(order_key) => slot_of_key(order_key, width),
             None => {
@@ -110,7 +113,8 @@ impl<'a> SharedTable<'a> {
 
     /// Creates the rows of the slots. A transaction that later sends through them must not do that itself.
     pub(crate) async fn create_rows(&self, session: &mut Session) -> Result<()> {
-        let (route, width) = (&self.destination.route, self.pool.options.slots());
+        let route = &self.destination.route;
+        let width = self.pool.options.slots();
         if self.pool.state().routes_with_rows.get(route).is_some() {
             return Ok(());
         }

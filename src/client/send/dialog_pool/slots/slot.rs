@@ -71,7 +71,9 @@ impl Slot {
     /// A slot with a dialog that is known from elsewhere, or an empty one.
     pub(crate) fn with(dialog: Option<ConversationHandle>, begun_at: Instant) -> Self {
         let mut slot = Self::default();
-        dialog.into_iter().for_each(|dialog| slot.begun(dialog, begun_at));
+        if let Some(dialog) = dialog {
+            slot.begun(dialog, begun_at);
+        }
         slot
     }
 

@@ -60,7 +60,8 @@ fn the_call_that_reaches_a_limit_is_known_beforehand() {
 
 #[test]
 fn a_dialog_is_idle_by_the_time_of_its_last_send_and_an_empty_slot_never() {
-    let (start, minute) = (Instant::now(), Duration::from_secs(60));
+    let start = Instant::now();
+    let minute = Duration::from_secs(60);
     let mut slot = Slot::default();
     assert!(!slot.is_idle(Duration::ZERO, start));
     slot.begun(handle(1), start);

@@ -36,7 +36,9 @@ mod tests {
     #[test]
     fn a_full_cache_keeps_the_new_entry() {
         let mut cache = Cache::default();
-        (0..2 * MAX_DESTINATIONS).for_each(|key| cache.insert(key, key));
+        for key in 0..2 * MAX_DESTINATIONS {
+            cache.insert(key, key);
+        }
         assert_eq!(cache.0.len(), MAX_DESTINATIONS);
         assert!(cache.get(&(2 * MAX_DESTINATIONS - 1)).is_some());
     }

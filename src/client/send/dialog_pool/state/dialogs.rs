@@ -418,7 +418,8 @@ mod tests {
 
     #[test]
     fn the_books_do_not_grow_with_dialogs_that_others_end() {
-        let (mut dialogs, now) = (Dialogs::default(), Instant::now());
+        let mut dialogs = Dialogs::default();
+        let now = Instant::now();
         for number in 0..20_000 {
             dialogs.note_claimed((0, 0), Some(handle(number)));
             dialogs.note_claimed((0, 0), None);

@@ -55,15 +55,20 @@ impl State {
 
     /// Records that a transaction has sent on the dialog of a slot without leasing the slot, which is then not idle.
     pub(crate) fn note_use(&mut self, route: &Route, slot: usize, dialog: ConversationHandle, now: Instant) {
-        self.routes.slots(route).try_lease(slot).into_iter().for_each(|mut lease| lease.sent(0, 0, now));
-        self.routes.slot(route, slot).into_iter().for_each(|known| known.latest = Some(dialog));
+        if let Some(mut lease) = self.routes.slots(route).try_lease(slot) {
+            lease.sent(0, 0, now);
+        }
+        if let Some(known) = self.routes.slot(route, slot) {
+            known.latest = Some(dialog);
+        }
         self.dialogs.note_use(dialog, now);
     }
 
     /// The open dialog of a slot, if the pool knows it without leasing the slot.
     pub(crate) fn known_dialog(
         &mut self,
-        (route, slot): (&Route, usize),
+        route: &Route,
+        slot: usize,
         options: &PoolOptions,
         now: Instant,
     ) -> Option<ConversationHandle> {

@@ -109,7 +109,8 @@ impl Routes {
     pub(crate) fn reuse(&mut self, route: &Route) -> Option<u32> {
         let record = self.records.get_mut(route).filter(|record| record.scanned.initialized())?;
         self.uses += 1;
-        (record.last_use, record.is_active) = (self.uses, true);
+        record.last_use = self.uses;
+        record.is_active = true;
         record.hash
     }
 
@@ -118,7 +119,9 @@ impl Routes {
         self.uses += 1;
         let uses = self.uses;
         self.update(route, |record| {
-            (record.hash, record.last_use, record.is_active) = (Some(hash), uses, true);
+            record.hash = Some(hash);
+            record.last_use = uses;
+            record.is_active = true;
             Arc::clone(&record.scanned)
         })
     }
@@ -131,7 +134,9 @@ impl Routes {
     }
 
     pub(crate) fn deactivate(&mut self, route: &Route) {
-        self.records.get_mut(route).into_iter().for_each(|record| record.is_active = false);
+        if let Some(record) = self.records.get_mut(route) {
+            record.is_active = false;
+        }
     }
 
     /// Whether any active route has this hash.
@@ -184,7 +189,8 @@ mod tests {
 
     #[test]
     fn closing_finds_the_slots_of_a_route_that_was_forgotten_during_a_call() {
-        let (mut routes, destination) = (Routes::new(1), Destination::new("web", "orders").unwrap());
+        let mut routes = Routes::new(1);
+        let destination = Destination::new("web", "orders").unwrap();
         routes.start(&destination.route, 7);
         routes.forget(&destination.route);
         let slots = routes.slots(&destination.route);

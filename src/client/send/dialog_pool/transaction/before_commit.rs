@@ -115,7 +115,8 @@ impl From<Error> for NotSent {
 
 impl DialogPool {
     pub(crate) fn lock_order(&self, destination: &Destination) -> LockOrder {
-        let (shared, route) = (&self.shared, &destination.route);
+        let shared = &self.shared;
+        let route = &destination.route;
         let names = route.identity();
         LockOrder {
             route: stable_hash(names.iter().map(String::as_str)).cast_signed(),
@@ -148,14 +149,14 @@ impl DialogPool {
         let mut slots = shared.candidates(destination);
         let last = slots.pop().unwrap_or_default();
         let tries = slots.into_iter().map(|slot| (slot, LockWait::Commit));
-        for attempt in tries.chain([(last, LockWait::SeveralCommits)]) {
-            match self.send_in_slot(transaction.session(), destination, attempt, messages, locked).await {
+        for (slot, wait) in tries.chain([(last, LockWait::SeveralCommits)]) {
+            match self.send_in_slot(transaction.session(), destination, slot, wait, messages, locked).await {
                 Err(not_sent) if not_sent.error.is_lock_timeout() => {}
                 sent => return sent,
             }
         }
         transaction.prepare_long_wait()?;
-        self.send_in_slot(transaction.session(), destination, (last, LockWait::Unlimited), messages, locked)
+        self.send_in_slot(transaction.session(), destination, last, LockWait::Unlimited, messages, locked)
             .await
     }
 
@@ -176,13 +177,15 @@ impl DialogPool {
         &self,
         session: &mut Session,
         destination: &Destination,
-        (index, lock_wait): (usize, LockWait),
+        index: usize,
+        lock_wait: LockWait,
         messages: &[&OutgoingMessage],
         locked: &[ConversationHandle],
     ) -> Result<DialogHold, NotSent> {
-        let (shared, route) = (&self.shared, &destination.route);
+        let shared = &self.shared;
+        let route = &destination.route;
         let spec = shared.options.slot_spec(route, index);
-        let known = shared.state().known_dialog((route, index), &shared.options, Instant::now());
+        let known = shared.state().known_dialog(route, index, &shared.options, Instant::now());
         let mut slot = Slot::with(known, Instant::now());
         if known.is_none() {
             self.require_same_database(session).await?;
@@ -230,7 +233,8 @@ impl DialogPool {
         let bytes: usize = messages.iter().map(|message| message.body.len()).sum();
         let fits = messages.len() <= SEND_SIZES[SEND_SIZES.len() - 1] && bytes <= MOST_BYTES;
         let (first, rest) = messages.split_at(if fits { messages.len() } else { 1 });
-        let (mut dead, mut may_hold_lock) = (None, !locked.is_empty());
+        let mut dead = None;
+        let mut may_hold_lock = !locked.is_empty();
         // `Scope::Guest` first checks whether the dialog is dead. A SEND would lock it, and so delay its repair.
         let scope = if self.shared.state().hides_dialogs { Scope::Joined } else { Scope::Guest };
         for _ in 0..MAX_ATTEMPTS {
@@ -245,7 +249,9 @@ impl DialogPool {
                 return Err(other_database().into());
             }
             dead = Some(dialog);
-            borrowed.iter_mut().for_each(|slot| slot.sending(messages.iter().copied()));
+            if let Some(slot) = &mut borrowed {
+                slot.sending(messages.iter().copied());
+            }
             let opening = Opening::Existing(dialog);
             let answer = match conversation::send_many(session, scope, opening, first).await {
                 Err(error) if error.dialog_is_over() => continue,
@@ -286,7 +292,8 @@ impl DialogPool {
         dead: Option<ConversationHandle>,
         may_hold_lock: bool,
     ) -> Result<BorrowedSlot> {
-        let (pool, to) = (self.clone(), destination.clone());
+        let pool = self.clone();
+        let to = destination.clone();
         let borrowing = async move {
             let mut slot = pool.borrow_using(pool.sessions().beside_transactions(), &to).await?;
             if let Some(dead) = dead.filter(|dead| slot.dialog().is_ok_and(|dialog| dialog == *dead)) {
@@ -294,13 +301,14 @@ impl DialogPool {
             }
             Ok::<_, Error>(slot)
         };
-        let borrowed = match may_hold_lock {
-            false => borrowing.await,
+        let borrowed = if may_hold_lock {
             // The task keeps running after the time is up, and finishes once this transaction has released its locks.
-            true => match tokio::time::timeout(SLOT_TIMEOUT, tokio::spawn(borrowing)).await {
+            match tokio::time::timeout(SLOT_TIMEOUT, tokio::spawn(borrowing)).await {
                 Ok(Ok(borrowed)) => borrowed,
                 _ => Err(try_again("the pool may be waiting for a dialog that this transaction has locked")),
-            },
+            }
+        } else {
+            borrowing.await
         };
         borrowed.map_err(|error| match error.kind() {
             // That commit was the pool's own.
@@ -324,7 +332,9 @@ impl DialogHold {
 
     /// Reports that the transaction is committed.
     pub(crate) fn committed(self) {
-        self.borrowed.into_iter().for_each(|slot| slot.committed());
+        if let Some(slot) = self.borrowed {
+            slot.committed();
+        }
     }
 }
 
@@ -337,11 +347,10 @@ fn all_sent(outcomes: Vec<SendOutcome>, rolled_back: bool, offset: usize) -> Res
     for outcome in outcomes {
         let index = offset + outcome.index();
         let Err(error) = outcome.into_result() else { continue };
-        let error = match error.dialog_is_over() || error.is_lock_timeout() {
-            true => {
-                try_again("the dialog failed or was locked while the messages were sent").with_cause(error)
-            }
-            false => error,
+        let error = if error.dialog_is_over() || error.is_lock_timeout() {
+            try_again("the dialog failed or was locked while the messages were sent").with_cause(error)
+        } else {
+            error
         };
         return Err(NotSent { index, error });
     }

@@ -60,9 +60,10 @@ impl<'m> SlotMessages<'m> {
         transaction: &mut Session,
         may_prepare: bool,
     ) -> Result<Option<ConversationHandle>> {
-        let (shared, route) = (&self.pool.shared, &self.destination.route);
+        let shared = &self.pool.shared;
+        let route = &self.destination.route;
         shared.start_using(route, &shared.sessions.beside_transactions()).await?;
-        let known = shared.state().known_dialog((route, self.slot()), &shared.options, Instant::now());
+        let known = shared.state().known_dialog(route, self.slot(), &shared.options, Instant::now());
         let known = known.filter(|known| Some(*known) != self.dead);
         if known.is_some() || !may_prepare {
             return Ok(known);
@@ -78,7 +79,8 @@ impl<'m> SlotMessages<'m> {
     /// Begins or repairs the dialog on another connection. The server cannot see that the transaction waits for this,
     /// so every lock wait is short.
     async fn prepare(&mut self) -> Result<Option<ConversationHandle>> {
-        let (shared, dead) = (&self.pool.shared, self.dead.take());
+        let shared = &self.pool.shared;
+        let dead = self.dead.take();
         let spec = shared.options.slot_spec(&self.destination.route, self.slot());
         let mut session = shared.sessions.beside_transactions().get().await?;
         let mut slot = Slot::with(dead, Instant::now());
@@ -96,7 +98,8 @@ impl<'m> SlotMessages<'m> {
             }
             in_use.make_ready().await
         };
-        let (prepared, dialog) = (prepared.await, in_use.keep_as_spare());
+        let prepared = prepared.await;
+        let dialog = in_use.keep_as_spare();
         prepared.map(|()| dialog)
     }
 
@@ -131,9 +134,10 @@ pub(crate) async fn commit_with<T: TransactionSession>(
     mut parts: Vec<SlotMessages<'_>>,
     has_locks: bool,
 ) -> Result<bool, NotSent> {
-    let (longest_wait, completion) =
-        (conversation::longest_lock_wait(transaction.session()), transaction.completion());
-    let (mut waits_long, mut repairs) = (!T::IS_POOLED, 0);
+    let longest_wait = conversation::longest_lock_wait(transaction.session());
+    let completion = transaction.completion();
+    let mut waits_long = !T::IS_POOLED;
+    let mut repairs = 0;
     loop {
         let mut dialogs = Vec::new();
         for part in &mut parts {
@@ -148,11 +152,14 @@ pub(crate) async fn commit_with<T: TransactionSession>(
         }
         let wait = if waits_long { longest_wait } else { Some(POOLED_WAIT) };
         let sees_dialogs = parts.iter().all(|part| !part.pool.shared.state().hides_dialogs);
-        let (session, completion) = (transaction.session(), completion.as_deref());
+        let session = transaction.session();
+        let completion = completion.as_deref();
         match conversation::send_and_commit(session, (&dialogs, sees_dialogs), wait, completion).await? {
             CommitAttempt::Committed(rows) => {
                 transaction.note_commit(rows);
-                parts.iter().zip(&dialogs).for_each(|(part, sends)| part.committed(sends.dialog));
+                for (part, sends) in parts.iter().zip(&dialogs) {
+                    part.committed(sends.dialog);
+                }
                 return Ok(true);
             }
             CommitAttempt::Unusable(unusable) if repairs < MAX_REPAIRS => {

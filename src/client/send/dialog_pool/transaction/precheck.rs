@@ -13,9 +13,11 @@ use crate::client::values::{MessageTypeName, OutgoingMessage};
 impl DialogPool {
     /// Checks a message that a transaction will send at its commit, and waits for the pool's rate limit.
     pub(crate) async fn precheck(&self, destination: &Destination, message: &OutgoingMessage) -> Result<()> {
-        let (shared, route) = (&self.shared, &destination.route);
+        let shared = &self.shared;
+        let route = &destination.route;
         conversation::check_body_sizes(shared.sessions.options().max_body, [message])?;
-        let (message_type, sessions) = (&message.message_type, shared.sessions.beside_transactions());
+        let message_type = &message.message_type;
+        let sessions = shared.sessions.beside_transactions();
         if !shared.state().accepted_types.get(route).is_some_and(|types| types.contains(message_type)) {
             self.check_type(&mut *sessions.get().await?, destination, message_type).await?;
             let accepted = &mut shared.state().accepted_types;
