@@ -14,6 +14,7 @@ use super::{Outcome, RUN_TIME};
 
 const OBJECTS: &str = "CREATE QUEUE bi; CREATE QUEUE bt; CREATE SERVICE [//b/i] ON QUEUE bi;
     CREATE SERVICE [//b/t] ON QUEUE bt ([DEFAULT]); CREATE TABLE bs (body varbinary(100));";
+const INSERT: &str = "INSERT INTO bs VALUES (@P1)";
 const BODY: [u8; 100] = [7; 100];
 /// The backlog on the sender's dialogs, and the backlog with one dialog for each message.
 const POOLED: u64 = 50_000;
@@ -35,10 +36,13 @@ pub(super) enum Work {
     End,
     Request,
     Insert,
+    Deferred,
     /// The rows from here on change a setting.
     SharedInsert,
+    SharedDeferred,
     EmptyJob,
     InsertJob,
+    DeferredJob,
     InsertJob32,
     CallJob,
 }
@@ -49,7 +53,7 @@ pub(super) struct Figures {
 }
 
 impl Work {
-    pub(super) const ALL: [Self; 12] = [
+    pub(super) const ALL: [Self; 15] = [
         Self::Empty,
         Self::Send,
         Self::Replicas,
@@ -57,21 +61,39 @@ impl Work {
         Self::End,
         Self::Request,
         Self::Insert,
+        Self::Deferred,
         Self::SharedInsert,
+        Self::SharedDeferred,
         Self::EmptyJob,
         Self::InsertJob,
+        Self::DeferredJob,
         Self::InsertJob32,
         Self::CallJob,
     ];
 
     pub(super) fn name(self) -> &'static str {
-        let ordered = ["empty", "send", "replicas", "reply", "end", "request", "insert", "shared-insert"];
-        [&ordered[..], &["empty-job", "insert-job", "insert-job-32", "call-job"]].concat()[self as usize]
+        match self {
+            Self::Empty => "empty",
+            Self::Send => "send",
+            Self::Replicas => "replicas",
+            Self::Reply => "reply",
+            Self::End => "end",
+            Self::Request => "request",
+            Self::Insert => "insert",
+            Self::Deferred => "deferred",
+            Self::SharedInsert => "shared-insert",
+            Self::SharedDeferred => "shared-deferred",
+            Self::EmptyJob => "empty-job",
+            Self::InsertJob => "insert-job",
+            Self::DeferredJob => "deferred-job",
+            Self::InsertJob32 => "insert-job-32",
+            Self::CallJob => "call-job",
+        }
     }
 
     fn jobs(self) -> Option<usize> {
         match self {
-            Self::EmptyJob | Self::InsertJob => Some(16),
+            Self::EmptyJob | Self::InsertJob | Self::DeferredJob => Some(16),
             Self::InsertJob32 => Some(32),
             Self::CallJob => Some(200),
             _ => None,
@@ -81,7 +103,7 @@ impl Work {
     /// Whether a peer that works in this style gives the guarantee that the library gives in this row. Only `each`
     /// keeps the failure or the locks of one message from affecting others.
     pub(super) fn compares_with(self, style: &str) -> bool {
-        (style == "each") == (self == Self::Insert || self.jobs().is_some())
+        (style == "each") == (matches!(self, Self::Insert | Self::Deferred) || self.jobs().is_some())
     }
 
     /// The work that the other clients do in this row. They have no way to keep a key's order across processes.
@@ -89,6 +111,8 @@ impl Work {
         match self {
             Self::Replicas => Self::Send,
             Self::InsertJob32 => Self::InsertJob,
+            Self::DeferredJob => Self::Deferred,
+            Self::SharedDeferred => Self::SharedInsert,
             _ => self,
         }
     }
@@ -102,7 +126,10 @@ impl Work {
             Self::End => "a worker on one dialog per message, which it ends",
             Self::Request => "64 tasks that each call `request` (asking side)",
             Self::Insert => "a worker that runs one INSERT",
-            Self::SharedInsert => "the same with `max_messages(100)`",
+            Self::Deferred => "a worker that defers one INSERT",
+            Self::SharedInsert => "one INSERT with `max_messages(100)`",
+            Self::SharedDeferred => "one deferred INSERT with `max_messages(100)`",
+            Self::DeferredJob => "`jobs(16)` that each defer one INSERT",
             Self::EmptyJob => "`jobs(16)` with an empty handler",
             Self::InsertJob => "`jobs(16)` that each run one INSERT",
             Self::InsertJob32 => "`jobs(32)` that each run one INSERT",
@@ -198,15 +225,21 @@ impl Work {
                         tokio::time::sleep(Duration::from_millis(50)).await;
                         Ok(())
                     }
-                    Self::Insert | Self::SharedInsert | Self::InsertJob | Self::InsertJob32 => delivery
-                        .execute("INSERT INTO bs VALUES (@P1)", &[BODY.to_vec().into()])
-                        .await
-                        .map(drop),
+                    Self::Insert | Self::SharedInsert | Self::InsertJob | Self::InsertJob32 => {
+                        delivery.execute(INSERT, &[BODY.to_vec().into()]).await.map(drop)
+                    }
+                    Self::Deferred | Self::SharedDeferred | Self::DeferredJob => {
+                        delivery.execute_deferred(INSERT, &[BODY.to_vec().into()]).await
+                    }
                     _ => Ok(()),
                 }
             }
         });
-        let worker = if self == Self::SharedInsert { worker.max_messages(100) } else { worker };
+        let worker = if matches!(self, Self::SharedInsert | Self::SharedDeferred) {
+            worker.max_messages(100)
+        } else {
+            worker
+        };
         let worker = self.jobs().into_iter().fold(worker, |worker, count| worker.jobs(count));
         tasks.spawn(async move { worker.run_forever().await.map(drop) });
         tasks

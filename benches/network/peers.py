@@ -4,7 +4,7 @@
 
 Prints messages per second. The plain way has a request for each SEND, END and INSERT. Batched by hand, a request
 carries as many as there are at that moment. `each` gives every message a transaction of its own, and commits it in
-the request that receives the next.
+the request that receives the next. In the work `deferred`, that request has the INSERT too.
 """
 
 import importlib
@@ -42,6 +42,7 @@ class Client:
         self.callers = max(1, CALLERS.get(work, 0) // connections)
         self.handle = self.run(sql("begin"))[0][0]
         self.group = uuid.uuid4()
+        self.deferred = ""
 
     def run(self, text: str) -> list[Any]:
         self.cursor.execute(text)
@@ -89,7 +90,8 @@ class Client:
         return len(rows)
 
     def consume_one(self) -> int:
-        rows = self.run(sql("receiveNext"))
+        rows = self.run(self.deferred + sql("receiveNext"))
+        self.deferred = sql("insert") if rows and self.work == "deferred" else ""
         if rows and self.work in ("insert", "insert-job"):
             self.run(sql("insert"))
         elif rows and self.work == "call-job":

@@ -69,7 +69,8 @@ async function consume(client) {
 }
 
 async function consumeOne(client) {
-  const rows = await run(client, sql('receiveNext'));
+  const rows = await run(client, (client.deferred ?? '') + sql('receiveNext'));
+  client.deferred = rows.length && work === 'deferred' ? sql('insert') : '';
   if (rows.length && ['insert', 'insert-job'].includes(work)) await run(client, sql('insert'));
   if (rows.length && work === 'call-job') await new Promise((resolve) => setTimeout(resolve, 50));
   return rows.length;

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio_util::sync::CancellationToken;
+
 use super::handled::Decision;
 use crate::client::engine::{
     Consumer, DeliveryRef, Engine, EngineSettings, FailedAttempt, FailureKind, JobReader, Leasing, Outcome,
@@ -86,6 +88,10 @@ impl Consumer for OneCall {
         let handled = call_handler(None, self.handler.handle(delivery)).await;
         self.kind = handled.as_ref().err().map(|failure| failure.kind);
         handled
+    }
+
+    fn deferred_statements(&self) -> Option<CancellationToken> {
+        Some(CancellationToken::new())
     }
 
     fn wants_more(&self) -> bool {

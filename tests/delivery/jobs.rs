@@ -71,7 +71,12 @@ async fn handle(delivery: Delivery, (crash, tally): (Arc<Notify>, Arc<Tally>)) -
     let _running = tally.start();
     let body = delivery.message().body.to_text()?;
     delivery.reply("DEFAULT", &*body).await?;
-    delivery.execute("INSERT INTO dbo.Done VALUES (@P1)", &[body.as_str().into()]).await?;
+    let store = "INSERT INTO dbo.Done VALUES (@P1)";
+    if delivery.message().sequence_number % 2 == 0 {
+        delivery.execute(store, &[body.as_str().into()]).await?;
+    } else {
+        delivery.execute_deferred(store, &[body.as_str().into()]).await?;
+    }
     match body.split(' ').next() {
         Some("bad") => Err("it is bad".into()),
         Some("waits") => Err(HandlerError::retry_after(Duration::from_secs(3_600), "later")),

@@ -5,7 +5,8 @@
 //!
 //! 1. Whatever returned Ok is stored once, and every well-behaved call returns Ok.
 //! 2. A message is handled once or is a dead letter.
-//! 3. No call sees another's session state, and no transaction or session lock is left.
+//! 3. No call sees another's session state, except among the deferred statements of one batch.
+//! 4. No transaction or session lock is left.
 
 use std::time::Duration;
 
@@ -75,9 +76,24 @@ struct Call {
     /// The statement that runs the procedure.
     misbehaviour: Option<String>,
     ignores_error: bool,
+    /// Whether a handler defers its statements.
+    is_deferred: bool,
 }
 
 impl Call {
+    /// Deferred statements travel with the commit only if no message does.
+    fn sends(&self) -> bool {
+        self.way != Way::RowsOnly && (!self.is_deferred || self.id % 4 == 0)
+    }
+
+    async fn run_in(&self, delivery: &Delivery, sql: &str) -> HandlerResult {
+        if self.is_deferred {
+            delivery.execute_deferred(sql, &[]).await
+        } else {
+            delivery.execute(sql, &[]).await.map(drop)
+        }
+    }
+
     fn store(&self) -> String {
         format!("INSERT INTO dbo.Done SELECT {}, {STATE};", self.id)
     }
@@ -115,20 +131,24 @@ impl Call {
 
 async fn handle(delivery: Delivery, sent: Sender) -> HandlerResult {
     let call: Call = serde_json::from_str(&delivery.message().body.to_text()?).unwrap();
-    delivery.execute(call.store(), &[]).await?;
+    call.run_in(&delivery, &call.store()).await?;
     if let Some(sql) = &call.misbehaviour {
-        let result = delivery.execute(sql, &[]).await;
+        let result = call.run_in(&delivery, sql).await;
         if !call.ignores_error {
             result?;
         }
     }
-    delivery.send_to(&sent, "DEFAULT", call.id.to_string()).await
+    if call.sends() {
+        delivery.send_to(&sent, "DEFAULT", call.id.to_string()).await?;
+    }
+    Ok(())
 }
 
 /// Every way misbehaves in all four forms, among twice as many good calls.
 fn plan(seed: u64) -> Vec<Call> {
     let mut calls = Vec::new();
-    for way in WAYS {
+    let ways = WAYS.map(|way| (way, false)).into_iter().chain(HANDLERS.map(|way| (way, true)));
+    for (way, is_deferred) in ways {
         for sql in
             [Some("EXEC dbo.Bad"), Some("INSERT INTO dbo.Triggered VALUES (1)"), None, None, None, None]
         {
@@ -138,6 +158,7 @@ fn plan(seed: u64) -> Vec<Call> {
                     way,
                     misbehaviour: sql.map(str::to_owned),
                     ignores_error,
+                    is_deferred,
                 });
             }
         }
@@ -173,7 +194,9 @@ async fn audit(admin: &Broker, outcomes: &[(&Call, ssbroker::Result<()>)]) -> Re
     let letters =
         query("SELECT CAST(message_body AS varchar(200)), attempts, reason FROM ssbroker.dead_letters").await;
     let letters: Vec<(String, i32, String)> = letters.deserialize().unwrap();
-    if let Some((id, state)) = rows.iter().find(|(_, state)| state != CLEAN) {
+    let shares_session =
+        |id| outcomes.iter().any(|(call, _)| call.id == id && call.is_deferred && call.way == Way::Shared);
+    if let Some((id, state)) = rows.iter().find(|(id, state)| state != CLEAN && !shares_session(*id)) {
         return Err(format!("call {id} saw the state {state}"));
     }
     for (call, outcome) in outcomes {
@@ -184,7 +207,7 @@ async fn audit(admin: &Broker, outcomes: &[(&Call, ssbroker::Result<()>)]) -> Re
         let is_right = match letter {
             // It was received, but not yet handled, when a procedure committed the transaction that it shared.
             Some((_, 0, _)) => call.way == Way::Shared && stored + messages == 0,
-            None if outcome.is_ok() => stored == 1 && messages == usize::from(call.way != Way::RowsOnly),
+            None if outcome.is_ok() => stored == 1 && messages == usize::from(call.sends()),
             _ => call.misbehaviour.is_some() && stored <= 1 && messages == 0,
         };
         if !is_right {

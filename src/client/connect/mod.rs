@@ -23,7 +23,9 @@ pub(crate) use options::with_setting;
 pub use options::{BrokerOptions, DEFAULT_PORT, Encryption, TokenProvider};
 pub(crate) use options::{embed_value, expects_access_token, may_contain_secret};
 pub(crate) use pooled_session::PooledSession;
-pub(crate) use session::{Arrival, CANCEL_TIMEOUT, Connection, Guest, RESET_AFTER_IDLE, Response, Session};
+pub(crate) use session::{
+    Arrival, CANCEL_TIMEOUT, Connection, DeferredRun, Guest, RESET_AFTER_IDLE, Response, Session,
+};
 #[cfg(feature = "cli")]
 pub(crate) use session::{BatchOutput, OutputListener};
 pub(crate) use session_pool::SessionPool;

@@ -19,7 +19,7 @@ use tracing::Instrument as _;
 pub use guard::Ending;
 use outcome::SendAnswer;
 pub use outcome::SendOutcome;
-pub(crate) use send_and_commit::{CommitAttempt, longest_lock_wait, send_and_commit};
+pub(crate) use send_and_commit::{CommitAttempt, longest_lock_wait, read_attempt, send_and_commit};
 pub(crate) use send_each::{
     MAX_SHARED_BYTES, MAX_SHARED_MESSAGES, how_many_fit, let_callers_return, send_each,
 };

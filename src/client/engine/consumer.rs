@@ -2,6 +2,8 @@
 
 use std::future::{Future, ready};
 
+use tokio_util::sync::CancellationToken;
+
 use super::delivery::DeliveryRef;
 use super::effects::Effects;
 use super::failure::FailedAttempt;
@@ -23,6 +25,11 @@ pub(crate) trait Consumer: Send {
     /// Whether no further handler may start. The messages handled so far are committed.
     fn is_stopping(&self) -> bool {
         false
+    }
+
+    /// The token that cancels deferred statements at a shutdown, or `None` if they are to run immediately.
+    fn deferred_statements(&self) -> Option<CancellationToken> {
+        None
     }
 
     /// How often a message has failed, according to a record that the consumer keeps itself.

@@ -65,6 +65,19 @@ impl MessageScope {
         self.perform(Action::Run(statement.into_owned())).await
     }
 
+    /// Records a statement, or runs it if it cannot wait. Either way, its failure fails this attempt.
+    pub(crate) async fn run_later(&self, statement: Statement<'_>) -> Result<()> {
+        // The replies of a job follow all its statements in any case.
+        let keeps_order = self.is_job || !self.effects.would_overtake_reply(&statement);
+        if keeps_order && self.effects.can_defer(&statement) && !self.transaction.is_over() {
+            self.effects.defer_statement(self.position, statement.into_owned());
+            return Ok(());
+        }
+        let Err(error) = self.run(statement).await else { return Ok(()) };
+        self.effects.forwarded(|forwarded| forwarded.fail(self.position, &error));
+        Err(error)
+    }
+
     /// Runs a statement of the library that locks only rows of this message's conversation, so that the message can
     /// still share its transaction.
     pub(crate) async fn store(&self, statement: Statement<'_>) -> Result<Results> {
@@ -208,6 +221,15 @@ impl DeliveryRef<'_> {
     /// Server errors. Cancelling is safe: the statement runs to its end.
     pub async fn execute(&mut self, sql: impl Into<String>, values: &[SqlValue]) -> Result<Results> {
         self.scope.run(Statement::with_values(&sql.into(), values)).await
+    }
+
+    /// Records a statement whose result is not needed; see
+    /// [`Delivery::execute_deferred`](crate::Delivery::execute_deferred).
+    ///
+    /// # Errors
+    /// As [`Delivery::execute_deferred`](crate::Delivery::execute_deferred).
+    pub async fn execute_deferred(&mut self, sql: impl Into<String>, values: &[SqlValue]) -> Result<()> {
+        self.scope.run_later(Statement::with_values(&sql.into(), values)).await
     }
 
     /// Records that the message with this id is handled, and returns false if it was recorded before. See

@@ -13,7 +13,8 @@ type Messages = Vec<(usize, Arc<Staged>)>;
 #[derive(Debug, Default)]
 pub(super) struct Forwarded {
     messages: Messages,
-    /// The first send that failed. Its handler's work must not commit, even if the handler ignored the error.
+    /// The first call of `send_to` or `execute_deferred` that failed. Its handler's work must not commit, even if the
+    /// handler ignored the error.
     failure: Option<(usize, Error)>,
     bytes: usize,
     /// The dialogs that were sent on. `None` means an unknown dialog.
@@ -23,10 +24,14 @@ pub(super) struct Forwarded {
 impl Forwarded {
     /// Records the result of checking a message, and returns its error.
     pub(super) fn add(&mut self, position: usize, staged: Result<Staged>) -> Result<()> {
-        let staged = staged.inspect_err(|error| _ = self.failure.get_or_insert((position, error.clone())))?;
+        let staged = staged.inspect_err(|error| self.fail(position, error))?;
         self.bytes += staged.body_len() + size_of::<Staged>();
         self.messages.push((position, Arc::new(staged)));
         Ok(())
+    }
+
+    pub(super) fn fail(&mut self, position: usize, error: &Error) {
+        self.failure.get_or_insert((position, error.clone()));
     }
 
     /// Whether the batch has to be settled before another message is handled.

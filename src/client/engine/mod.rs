@@ -10,7 +10,7 @@
 //!    `lifecycle.rs` decides when it opens, backs off and closes.
 //! 2. `reader` finds the batch that holds the message. `batch_size.rs` and `parallelism.rs` decide how many other
 //!    messages are in it.
-//! 3. `batch_run` calls the [`Consumer`] for each message. `effects.rs` records what the handler does in the
+//! 3. `batch_run` calls the [`Consumer`] for each message. `effects` records what the handler does in the
 //!    transaction, with `replies.rs` and `forwarded.rs` for what it sends.
 //! 4. If the handler fails, `failure` decides who is to blame and what happens to the message.
 //! 5. `batch_run` undoes failed work and commits the rest. `endings.rs` remembers conversations that are to be ended

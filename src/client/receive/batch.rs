@@ -13,7 +13,7 @@ use super::received::{Earlier, Received};
 use super::shorten::receive_again;
 use super::task::lost;
 use super::transaction::{Transaction, gone};
-use crate::client::connect::Session;
+use crate::client::connect::{Response, Session};
 use crate::client::conversation::guard::{self, EndReport, EndRule};
 use crate::client::conversation::{self, Ending, SendOutcome};
 use crate::client::error::Result;
@@ -45,6 +45,23 @@ pub(crate) struct NextBatch {
     pub(crate) listed: Vec<ConversationGroup>,
 }
 
+impl NextBatch {
+    pub(super) fn apply_to(&self, spec: &mut ReceiveSpec) {
+        spec.max_messages = self.limits.messages;
+        spec.max_groups = self.limits.groups;
+        spec.selection = self.selection;
+        spec.listed.clone_from(&self.listed);
+    }
+}
+
+/// Whether the request that commits and takes the next batch has yet to be sent.
+pub(super) enum CommitRequest {
+    /// It has the messages of this batch, so that their memory can be reused.
+    Unsent(Vec<Message>),
+    /// It went to the server behind other statements.
+    Answered(Box<Response>),
+}
+
 /// A command from a batch to its receiver's task.
 pub(super) enum Order {
     Run(Job),
@@ -55,8 +72,7 @@ pub(super) enum Order {
     },
     CommitAndNext {
         next: NextBatch,
-        /// The messages of this batch, passed along so that their memory can be reused.
-        spent: Vec<Message>,
+        request: CommitRequest,
         answer: oneshot::Sender<Result<Option<Batch>>>,
     },
     GiveBack(oneshot::Sender<()>),
@@ -377,8 +393,25 @@ impl Batch {
 
     /// Like [`commit_and_next`](Batch::commit_and_next), with other limits or another selection.
     pub(crate) async fn commit_and_take(mut self, next: NextBatch) -> Result<Option<Batch>> {
-        let spent = self.take_messages();
-        self.commit_by(|answer| Order::CommitAndNext { next, spent, answer }).await
+        let request = CommitRequest::Unsent(self.take_messages());
+        self.commit_by(|answer| Order::CommitAndNext { next, request, answer }).await
+    }
+
+    /// The statement of [`commit_and_take`](Self::commit_and_take), for a caller that sends it behind other statements.
+    pub(crate) fn commit_statement(&self, next: &NextBatch) -> Statement<'static> {
+        let mut spec = ReceiveSpec::clone(&self.spec);
+        next.apply_to(&mut spec);
+        if spec.selection == Selection::Listed {
+            statements::commit_and_receive_named(&spec)
+        } else {
+            Statement::new(statements::commit_and_receive(&spec))
+        }
+    }
+
+    /// Completes the batch with the response to [`commit_statement`](Self::commit_statement).
+    pub(crate) async fn finish_commit(self, next: NextBatch, response: Response) -> Result<Option<Batch>> {
+        let request = CommitRequest::Answered(Box::new(response));
+        self.commit_by(|answer| Order::CommitAndNext { next, request, answer }).await
     }
 
     /// Records that a statement has committed the transaction and has begun an empty one, or that the outcome of that

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
-use super::batch::{Batch, Job, NextBatch, Order};
+use super::batch::{Batch, CommitRequest, Job, NextBatch, Order};
 use super::commit_answer::{CommitAnswer, committed};
 use super::connection::ReceiverConnection;
 use super::overdue::noticed;
@@ -22,7 +22,6 @@ use crate::client::connect::{Arrival, CANCEL_TIMEOUT, RESET_AFTER_IDLE, Session}
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::statements::{self, ReceiveSpec, Selection};
 use crate::client::telemetry::{self, BatchOutcome};
-use crate::client::values::Message;
 
 /// A caller waiting for a batch.
 pub(super) struct Ask {
@@ -219,10 +218,9 @@ impl ReceiverTask {
             let queue = self.connection.queue().to_owned();
             match noticed(LONG_OUT, self.serve(&mut orders), || warn_of_long_batch(&queue)).await {
                 Served::Decided => return None,
-                Served::CommitAndNext { next: NextBatch { limits, selection, listed }, spent, answer } => {
-                    (spec.max_messages, spec.max_groups) = (limits.messages, limits.groups);
-                    (spec.selection, spec.listed) = (selection, listed);
-                    let next = self.commit_and_next(&spec, spent).await;
+                Served::CommitAndNext { next, request, answer } => {
+                    next.apply_to(&mut spec);
+                    let next = self.commit_and_next(&spec, request).await;
                     let Ok(received) = next else {
                         let _ = answer.send(next.map(|_none| None));
                         return None;
@@ -251,8 +249,8 @@ impl ReceiverTask {
                     let _ = answer.send(self.commit(outcome).await);
                     return Served::Decided;
                 }
-                Order::CommitAndNext { next, spent, answer } => {
-                    return Served::CommitAndNext { next, spent, answer };
+                Order::CommitAndNext { next, request, answer } => {
+                    return Served::CommitAndNext { next, request, answer };
                 }
                 Order::GiveBack(answer) => {
                     self.give_back().await;
@@ -296,18 +294,20 @@ impl ReceiverTask {
     }
 
     /// Commits and receives the ready messages in one request. The commit's outcome is checked first.
-    async fn commit_and_next(&mut self, spec: &ReceiveSpec, spent: Vec<Message>) -> Result<Received> {
+    async fn commit_and_next(&mut self, spec: &ReceiveSpec, request: CommitRequest) -> Result<Received> {
         let is_listed = spec.selection == Selection::Listed;
         let session = self.connection.session().filter(|session| session.is_clean());
-        let response = match session {
-            Some(session) => {
+        let response = match (request, session) {
+            (CommitRequest::Answered(response), _) => Ok(*response),
+            (CommitRequest::Unsent(spent), Some(session)) => {
                 session.reuse(spent);
-                match is_listed {
-                    true => session.execute_directly(&statements::commit_and_receive_named(spec)).await,
-                    false => session.batch_directly(&statements::commit_and_receive(spec)).await,
+                if is_listed {
+                    session.execute_directly(&statements::commit_and_receive_named(spec)).await
+                } else {
+                    session.batch_directly(&statements::commit_and_receive(spec)).await
                 }
             }
-            None => return self.not_committed(lost()).await,
+            (CommitRequest::Unsent(_), None) => return self.not_committed(lost()).await,
         };
         let answer = CommitAnswer::read(response);
         self.after_commit(answer.commit, BatchOutcome::Committed).await?;
@@ -429,7 +429,7 @@ enum Failure {
 /// The outcome of a batch.
 enum Served {
     Decided,
-    CommitAndNext { next: NextBatch, spent: Vec<Message>, answer: oneshot::Sender<Result<Option<Batch>>> },
+    CommitAndNext { next: NextBatch, request: CommitRequest, answer: oneshot::Sender<Result<Option<Batch>>> },
 }
 
 /// Sends an error to a caller. Returns the error if the caller has gone and a later request would not raise it again.

@@ -81,6 +81,12 @@ pub(crate) fn may_send(sql: &str) -> bool {
     words.next().is_some_and(|first| matches(first) || !is_one_of(first, BEGINNINGS)) || words.any(matches)
 }
 
+/// Like [`may_send`], but it also counts a statement that ends or moves a conversation.
+pub(crate) fn may_use_conversation(sql: &str) -> bool {
+    let mut words = sql.split(|c: char| !(c.is_alphanumeric() || c == '_'));
+    may_send(sql) || words.any(|word| word.eq_ignore_ascii_case("CONVERSATION"))
+}
+
 /// Whether a statement may roll back to a savepoint that an earlier statement has set.
 pub(crate) fn rolls_back_earlier_work(sql: &str) -> bool {
     let words: Vec<String> = sql

@@ -10,6 +10,7 @@
 mod attempts;
 pub(crate) mod consuming;
 pub(crate) mod dead_letters;
+pub(crate) mod deferred;
 mod delayed;
 #[cfg(feature = "json")]
 pub(crate) mod failures;
@@ -60,7 +61,9 @@ pub(crate) use handled_messages::{forget_handled, note_handled};
 pub(crate) use handler_runs::{forget_runs, keep_run};
 pub(crate) use jobs::{ItemOrder, release_work_item};
 pub(crate) use leases::{release_lease, renew_lease, see_lease, take_lease};
-pub(crate) use left_behind::{is_dry_run, may_alter_session, may_send, rolls_back_earlier_work};
+pub(crate) use left_behind::{
+    is_dry_run, may_alter_session, may_send, may_use_conversation, rolls_back_earlier_work,
+};
 pub(crate) use once::{prune_sent, send_once};
 pub(crate) use pending::{
     BEFORE_CAUSE, CAUSE_MESSAGES, PENDING_RIGHTS, RECEIVABLE_QUEUES, count_pending, delivery_status,

@@ -184,6 +184,28 @@ impl Delivery {
         Ok(self.scope()?.run(Statement::with_values(&sql.into(), values)).await?)
     }
 
+    /// Records a statement whose result the handler does not need, which saves waiting for the server. The values are
+    /// `@P1`, `@P2`, and so on.
+    ///
+    /// The statement runs before any later action of its batch, or else in the request that commits, and takes effect
+    /// once. If it fails, the attempt at this message fails with the server's error, although the handler has returned.
+    /// With `max_messages`, the deferred statements of a batch share a session and one `statement_timeout`.
+    ///
+    /// # Errors
+    /// A statement that cannot wait, such as one of more than 16 MiB, runs at once and returns its error. The attempt
+    /// then fails even if the handler ignores that.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(delivery: ssbroker::Delivery) -> ssbroker::HandlerResult {
+    /// let item = delivery.message().body.to_text()?;
+    /// delivery.execute_deferred("INSERT INTO dbo.Orders (item) VALUES (@P1)", &[item.into()]).await
+    /// # }
+    /// ```
+    pub async fn execute_deferred(&self, sql: impl Into<String>, values: &[SqlValue]) -> HandlerResult {
+        Ok(self.scope()?.run_later(Statement::with_values(&sql.into(), values)).await?)
+    }
+
     /// Ends our side of the message's conversation at the commit. If further messages of the conversation are
     /// waiting, they are handled first and the conversation is ended after the last one.
     ///

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
 use super::circuit_breaker::Breaker;
@@ -40,6 +41,11 @@ impl Consumer for &Handlers {
 
     fn wants_more(&self) -> bool {
         self.control.is_taking()
+    }
+
+    fn deferred_statements(&self) -> Option<CancellationToken> {
+        // A circuit breaker sees only the failures that a handler returns.
+        self.breaker.is_none().then(|| self.control.cut.clone())
     }
 
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {

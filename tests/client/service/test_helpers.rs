@@ -134,3 +134,19 @@ async fn scheduled_and_delayed_messages_are_reported_and_arrive() {
     arrived.sort();
     assert_eq!(arrived, ["first", "now", "now", "second", "second"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_deferred_statement_is_committed_or_is_the_reason_of_the_retry() {
+    let shop = shop().await;
+    let store = async |delivery: Delivery| {
+        delivery.execute_deferred(INSERT, &[delivery.message().body.to_text()?.into()]).await
+    };
+    assert_eq!(shop.handle(store, "orders", "order", "cup").await.unwrap().decision, Decision::Done);
+    assert_eq!(shop.handle_job(store, "orders", "order", "pot", 1).await.unwrap().decision, Decision::Done);
+    let message = shop.handle(store, "orders", "order", "cup").await.unwrap();
+    let job = shop.handle_job(store, "orders", "order", "pot", 1).await.unwrap();
+    for decision in [message.decision, job.decision] {
+        assert!(matches!(&decision, Decision::Retry(reason) if reason.contains("UNIQUE")), "{decision:?}");
+    }
+    assert_eq!(stored(&shop).await, ["cup", "pot"]);
+}

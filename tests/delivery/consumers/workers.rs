@@ -66,7 +66,11 @@ fn worker(world: &Arc<World>, queue: Queue, healthy: bool) -> Worker<impl Handle
         let handlers = Arc::clone(&handlers);
         async move {
             let work = handlers.work_for(WORKER, delivery.message()).await;
-            delivery.execute(STORE, &work.row).await?;
+            if delivery.message().sequence_number % 2 == 0 {
+                delivery.execute_deferred(STORE, &work.row).await?;
+            } else {
+                delivery.execute(STORE, &work.row).await?;
+            }
             if let Some(body) = work.reply {
                 delivery.reply(REPLY, body).await?;
             }

@@ -205,6 +205,7 @@ impl Shop {
         let row = [((number * number / 3 % STOCK_ROWS) as i32).into()];
         let update = "UPDATE dbo.Stock SET taken = taken + 1 WHERE id = @P1";
         match self.plan.work {
+            Work::UpdatesSharedRow if number % 2 == 1 => delivery.execute_deferred(update, &row).await?,
             Work::UpdatesSharedRow => drop(delivery.execute(update, &row).await?),
             Work::RarelyUpdates if number % 16 == 15 => drop(delivery.execute(update, &row).await?),
             Work::ReadsOnAnotherConnection => {

@@ -3,6 +3,7 @@
 pub(super) mod activator;
 mod column_types;
 mod contention;
+mod deferred;
 mod installation;
 mod job_limits;
 mod pump;
@@ -109,6 +110,7 @@ pub(super) fn all() -> Vec<Check> {
         shared("dead-letters", Receiving, |it| Box::pin(receiving::dead_letters(it))),
         shared("jobs", Receiving, |it| Box::pin(receiving::jobs(it))),
         shared("clean-sessions", Receiving, |it| Box::pin(receiving::clean_sessions(it))),
+        shared("deferred-statements", Receiving, |it| Box::pin(deferred::statements(it))),
         shared("end-guard", Receiving, |it| Box::pin(receiving::end_guard(it))),
         shared("savepoints", Receiving, |it| Box::pin(receiving::savepoints(it))),
         shared("activator", Activator, |it| Box::pin(activator::launches_a_handler(it))),

@@ -9,6 +9,7 @@
 mod batch_output;
 mod callers_connection;
 mod certificate;
+mod deferred;
 mod direct;
 mod driver_errors;
 mod driver_requests;
@@ -48,6 +49,7 @@ use stream::Stream;
 #[cfg(feature = "cli")]
 pub(crate) use batch_output::{BatchOutput, OutputListener};
 pub(crate) use callers_connection::Guest;
+pub(crate) use deferred::DeferredRun;
 pub(crate) use own_account::LOGS_IN_BY_ITSELF;
 pub(crate) use reset::RESET_AFTER_IDLE;
 pub(crate) use user_sql::CANCEL_TIMEOUT;
@@ -79,7 +81,7 @@ enum State {
 ///
 /// A batch that fails half-way has already sent the results of its first statements; most callers want
 /// [`into_results`](Response::into_results), the sending code wants both.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Response {
     pub(crate) results: Results,
     /// The rows of the last result sets, if they were parsed as messages. They are then not in `results`.

@@ -1,4 +1,5 @@
-//! Runs SQL that a user has written. Such SQL reaches a connection that others share only through this file.
+//! Runs SQL that a user has written. Such SQL reaches a connection that others share only through this file and
+//! `deferred.rs`.
 //!
 //! A procedure or trigger can do anything to a transaction, and the first error of a response need not show it. The
 //! server, however, reports each transaction that begins or ends, under a descriptor of its own (MS-TDS 2.2.7.9;
@@ -78,17 +79,32 @@ impl Session {
             return self.choose_isolation(level).await.map(|()| Results::default());
         }
         let before = self.transaction();
-        let results = Box::pin(self.execute_watched(statement, before.unwrap_or_default())).await;
-        let has_commit = self.stream.set_watch(None).is_some_and(|watch| watch.has_commit());
-        if self.is_clean() && self.transaction() == before {
+        let response = Box::pin(self.execute_watched(statement, before.unwrap_or_default())).await;
+        let has_commit = self.end_watch();
+        let results = response.and_then(Response::into_results);
+        if self.has_transaction(before) {
             return results;
         }
+        Err(self.note_ended_by_user(results.err(), has_commit).await)
+    }
+
+    pub(super) fn has_transaction(&mut self, transaction: Option<Descriptor>) -> bool {
+        self.is_clean() && self.transaction() == transaction
+    }
+
+    /// Returns whether the response to [`execute_watched`](Self::execute_watched) has reported a commit.
+    pub(super) fn end_watch(&mut self) -> bool {
+        self.stream.set_watch(None).is_some_and(|watch| watch.has_commit())
+    }
+
+    /// Rolls back a transaction that a user's statement has begun in place of ours, and returns the statement's error.
+    pub(super) async fn note_ended_by_user(&mut self, raised: Option<Error>, has_commit: bool) -> Error {
         self.was_refused = true;
         self.was_committed_by_user = has_commit;
         if self.in_transaction() && self.rollback_if_open().await.is_err() {
             self.condemn();
         }
-        Err(ended_by_statement(results.err(), has_commit))
+        ended_by_statement(raised, has_commit)
     }
 
     /// Whether a user's statement has committed the library's transaction since the last call of this method.
@@ -122,11 +138,12 @@ impl Session {
         Ok(())
     }
 
-    async fn execute_watched(
+    /// A request that the server has cancelled returns what arrived until then, with the reason as its error.
+    pub(super) async fn execute_watched(
         &mut self,
         statement: &Statement<'_>,
         transaction: Descriptor,
-    ) -> Result<Results> {
+    ) -> Result<Response> {
         let cancellation = self.cancellation.clone();
         if cancellation.as_ref().is_some_and(CancellationToken::is_cancelled) {
             return Err(cancelled());
@@ -143,17 +160,17 @@ impl Session {
             matches!(outcome.as_ref().map_err(Error::kind), Err(ErrorKind::Timeout | ErrorKind::Closed));
         if !is_running || cancellation.is_none() {
             drop(request);
-            return self.finish(outcome)?.into_results();
+            return self.finish(outcome);
         }
         let Ok(Ok(response)) =
             tokio::time::timeout(CANCEL_TIMEOUT, cancel(self.stream.clone(), request)).await
         else {
-            return self.finish(outcome)?.into_results();
+            return self.finish(outcome);
         };
-        self.finish(Ok(response))?;
+        let response = self.finish(Ok(response))?;
         self.was_refused = true;
         self.has_timed_out = outcome.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout);
-        outcome?.into_results()
+        Ok(Response { error: outcome.err(), ..response })
     }
 }
 

@@ -58,16 +58,10 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// It is unknown which of these messages caused the failure, so none is counted and each is handled alone next.
     async fn handle_alone(&mut self, count: usize, error: &Error) -> Result<()> {
         tracing::warn!(queue = &*self.engine.queue, %error, "the work of the handlers cannot be committed");
-        {
-            let failed = &mut self.engine.state().failed;
-            if let Some(first) = self.messages.first() {
-                failed.rolled_back(first.key());
-            }
-            // A message with an entry is admitted alone.
-            for message in &self.messages[..count] {
-                failed.entry(message.key());
-            }
+        if let Some(first) = self.messages.first() {
+            self.engine.state().failed.rolled_back(first.key());
         }
+        self.suspect(0..count);
         self.record_elsewhere().await
     }
 

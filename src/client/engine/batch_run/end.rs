@@ -31,7 +31,7 @@ pub(super) struct Ended {
 }
 
 impl<C: Consumer> BatchRun<'_, C> {
-    fn wanted_ends(&self) -> WantedEnds {
+    pub(super) fn wanted_ends(&self) -> WantedEnds {
         let mut ends = BTreeMap::new();
         let mut want = |conversation, wanted: WantedEnd, position: Option<usize>| {
             let position = position.filter(|_| matches!(wanted.rule, EndRule::WithError { .. }));

@@ -5,13 +5,14 @@
 //! 2. The consumer handles them in order, until one fails or it is stopping.
 //! 3. `fail.rs` gathers the facts about a failure and gets the verdict.
 //! 4. `settle.rs` returns the unhandled messages to the queue, undoes the work of the failed one, carries the
-//!    verdict out and sends the deferred replies.
+//!    verdict out and sends the deferred replies. `deferred.rs` runs the deferred statements.
 //! 5. `end.rs` ends the conversations that are finished. All of that is committed together, and
 //!    `abandon.rs` takes over if the transaction is lost, or `salvage.rs` if a handler has committed it.
 
 mod abandon;
 mod admit;
 mod attempts;
+mod deferred;
 mod end;
 mod fail;
 mod forward;
@@ -28,7 +29,7 @@ use super::effects::Effects;
 use super::failure::{Decision, FailedAttempt, FailureKind, Ticket};
 use super::shared::Engine;
 use super::stats::{count, count_many};
-use crate::client::connect::SessionPool;
+use crate::client::connect::{Response, SessionPool};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::{Batch, Earlier, NextBatch};
 use crate::client::runtime::Instant;
@@ -74,6 +75,14 @@ struct BatchRun<'a, C> {
     blocked: Option<Error>,
 }
 
+/// How a settled batch is committed.
+enum Commit {
+    Alone,
+    AndTake(NextBatch),
+    /// That request went with the deferred statements, and this is its response.
+    Sent(NextBatch, Response),
+}
+
 /// The result of the RECEIVE that can go with a commit.
 pub(super) enum Prefetch {
     Batch(Batch),
@@ -110,6 +119,7 @@ impl Engine {
     ) -> Result<Prefetch> {
         let messages = batch.take_messages();
         let _claim = self.claim(&messages).await;
+        let effects = Effects::new(consumer.deferred_statements());
         let mut run = BatchRun {
             engine: self,
             sessions,
@@ -117,7 +127,7 @@ impl Engine {
             messages: &messages,
             selection: batch.selection(),
             earlier: batch.earlier(),
-            effects: Arc::default(),
+            effects,
             ticket: Ticket::default(),
             held: messages.len(),
             in_ledger: 0,
@@ -140,43 +150,23 @@ impl<C: Consumer> BatchRun<'_, C> {
         plan_next: impl FnOnce(Measured, &[Message]) -> Option<NextBatch>,
     ) -> Result<Prefetch> {
         let transaction = batch.transaction();
-        let settled = async {
-            let admitted = self.admit(&mut batch).await?;
-            let begun = Instant::now();
-            self.call_handlers(&mut batch, admitted).await?;
-            let time = begun.elapsed();
-            self.settle(&mut batch).await.map(|()| time)
-        };
-        let time = match settled.await {
-            Ok(time) => time,
+        let commit = match self.prepare_commit(&mut batch, plan_next).await {
+            Ok(commit) => commit,
             Err(_) if transaction.is_committed_by_user() => {
                 return Box::pin(self.salvage()).await.map(|()| Prefetch::Skipped);
             }
             Err(error) => return self.abandon(batch, error).await.map(|()| Prefetch::Skipped),
         };
-        let largest_body = self.messages.iter().map(|message| message.body.len()).max().unwrap_or(0);
-        let measured = Measured {
-            received: self.messages.len(),
-            handled: self.held,
-            time,
-            largest_body,
-            groups: self.groups(),
-            sharing: self.engine.sharing(),
-        };
-        let next = plan_next(measured, self.messages);
-        let ends_after_commit = self.ended.iter().any(|ended| ended.after_commit.is_some());
-        // After anything unusual the reader has to choose its next batch anew, so it takes none with the commit.
-        let is_usual =
-            self.held > 0 && self.failure.is_none() && self.blocked.is_none() && !ends_after_commit;
-        let committed = match next.filter(|_| is_usual && self.consumer.wants_more()) {
-            Some(next) => batch.commit_and_take(next).await.map(Prefetch::from),
-            None if self.held == 0 => batch.commit_returned().await.map(|()| Prefetch::Skipped),
-            None => batch.commit().await.map(|()| Prefetch::Skipped),
+        let committed = match commit {
+            Commit::AndTake(next) => batch.commit_and_take(next).await.map(Prefetch::from),
+            Commit::Sent(next, response) => batch.finish_commit(next, response).await.map(Prefetch::from),
+            Commit::Alone if self.held == 0 => batch.commit_returned().await.map(|()| Prefetch::Skipped),
+            Commit::Alone => batch.commit().await.map(|()| Prefetch::Skipped),
         };
         match committed {
             Ok(next) => {
                 self.committed();
-                if ends_after_commit {
+                if self.ends_after_commit() {
                     self.engine.end_due_conversations(self.sessions).await;
                 }
                 Ok(next)
@@ -186,6 +176,47 @@ impl<C: Consumer> BatchRun<'_, C> {
             }
             Err(error) => self.commit_failed(error).await.map(|()| Prefetch::Skipped),
         }
+    }
+
+    async fn prepare_commit(
+        &mut self,
+        batch: &mut Batch,
+        plan_next: impl FnOnce(Measured, &[Message]) -> Option<NextBatch>,
+    ) -> Result<Commit> {
+        let admitted = self.admit(batch).await?;
+        let begun = Instant::now();
+        self.call_handlers(batch, admitted).await?;
+        let time = begun.elapsed();
+        let has_statements_left = self.has_only_statements_left();
+        if !has_statements_left {
+            self.settle(batch).await?;
+        }
+        let next = plan_next(self.measured(time), self.messages);
+        // After anything unusual the reader has to choose its next batch anew, so it takes none with the commit.
+        let is_usual =
+            self.held > 0 && self.failure.is_none() && self.blocked.is_none() && !self.ends_after_commit();
+        match next.filter(|_| is_usual && self.consumer.wants_more()) {
+            Some(next) if has_statements_left => Box::pin(self.commit_with_statements(batch, next)).await,
+            Some(next) => Ok(Commit::AndTake(next)),
+            // A request with parameters must leave a transaction open, so it cannot carry a commit without a RECEIVE.
+            None if has_statements_left => self.settle(batch).await.map(|()| Commit::Alone),
+            None => Ok(Commit::Alone),
+        }
+    }
+
+    fn measured(&self, time: Duration) -> Measured {
+        Measured {
+            received: self.messages.len(),
+            handled: self.held,
+            time,
+            largest_body: self.messages.iter().map(|message| message.body.len()).max().unwrap_or(0),
+            groups: self.groups(),
+            sharing: self.engine.sharing(),
+        }
+    }
+
+    fn ends_after_commit(&self) -> bool {
+        self.ended.iter().any(|ended| ended.after_commit.is_some())
     }
 
     async fn call_handlers(&mut self, batch: &mut Batch, admitted: usize) -> Result<()> {
@@ -238,8 +269,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         if !self.note_statements(batch).await? {
             return Ok(());
         }
-        if let Some((position, error)) = rejected {
-            return self.reply_rejected(batch, position, error).await;
+        if let Some(rejected) = rejected.or_else(|| self.effects.take_rejected()) {
+            return Box::pin(self.accept(batch, rejected.into())).await;
         }
         match failed {
             Some(attempt) if attempt.kind == FailureKind::NotNow => {
@@ -258,7 +289,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         if self.effects.has_run_statements() && self.engine.settings.own_group().is_none() {
             self.engine.state().parallelism.runs_statements = true;
         }
-        if self.effects.is_isolating() {
+        if self.effects.is_isolating() || self.effects.has_waiting_statements(self.handled) {
             // This waits for the statement of a cancelled handler. If the transaction is lost, a later step reports
             // that.
             let _ = batch.check_transaction().await;

@@ -3,7 +3,7 @@
 //! That COMMIT has also removed the messages from the queue, so they exist only in memory. The work of the handlers that
 //! had finished is completed. The other messages become dead letters.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use super::super::consumer::Consumer;
 use super::super::endings::WantedEnd;
@@ -11,7 +11,6 @@ use super::super::failure::DeadLetterCause;
 use super::BatchRun;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
-use crate::client::send::dialog_pool::DialogHold;
 use crate::client::send::staged::{Sent, Staged, send_staged};
 use crate::client::statements::{self, Failed};
 use crate::client::values::Backoff;
@@ -22,42 +21,49 @@ pub(in super::super) const COMMITTED_BY_HANDLER: &str = "a statement of the hand
 const NOT_HANDLED: &str = "the handler of an earlier message has committed the transaction that both shared; \
      requeue this message";
 const NOT_FORWARDED: &str = "the handler of a later message has committed the transaction that both shared; this \
-     message was handled, but what its handler passed to `send_to` may not have been sent";
+     message was handled, but its replies and what its handler passed to `send_to` may not have been sent";
 
 impl<C: Consumer> BatchRun<'_, C> {
     /// # Errors
     /// `Handler` if the dead letters cannot be written. The consumer then stops, before it loses further messages.
     pub(super) async fn salvage(&mut self) -> Result<()> {
-        let culprit = self.effects.last_to_run().unwrap_or(0);
+        let suspects = self.effects.last_to_run();
+        let culprit = *suspects.start();
         self.forget_endings();
         self.handled = culprit;
         self.failure = None;
         self.blocked = None;
-        let saved = self.dead_letter_all(culprit..self.held, culprit).await;
+        let saved = self.dead_letter_all(culprit..self.held, &suspects).await;
         if let Err(error) = self.forward_elsewhere().await {
             tracing::warn!(queue = &*self.engine.queue, %error, "cannot send the messages of finished handlers");
             self.handled = 0;
-            self.dead_letter_all(0..culprit, culprit).await?;
+            self.dead_letter_all(0..culprit, &suspects).await?;
         }
         self.end_later();
         self.committed();
         saved
     }
 
-    async fn dead_letter_all(&mut self, positions: Range<usize>, culprit: usize) -> Result<()> {
+    async fn dead_letter_all(
+        &mut self,
+        positions: Range<usize>,
+        suspects: &RangeInclusive<usize>,
+    ) -> Result<()> {
         let queue = &*self.engine.queue;
         for position in positions.clone() {
-            let reason = match position.cmp(&culprit) {
-                std::cmp::Ordering::Less => NOT_FORWARDED,
-                std::cmp::Ordering::Equal => COMMITTED_BY_HANDLER,
-                std::cmp::Ordering::Greater => NOT_HANDLED,
+            let reason = if suspects.contains(&position) {
+                COMMITTED_BY_HANDLER
+            } else if position < *suspects.start() {
+                NOT_FORWARDED
+            } else {
+                NOT_HANDLED
             };
             let message = &self.messages[position];
             let conversation = message.conversation;
             let failed = Failed {
                 message: message.clone(),
                 queue: queue.to_owned(),
-                attempts: u32::from(position <= culprit),
+                attempts: u32::from(position <= *suspects.end()),
                 retries: 0,
                 reason: reason.to_owned(),
             };
@@ -94,15 +100,16 @@ impl<C: Consumer> BatchRun<'_, C> {
         }
     }
 
-    /// Sends what the finished handlers have passed to `send_to`. Their replies went ahead of the statement.
+    /// Sends what the finished handlers have passed to `send_to`, and their replies that are still waiting.
     async fn forward_elsewhere(&mut self) -> Result<()> {
         let forwarded = self.effects.forwarded(|it| it.first(self.handled)).map_err(|(_, error)| error)?;
         let staged: Vec<&Staged> = forwarded.iter().map(|(_, staged)| &**staged).collect();
-        if staged.is_empty() {
+        if staged.is_empty() && !self.effects.has_waiting_replies() {
             return Ok(());
         }
         let mut session = self.sessions.dedicated().await?;
         session.begin().await?;
+        self.effects.send_replies(&mut session, self.effects.replies_of(self.handled)).await?;
         let sent = send_staged(&mut session, &staged, &[]).await.map_err(|not_sent| not_sent.error)?;
         if let Sent::Open(holds) = sent {
             session.commit().await?;

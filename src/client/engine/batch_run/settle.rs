@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::super::consumer::Consumer;
-use super::super::effects::NotApplied;
+use super::super::effects::{FailedStatement, NotApplied};
 use super::super::failure::{Decision, Disposal, HandlerError, Verdict};
 use super::super::stats::count;
 use super::BatchRun;
@@ -25,12 +25,23 @@ pub(super) enum Setback {
     ReturnFrom(usize),
     /// The server rejected a reply to the message at this position.
     Rejected(usize, Error),
+    Failed(FailedStatement),
     /// The message at this position cannot leave the queue without a dead-letter table.
     Blocked(usize, String),
     /// The handler of the message at this position has asked to end a shared dialog with an error, for this reason.
     Refused(usize, String),
     /// The failed message was to end its conversation, but that is a shared dialog.
     CannotEnd,
+}
+
+impl From<NotApplied> for Setback {
+    fn from(not_applied: NotApplied) -> Self {
+        match not_applied {
+            NotApplied::Differs(position) => Self::ReturnFrom(position),
+            NotApplied::Rejected(position, error) => Self::Rejected(position, error),
+            NotApplied::Failed(statement) => Self::Failed(statement),
+        }
+    }
 }
 
 impl<C: Consumer> BatchRun<'_, C> {
@@ -50,22 +61,37 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(())
     }
 
+    pub(super) async fn settle(&mut self, batch: &mut Batch) -> Result<()> {
+        let must_undo = self.effects.has_written_from(self.handled);
+        match self.try_to_settle(batch, must_undo).await? {
+            Some(setback) => Box::pin(self.settle_after(batch, setback)).await,
+            None => Ok(()),
+        }
+    }
+
     /// Retries settling until there is no setback. The loop ends because each setback shortens the batch or changes how
     /// its last message leaves the queue.
-    pub(super) async fn settle(&mut self, batch: &mut Batch) -> Result<()> {
-        let mut must_undo = self.effects.has_written_from(self.handled);
-        while let Some(setback) = self.try_to_settle(batch, must_undo).await? {
-            must_undo = true;
+    pub(super) async fn settle_after(&mut self, batch: &mut Batch, setback: Setback) -> Result<()> {
+        let mut next = Some(setback);
+        while let Some(setback) = next {
             self.forget_endings();
-            match setback {
-                Setback::ReturnFrom(position) => self.return_from(position),
-                Setback::Rejected(position, error) => self.reply_rejected(batch, position, error).await?,
-                Setback::Blocked(position, reason) => self.block(position, &reason),
-                Setback::Refused(position, reason) => {
-                    self.fail(batch, position, HandlerError::refuse(reason).into()).await?;
-                }
-                Setback::CannotEnd => self.dead_letter_instead(batch).await?,
+            self.accept(batch, setback).await?;
+            next = self.try_to_settle(batch, true).await?;
+        }
+        Ok(())
+    }
+
+    /// Changes what is to be committed.
+    pub(super) async fn accept(&mut self, batch: &mut Batch, setback: Setback) -> Result<()> {
+        match setback {
+            Setback::ReturnFrom(position) => self.return_from(position),
+            Setback::Rejected(position, error) => self.reply_rejected(batch, position, error).await?,
+            Setback::Failed(statement) => self.statement_failed(batch, statement).await?,
+            Setback::Blocked(position, reason) => self.block(position, &reason),
+            Setback::Refused(position, reason) => {
+                self.fail(batch, position, HandlerError::refuse(reason).into()).await?;
             }
+            Setback::CannotEnd => self.dead_letter_instead(batch).await?,
         }
         Ok(())
     }
@@ -98,17 +124,14 @@ impl<C: Consumer> BatchRun<'_, C> {
         let is_undone = must_undo || keep < self.held;
         self.held = keep;
         let transaction = batch.transaction();
-        let mut not_applied =
-            if is_undone { self.effects.repeat(&transaction, self.handled).await? } else { None };
-        if not_applied.is_none() {
-            not_applied = self.effects.send_deferred(&transaction, self.with_effects()).await?;
+        if is_undone && let Some(not_applied) = self.effects.repeat(&transaction, self.handled).await? {
+            return Ok(Some(not_applied.into()));
         }
-        match not_applied {
-            Some(NotApplied::Differs(position)) => return Ok(Some(Setback::ReturnFrom(position))),
-            Some(NotApplied::Rejected(position, error)) => {
-                return Ok(Some(Setback::Rejected(position, error)));
-            }
-            None => {}
+        if let Some(setback) = self.run_statements(batch).await? {
+            return Ok(Some(setback));
+        }
+        if let Some(not_applied) = self.effects.send_deferred(&transaction, self.with_effects()).await? {
+            return Ok(Some(not_applied.into()));
         }
         // Sending locks shared dialogs, so it comes last if it can commit in the same request.
         let forwards_with_commit = self.forwards_with_commit();
@@ -133,7 +156,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.handled + usize::from(self.leaving().is_some_and(|failure| failure.attempt.keeps_replies))
     }
 
-    fn return_from(&mut self, position: usize) {
+    pub(super) fn return_from(&mut self, position: usize) {
         self.handled = self.handled.min(position);
         if let Some(failure) = &mut self.failure {
             failure.stays = true;

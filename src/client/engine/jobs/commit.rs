@@ -1,10 +1,11 @@
-//! Commits a job in one request, together with its replies, its sends and the end of its conversation.
+//! Commits a job in one request, together with its deferred statements, replies, sends and the end of its conversation.
 
 use std::sync::Arc;
 
+use super::super::batch_run::COMMITTED_BY_HANDLER;
 use super::super::effects::Effects;
 use super::super::endings::WantedEnd;
-use super::super::failure::{DeadLetterCause, FailedAttempt, PoisonAction};
+use super::super::failure::{DeadLetterCause, FailedAttempt, FailureKind, PoisonAction};
 use super::super::replies::Undelivered;
 use super::super::shared::Engine;
 use super::board::LeasedRow;
@@ -13,10 +14,11 @@ use crate::client::conversation::guard::{self, EndRule};
 use crate::client::conversation::{self, CommitAttempt, Ending};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::{DialogHold, TransactionSession};
+use crate::client::send::dialog_pool::TransactionSession;
 use crate::client::send::staged::{Sent, Staged, send_staged};
 use crate::client::statements::consuming;
 use crate::client::statements::jobs::{Completion, JobSchema};
+use crate::client::statements::slots::committing;
 use crate::client::values::{END_OF_STREAM, Message, Row};
 
 /// The parts of a job that are committed in one request.
@@ -78,7 +80,18 @@ impl Commit<'_> {
             effects.filter(|_| dead_letter.is_none()).map(|it| it.forwarded(|sent| sent.first(1)));
         let forwarded = forwarded.transpose().map_err(|(_, error)| error)?.unwrap_or_default();
         let staged: Vec<&Staged> = forwarded.iter().map(|(_, staged)| &**staged).collect();
-        let rows = commit(session, completion, &staged).await?;
+        let rows = match effects.filter(|effects| dead_letter.is_none() && effects.has_waiting_statements(1))
+        {
+            Some(effects) if staged.is_empty() => {
+                commit_with_statements(session, &completion, effects).await?
+            }
+            Some(effects) => {
+                // The pools may repeat their request, so the statements cannot travel in it.
+                effects.run_statements(session, 1, None).await?;
+                commit(session, completion, &staged).await?
+            }
+            None => commit(session, completion, &staged).await?,
+        };
         note_results(engine, message, wanted, &rows, has_sent)
     }
 }
@@ -123,13 +136,38 @@ async fn commit(session: &mut Session, completion: Completion, staged: &[&Staged
     };
     let Committing { session, completion, .. } = committing;
     let wait = conversation::longest_lock_wait(session);
-    match conversation::send_and_commit(session, (&[], false), wait, Some(&completion)).await? {
-        CommitAttempt::Committed(rows) => {
-            for hold in holds {
-                hold.committed();
-            }
-            Ok(rows)
-        }
+    let rows = rows_of(conversation::send_and_commit(session, (&[], false), wait, Some(&completion)).await?)?;
+    for hold in holds {
+        hold.committed();
+    }
+    Ok(rows)
+}
+
+async fn commit_with_statements(
+    session: &mut Session,
+    completion: &Completion,
+    effects: &Effects,
+) -> Result<Vec<Row>> {
+    let wait = conversation::longest_lock_wait(session);
+    let commit = committing::send_and_commit((&[], false), wait, Some(completion));
+    let response = effects.run_statements(session, 1, Some(&commit)).await?;
+    rows_of(conversation::read_attempt(response).map_err(Error::into_commit_outcome)?)
+}
+
+/// The failure of a job whose deferred statement has failed with this error.
+pub(super) fn failure_of_statement(session: &mut Session, error: Error) -> FailedAttempt {
+    if session.take_committed_by_user() {
+        FailedAttempt::new(FailureKind::Refused, COMMITTED_BY_HANDLER)
+    } else if error.kind() == ErrorKind::Closed {
+        FailedAttempt::new(FailureKind::NotNow, error.to_string())
+    } else {
+        error.into()
+    }
+}
+
+fn rows_of(attempt: CommitAttempt) -> Result<Vec<Row>> {
+    match attempt {
+        CommitAttempt::Committed(rows) => Ok(rows),
         _ => Err(Error::new(
             ErrorKind::TransactionDoomed,
             "the handler has ended its transaction, or has left a nested one open",

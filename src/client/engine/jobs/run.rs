@@ -16,7 +16,7 @@ use super::super::settings::JOB_DELAYS;
 use super::super::shared::Engine;
 use super::super::stats::count;
 use super::board::LeasedRow;
-use super::commit::{Commit, wanted_end};
+use super::commit::{Commit, failure_of_statement, wanted_end};
 use super::lease::{Job, Lease};
 use super::reader::JobReader;
 use super::retries;
@@ -63,7 +63,7 @@ pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consum
     }
     let (Job { row, lease }, engine) = (job, &reader.engine);
     let transaction = JobTransaction::new(&reader.dispatcher.connections);
-    let effects = Arc::default();
+    let effects = Effects::new(consumer.deferred_statements());
     let mut attempt = Attempt {
         reader,
         engine,
@@ -109,6 +109,9 @@ impl<C: Consumer> Attempt<'_, C> {
                     self.note_success();
                     self.committed(lease);
                     return Ok(End::Handled);
+                }
+                Err(error) if self.effects.take_failed_statement().is_some() => {
+                    failure_of_statement(self.transaction.session().await?, error)
                 }
                 Err(error) if self.is_taken_over(&error) => return Ok(End::Unknown),
                 Err(error) => self.failure_of_commit(error),

@@ -86,6 +86,7 @@ pub(super) fn every_text() -> Vec<String> {
         slots::targets::separate_status(&plain, 0, true),
         slots::targets::foreign_end(handle, Some(&plain), true),
         slots::committing::send_and_commit((&[sends], true), None, None),
+        deferred::run_deferred(&[&slots::join_senders(1)], Some(&Statement::new(COMMIT))),
         slots::join_senders(1),
         slots::leave_senders(1),
         slots::is_only_sender(1),

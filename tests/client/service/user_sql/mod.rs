@@ -1,5 +1,6 @@
 //! What a user's own SQL can and cannot do to other work. `tests/delivery/procedures.rs` is the simulation of that.
 
+mod deferred;
 mod errors;
 mod isolation;
 mod sessions;

@@ -10,10 +10,13 @@
 //! differs, that message and the later ones return to the queue.
 //!
 //! A deferred reply is only recorded. It is sent before the next action that runs, or when the batch is settled,
-//! so the server sees everything in the order in which the handlers did it.
+//! so the server sees everything in the order in which the handlers did it. `statements.rs` does the same for deferred
+//! statements.
 
-use std::fmt::Write as _;
-use std::hash::{DefaultHasher, Hash, Hasher};
+mod action;
+mod statements;
+
+use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex};
 
 use super::failure::is_transient;
@@ -21,25 +24,18 @@ use super::forwarded::Forwarded;
 use super::lock;
 use super::replies::{self, Reply, SentTogether, Undelivered};
 use crate::client::connect::Session;
-use crate::client::conversation::{self, guard::EndRule};
+use crate::client::conversation::guard::EndRule;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::{Shortener, Transaction};
-use crate::client::statements::{Argument, Scope, Statement, may_send};
-use crate::client::values::{ConversationHandle, OutgoingMessage, Results, SqlValue};
+use crate::client::statements::may_send;
+use crate::client::values::{ConversationHandle, Results};
+pub(super) use action::Action;
+use action::fingerprint;
+use statements::DeferredStatements;
+pub(super) use statements::FailedStatement;
 
 /// The most bytes of statements and replies that are recorded for one batch.
 const MAX_BYTES: usize = 16 << 20;
-
-/// Something that a handler does in the transaction.
-#[derive(Debug)]
-pub(super) enum Action {
-    /// A statement whose locks the engine knows nothing about.
-    Run(Statement<'static>),
-    /// A statement of the library that locks only rows of its own conversation.
-    Store(Statement<'static>),
-    Send(ConversationHandle, OutgoingMessage),
-    Reply(Reply),
-}
 
 /// Why the effects of the message at a position could not be applied.
 #[derive(Debug)]
@@ -48,6 +44,7 @@ pub(super) enum NotApplied {
     Differs(usize),
     /// The server rejected a deferred reply.
     Rejected(usize, Error),
+    Failed(FailedStatement),
 }
 
 /// Whether the first statement of a handler has ended a batch of several messages.
@@ -74,6 +71,7 @@ struct Recorded {
     sent: usize,
     /// The first of them that the server rejected.
     rejected: Option<(usize, Error)>,
+    statements: DeferredStatements,
     ends: Vec<(usize, ConversationHandle, EndRule)>,
     undelivered: Vec<Undelivered>,
     bytes: usize,
@@ -91,16 +89,22 @@ struct Recorded {
     ends_with_transient: bool,
     /// The position whose handler has last run a statement on the session.
     session_user: Option<usize>,
-    /// Whether a statement of a job may have sent a message.
+    /// Whether a deferred statement, or any statement of a job, may have sent a message.
     may_have_sent: bool,
+}
+
+/// How many replies and statements had been deferred before an action.
+#[derive(Clone, Copy, Debug)]
+struct DeferredBefore {
+    replies: usize,
+    statements: usize,
 }
 
 #[derive(Clone, Debug)]
 struct Done {
     position: usize,
     action: Arc<Action>,
-    /// How many replies had been deferred before it.
-    deferred: usize,
+    deferred: DeferredBefore,
     /// The fingerprint of the result; `None` if the handler did not wait for it.
     result: Option<u64>,
 }
@@ -140,7 +144,7 @@ impl Effects {
         let action = Arc::new(action);
         let (index, deferred) = {
             let mut recorded = lock(&self.0);
-            (recorded.record(position, &action), recorded.deferred.len())
+            (recorded.record(position, &action), recorded.deferred_so_far())
         };
         let result = self.run(transaction, position, deferred, action).await;
         if let Some(index) = index {
@@ -150,12 +154,24 @@ impl Effects {
     }
 
     /// Performs an action of a job. It is never repeated, and the deferred replies wait for the commit.
-    pub(super) async fn perform_alone(&self, transaction: &Transaction, action: Action) -> Result<Results> {
+    pub(super) async fn perform_alone(
+        self: &Arc<Self>,
+        transaction: &Transaction,
+        action: Action,
+    ) -> Result<Results> {
         if let Action::Run(statement) = &action {
             lock(&self.0).may_have_sent |= may_send(statement.text());
         }
-        let result =
-            transaction.on_session(move |session| Box::pin(async move { action.run(session).await })).await;
+        let effects = Arc::clone(self);
+        let deferred = lock(&self.0).statements.len();
+        let result = transaction
+            .on_session(move |session| {
+                Box::pin(async move {
+                    effects.prepare_session(session, 0, deferred).await?;
+                    action.run(session).await
+                })
+            })
+            .await;
         lock(&self.0).ends_with_transient = result.as_ref().is_err_and(is_transient);
         result.map(|(results, _)| results).map_err(|error| match error.kind() {
             ErrorKind::Timeout => error.during("a statement exceeded the worker's `statement_timeout`"),
@@ -168,10 +184,12 @@ impl Effects {
         lock(&self.0).deferred.iter().map(|(_, reply)| Arc::clone(reply)).collect()
     }
 
-    /// Whether no handler has sent a message or has tried to.
+    /// Whether no handler has deferred a statement, has sent a message or has tried to.
     pub(super) fn is_empty(&self) -> bool {
         let recorded = lock(&self.0);
-        recorded.deferred.is_empty() && recorded.forwarded.first(usize::MAX).is_ok_and(|sent| sent.is_empty())
+        recorded.deferred.is_empty()
+            && recorded.statements.len() == 0
+            && recorded.forwarded.first(usize::MAX).is_ok_and(|sent| sent.is_empty())
     }
 
     /// Records a reply that is sent later, together with others.
@@ -186,9 +204,11 @@ impl Effects {
         lock(&self.0).bytes + bytes < MAX_BYTES
     }
 
-    /// The deferred reply that the server has rejected, if any: the position of its message and the error.
-    pub(super) fn take_rejected(&self) -> Option<(usize, Error)> {
-        lock(&self.0).rejected.take()
+    /// The deferred statement or reply that the server has rejected, if any.
+    pub(super) fn take_rejected(&self) -> Option<NotApplied> {
+        let statement = self.take_failed_statement().map(NotApplied::Failed);
+        let reply = lock(&self.0).rejected.take();
+        statement.or(reply.map(|(position, error)| NotApplied::Rejected(position, error)))
     }
 
     /// Requests the end of a conversation on behalf of the message at this position.
@@ -203,7 +223,7 @@ impl Effects {
         let recorded = lock(&self.0);
         recorded.ends_with_error
             || recorded.forwarded.is_complete(MAX_BYTES)
-            || (recorded.bytes >= MAX_BYTES && !recorded.deferred.is_empty())
+            || (recorded.bytes >= MAX_BYTES && recorded.deferred.len() + recorded.statements.len() > 0)
     }
 
     /// Whether the handler at this position or a later one has used the transaction.
@@ -211,9 +231,12 @@ impl Effects {
         lock(&self.0).last_writer.is_some_and(|last| last >= position)
     }
 
-    /// The position whose action was the last to reach the server.
-    pub(super) fn last_to_run(&self) -> Option<usize> {
-        lock(&self.0).session_user
+    /// The position whose action was the last to reach the server. There are several if the server has not said how far
+    /// it came in a request.
+    pub(super) fn last_to_run(&self) -> RangeInclusive<usize> {
+        let recorded = lock(&self.0);
+        let user = recorded.session_user.unwrap_or(0);
+        recorded.statements.suspects().unwrap_or(user..=user)
     }
 
     /// Whether a handler has run a statement, or has sent on another conversation.
@@ -265,6 +288,7 @@ impl Effects {
             recorded.sent = 0;
             recorded.rejected = None;
             recorded.session_user = None;
+            recorded.statements.start_again();
             (recorded.done.clone(), recorded.unrecorded)
         };
         if let Some(position) = unrecorded.filter(|position| *position < count) {
@@ -274,8 +298,8 @@ impl Effects {
             done.into_iter().filter(|done| done.position < count)
         {
             let repeated = self.run(transaction, position, deferred, action).await;
-            if let Some((position, error)) = self.take_rejected() {
-                return Ok(Some(NotApplied::Rejected(position, error)));
+            if let Some(rejected) = self.take_rejected() {
+                return Ok(Some(rejected));
             }
             if transaction.is_over() || repeated.as_ref().is_err_and(Error::is_connection_lost) {
                 return repeated.map(|_| Some(NotApplied::Differs(position)));
@@ -293,7 +317,7 @@ impl Effects {
         transaction: &Transaction,
         count: usize,
     ) -> Result<Option<NotApplied>> {
-        let due = lock(&self.0).deferred.partition_point(|(position, _)| *position < count);
+        let due = self.replies_of(count);
         // This also waits for replies that a cancelled call of a handler is still sending.
         if due > 0 {
             let effects = Arc::clone(self);
@@ -302,28 +326,30 @@ impl Effects {
             // The error belongs to a message if the server has rejected its reply.
             sending.await.or_else(|error| lock(&self.0).rejected.as_ref().map(drop).ok_or(error))?;
         }
-        Ok(self.take_rejected().map(|(position, error)| NotApplied::Rejected(position, error)))
+        Ok(self.take_rejected())
     }
 
-    /// Runs an action after the first `deferred` replies. Both happen in the receiver's task, so a handler that
+    /// How many replies the first `count` messages have deferred.
+    pub(super) fn replies_of(&self, count: usize) -> usize {
+        lock(&self.0).deferred.partition_point(|(position, _)| *position < count)
+    }
+
+    /// Runs an action after what was deferred before it. Both happen in the receiver's task, so a handler that
     /// cancels its call cannot lose the replies of other messages.
     async fn run(
         self: &Arc<Self>,
         transaction: &Transaction,
         position: usize,
-        deferred: usize,
+        deferred: DeferredBefore,
         action: Arc<Action>,
     ) -> Result<Results> {
         let effects = Arc::clone(self);
         transaction
             .on_session(move |session| {
                 Box::pin(async move {
-                    effects.isolate(session, position, deferred, &action).await?;
-                    let earlier_user = lock(&effects.0).session_user.replace(position);
-                    if earlier_user != Some(position) {
-                        session.clear_user_state().await;
-                    }
-                    let result = effects.apply(session, deferred, &action).await;
+                    effects.isolate(session, position, deferred.replies, &action).await?;
+                    effects.prepare_session(session, position, deferred.statements).await?;
+                    let result = effects.apply(session, deferred.replies, &action).await;
                     lock(&effects.0).ends_with_transient = result.as_ref().is_err_and(is_transient);
                     result
                 })
@@ -388,7 +414,7 @@ impl Effects {
 
     /// Sends the unsent replies among the first `count` deferred ones. After a failure the transaction may have ended,
     /// so nothing else may run, and the batch is settled without the message whose reply failed.
-    async fn send_replies(&self, session: &mut Session, count: usize) -> Result<()> {
+    pub(super) async fn send_replies(&self, session: &mut Session, count: usize) -> Result<()> {
         let replies = {
             let mut recorded = lock(&self.0);
             let sent = recorded.sent;
@@ -409,6 +435,10 @@ impl Effects {
 }
 
 impl Recorded {
+    fn deferred_so_far(&self) -> DeferredBefore {
+        DeferredBefore { replies: self.deferred.len(), statements: self.statements.len() }
+    }
+
     /// Returns the shortener if this action has to end the batch first.
     fn take_shortener(&mut self, deferred: usize, action: &Arc<Action>) -> Option<Shortener> {
         match std::mem::take(&mut self.isolation) {
@@ -434,74 +464,9 @@ impl Recorded {
         self.done.push(Done {
             position,
             action: Arc::clone(action),
-            deferred: self.deferred.len(),
+            deferred: self.deferred_so_far(),
             result: None,
         });
         Some(self.done.len() - 1)
     }
-}
-
-impl Action {
-    /// Whether it takes locks in an order that the engine does not control.
-    fn is_statement(&self) -> bool {
-        matches!(self, Self::Run(_) | Self::Send(..))
-    }
-
-    async fn run(&self, session: &mut Session) -> Result<(Results, Option<Undelivered>)> {
-        let undelivered = match self {
-            Self::Run(statement) => {
-                return Ok((session.run_user_statement_in_transaction(statement).await?, None));
-            }
-            Self::Store(statement) => return Ok((session.execute(statement).await?, None)),
-            Self::Send(conversation, message) => {
-                conversation::send(session, Scope::Joined, *conversation, message).await.map(|()| None)?
-            }
-            Self::Reply(reply) => reply.send(session).await?,
-        };
-        Ok((Results::default(), undelivered))
-    }
-
-    fn bytes(&self) -> usize {
-        let value_bytes = |value: &Argument<'_>| match value {
-            Argument::Value(SqlValue::Text(text)) => text.len(),
-            Argument::Value(SqlValue::Bytes(bytes)) => bytes.len(),
-            _ => size_of::<SqlValue>(),
-        };
-        size_of::<Self>()
-            + match self {
-                Self::Run(statement) | Self::Store(statement) => {
-                    let values = statement.parameters().iter().map(|parameter| value_bytes(&parameter.value));
-                    statement.text().len() + values.sum::<usize>()
-                }
-                Self::Send(_, message) | Self::Reply(Reply { message, .. }) => message.body.len(),
-            }
-    }
-}
-
-/// A hash of everything that a handler can learn from a result.
-fn fingerprint(result: &Result<Results>) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    let mut scratch = String::new();
-    match result {
-        Err(error) => (error.kind(), error.server_number()).hash(&mut hasher),
-        Ok(results) => {
-            results.row_counts().hash(&mut hasher);
-            for set in results.sets() {
-                set.rows().len().hash(&mut hasher);
-                for value in set.rows().iter().flat_map(|row| row.values()) {
-                    match value {
-                        SqlValue::Text(text) => text.hash(&mut hasher),
-                        SqlValue::Bytes(bytes) => bytes.hash(&mut hasher),
-                        other => {
-                            scratch.clear();
-                            // Writing to a string cannot fail.
-                            let _ = write!(scratch, "{other:?}");
-                            scratch.hash(&mut hasher);
-                        }
-                    }
-                }
-            }
-        }
-    }
-    hasher.finish()
 }
