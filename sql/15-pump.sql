@@ -101,9 +101,7 @@ SELECT 16 AS unordered_lane, -- This lane and the 15 above it carry the rows of 
     -3 AS fence_lane, -- Its rows are not sent. The later rows of their route wait until the earlier ones have been consumed.
     -4 AS schedule_lane, -- Its dialog carries the runs of one recurring schedule.
     -10 AS unkeyed_lane, -- Callers share the dialogs of this lane and of the 15 below it for messages without a key.
-    -1 AS fence_hold, -- The hold_id of a fence that the pump has seen.
-    -- The reason of a lane that await_receive holds.
-    N'A message with a key waits until a separate target has received the previous one; see ssbroker.set_target.' AS awaits_receive;
+    -1 AS fence_hold; -- The hold_id of a fence that the pump has seen.
 GO
 -- Nobody sends on a retired dialog. `sent` is the dialog's send_sequence as of the time `used`.
 IF OBJECT_ID(N'ssbroker_internal.dialogs', N'U') IS NULL
@@ -243,6 +241,17 @@ IF COL_LENGTH(N'ssbroker_internal.held_lanes', N'id') IS NULL
 SELECT @change += N' ALTER INDEX ALL ON [ssbroker_internal].' + QUOTENAME(OBJECT_NAME(object_id)) + N' SET (ALLOW_PAGE_LOCKS = ON);'
 FROM sys.indexes WHERE OBJECT_SCHEMA_NAME(object_id) = N'ssbroker_internal' AND allow_page_locks = 0;
 EXEC (@change);
+GO
+-- The change of version 5. `reason` is for people, and `cause` for code:
+--
+--   disabled  The target's queue is disabled.
+--   receive   A separate target has yet to receive the previous message.
+--   key       The target cannot keep the order of a key.
+--   fence     The consumer of a watch has yet to read the earlier events.
+--
+-- It is NULL for any other error, and in the rows of older versions. The pump tries such a lane again, and so learns its cause.
+IF COL_LENGTH(N'ssbroker_internal.held_lanes', N'cause') IS NULL
+    ALTER TABLE [ssbroker_internal].[held_lanes] ADD cause nvarchar(10) NULL;
 GO
 -- The pump finds a held row only through its lane. So the row becomes new again if that is deleted, also by hand.
 CREATE OR ALTER TRIGGER [ssbroker_internal].[held_lanes_release_rows] ON [ssbroker_internal].[held_lanes] AFTER DELETE AS
@@ -1050,16 +1059,18 @@ BEGIN
 END;
 GO
 -- Ignores a lane for a second. A lane that keeps failing is tried less often, but at least every 30 seconds.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[hold_lane] @route binary(32), @lane int, @to nvarchar(256), @reason nvarchar(2048) AS
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[hold_lane]
+    @route binary(32), @lane int, @to nvarchar(256), @reason nvarchar(2048), @cause nvarchar(10) = NULL
+AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME();
-    UPDATE [ssbroker_internal].[held_lanes] SET reason = @reason, retry_at = DATEADD(second,
+    UPDATE [ssbroker_internal].[held_lanes] SET reason = @reason, cause = @cause, retry_at = DATEADD(second,
         CASE WHEN since < DATEADD(minute, -5, @now) THEN 30 ELSE 1 + DATEDIFF(second, since, @now) / 10 END, @now)
     WHERE route = @route AND lane = @lane;
     IF @@ROWCOUNT = 0
-        INSERT INTO [ssbroker_internal].[held_lanes] (route, lane, to_service_name, since, retry_at, reason)
-        VALUES (@route, @lane, @to, @now, DATEADD(second, 1, @now), @reason);
+        INSERT INTO [ssbroker_internal].[held_lanes] (route, lane, to_service_name, since, retry_at, reason, cause)
+        VALUES (@route, @lane, @to, @now, DATEADD(second, 1, @now), @reason, @cause);
 END;
 GO
 -- Holds a lane until its target has received the previous message. Nothing reports a RECEIVE, so the pump polls: after 5 ms if it
@@ -1067,9 +1078,10 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[await_receive] @route binary(32), @lane int, @to nvarchar(256), @has_sent bit AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @reason nvarchar(2048) = (SELECT awaits_receive FROM [ssbroker_internal].[codes]);
+    DECLARE @now datetime2(3) = SYSUTCDATETIME();
     DECLARE @since datetime2(3) = @now;
-    EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason;
+    EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to,
+        N'A message with a key waits until a separate target has received the previous one; see ssbroker.set_target.', N'receive';
     IF @has_sent = 0 SELECT @since = since FROM [ssbroker_internal].[held_lanes] WHERE route = @route AND lane = @lane;
     UPDATE [ssbroker_internal].[held_lanes] SET since = @since, retry_at = DATEADD(millisecond,
         CASE WHEN @since < DATEADD(second, -20, @now) THEN 5000 ELSE 5 + DATEDIFF(millisecond, @since, @now) / 4 END, @now)
@@ -1079,7 +1091,7 @@ GO
 -- Decides how the pump sends on a lane: 'shared', 'separate', 'one' for a single message on a separate dialog, or 'wait'.
 --
 -- Only a dialog keeps messages in order. So a message with a key waits for the lane's last separate dialog, and also for its
--- shared dialogs if it is not going to use them.
+-- shared dialogs if it is not going to use them. Error 51002 says that the target cannot keep that order.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[plan_lane]
     @route binary(32), @lane int, @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128),
     @plan varchar(10) OUTPUT
@@ -1093,7 +1105,7 @@ BEGIN
     IF @plan = 'separate'
     BEGIN
         DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[key_problem](@to, @instance), N'%', N'%%');
-        IF @problem IS NOT NULL THROW 50000, @problem, 1;
+        IF @problem IS NOT NULL THROW 51002, @problem, 1;
         SET @plan = CASE WHEN [ssbroker_internal].[is_local](@to, @instance) = 1 THEN 'one' ELSE 'shared' END;
     END;
     DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
@@ -1195,7 +1207,7 @@ BEGIN
     IF @last IS NULL RETURN;
     DECLARE @run bigint, @next_run bigint, @number bigint, @route binary(32), @lane int, @hold int, @from nvarchar(256), @to nvarchar(256),
         @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier,
-        @error int, @reason nvarchar(2048), @plan varchar(10);
+        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10);
     DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL);
     DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT DENSE_RANK() OVER (ORDER BY part, route, lane) AS run, number
@@ -1211,7 +1223,7 @@ BEGIN
         IF @route IS NOT NULL AND NOT EXISTS (SELECT 1 FROM @stopped WHERE route = @route AND lane = @lane)
         BEGIN TRY
             IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
-                THROW 50000, N'The queue of the target service is disabled.', 1;
+                THROW 51001, N'The queue of the target service is disabled.', 1;
             SELECT @handle = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
             WHERE route = @route AND lane = @lane AND is_retired = 0;
             IF @handle IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
@@ -1249,7 +1261,7 @@ BEGIN
                 IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
                 ELSE IF @hold > 0
                 BEGIN
-                    UPDATE [ssbroker_internal].[held_lanes] SET reason = N'' WHERE route = @route AND lane = @lane;
+                    UPDATE [ssbroker_internal].[held_lanes] SET reason = N'', cause = NULL WHERE route = @route AND lane = @lane;
                     EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
                 END;
                 COMMIT;
@@ -1259,6 +1271,7 @@ BEGIN
         END TRY
         BEGIN CATCH
             SELECT @error = ERROR_NUMBER(), @reason = ERROR_MESSAGE();
+            SET @cause = CASE @error WHEN 51001 THEN N'disabled' WHEN 51002 THEN N'key' END;
             IF XACT_STATE() <> 0 ROLLBACK;
             INSERT INTO @stopped VALUES (@route, @lane);
             -- A service, contract or message type is missing or invalid, so no later attempt would succeed.
@@ -1266,7 +1279,7 @@ BEGIN
                 EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
             -- The next call replaces a dialog that has just ended.
             ELSE IF @error NOT IN (8426, 8429)
-                EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason;
+                EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
         END CATCH;
         -- Skips the rest of a run that has stopped.
         WHILE @next_run = @run
@@ -1283,23 +1296,23 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[retry_held_lanes] @limit bigint, 
 BEGIN
     SET NOCOUNT ON;
     DECLARE @rows [ssbroker_internal].[log_rows];
-    DECLARE @hold int, @route binary(32), @lane int, @to nvarchar(256), @reason nvarchar(2048), @last bigint, @count int;
+    DECLARE @hold int, @route binary(32), @lane int, @to nvarchar(256), @reason nvarchar(2048), @cause nvarchar(10), @last bigint, @count int;
     DECLARE due_lanes CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT id, route, lane, to_service_name, reason FROM [ssbroker_internal].[held_lanes] WHERE retry_at <= SYSUTCDATETIME();
+        SELECT id, route, lane, to_service_name, reason, cause FROM [ssbroker_internal].[held_lanes] WHERE retry_at <= SYSUTCDATETIME();
     OPEN due_lanes;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM due_lanes INTO @hold, @route, @lane, @to, @reason;
+        FETCH NEXT FROM due_lanes INTO @hold, @route, @lane, @to, @reason, @cause;
         IF @@FETCH_STATUS <> 0 BREAK;
-        IF @reason = N'The queue of the target service is disabled.' AND [ssbroker_internal].[is_disabled](@to) = 1
+        IF @cause = N'disabled' AND [ssbroker_internal].[is_disabled](@to) = 1
         BEGIN
-            EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason;
+            EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
             CONTINUE;
         END;
         SELECT @last = ISNULL(MIN(number), @limit) FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
         WHERE hold_id = @fence_hold AND route = @route AND number < @limit;
         -- A lane that sends one message at a time must not read thousands for each.
-        SELECT @count = CASE WHEN @reason = awaits_receive THEN 1 ELSE 4000 END FROM [ssbroker_internal].[codes];
+        SET @count = CASE WHEN @cause = N'receive' THEN 1 ELSE 4000 END;
         INSERT INTO @rows
         SELECT TOP (@count) number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
         WHERE hold_id = @hold AND number <= @last ORDER BY number;
@@ -1311,7 +1324,7 @@ BEGIN
         EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
         IF @last < @limit AND EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes] WHERE id = @hold)
             EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to,
-                N'A reload or the end of a backfill waits until the consumer has read the earlier events.';
+                N'A reload or the end of a backfill waits until the consumer has read the earlier events.', N'fence';
     END;
     EXEC [ssbroker_internal].[send_rows] @rows;
 END;
