@@ -1382,6 +1382,9 @@ BEGIN
 END;
 GO
 -- The activated procedure. Every message on its queue only wakes it. It keeps a timer running, as a safety net.
+--
+-- The server does not start a procedure again that has ended without a RECEIVE, and nothing starts one that has ended without a
+-- timer. So every error leads to the RECEIVE, and the procedure returns only after it has set the timer.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
@@ -1394,16 +1397,30 @@ BEGIN
     SET LOCK_TIMEOUT 250;
     DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
-        @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1;
+        @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1, @failure nvarchar(2400), @logged nvarchar(2400) = N'';
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
         @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started, @separate_due datetime2(3);
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
-    EXEC [ssbroker_internal].[set_timer] 5;
+    BEGIN TRY
+        EXEC [ssbroker_internal].[set_timer] 5;
+    END TRY
+    BEGIN CATCH
+        -- The first sweep tries again, and logs the error.
+        IF XACT_STATE() <> 0 ROLLBACK;
+    END CATCH;
     WHILE 1 = 1
     BEGIN
         DELETE FROM @received;
-        WAITFOR (RECEIVE message_type_name FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
-        SELECT @is_woken = @@ROWCOUNT, @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL;
+        BEGIN TRY
+            WAITFOR (RECEIVE message_type_name FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
+            SET @is_woken = @@ROWCOUNT;
+        END TRY
+        BEGIN CATCH
+            -- A queue that is disabled starts the procedure again when it is enabled.
+            IF ERROR_NUMBER() NOT IN (1205, 1222) THROW;
+            CONTINUE;
+        END CATCH;
+        SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL;
         IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
         BEGIN TRY
             IF @now >= @next_sweep
@@ -1436,34 +1453,48 @@ BEGIN
             -- Once in each run of this procedure, until nothing is left.
             IF OBJECT_ID(N'ssbroker.finished_jobs', N'U') IS NULL SET @is_removing = 0;
             IF @is_removing = 1 EXEC [ssbroker_internal].[remove_finished_jobs] @is_removing OUTPUT;
+
+            SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
+                SELECT ISNULL(@next_due, '99990101') UNION ALL
+                SELECT ISNULL(@separate_due, '99990101') UNION ALL
+                SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
+                SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 OR @is_removing = 1 THEN 250
+                    ELSE 10000 END, @now)
+            ) AS reasons (moment);
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
-            IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 51222) THROW;
-            SET @next_due = DATEADD(millisecond, 250, SYSUTCDATETIME());
+            IF ERROR_NUMBER() IN (601, 1205, 1222, 51222)
+                SET @wait = CASE WHEN @is_busy = 1 THEN 0 ELSE 250 END;
+            ELSE
+            BEGIN
+                SET @failure = CONCAT(N'Error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N': ', ERROR_MESSAGE());
+                IF @failure <> @logged PRINT @failure;
+                SELECT @logged = @failure, @wait = 5000;
+            END;
         END CATCH;
 
-        SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
-            SELECT ISNULL(@next_due, '99990101') UNION ALL
-            SELECT ISNULL(@separate_due, '99990101') UNION ALL
-            SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
-            SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 OR @is_removing = 1 THEN 250
-                ELSE 10000 END, @now)
-        ) AS reasons (moment);
-        IF @wait >= 1000 AND @is_woken = 0 AND @now >= @stay_until
-        BEGIN
-            SET @wait = @wait / 1000;
-            EXEC [ssbroker_internal].[set_timer] @wait;
-            RETURN;
-        END;
-        -- Polling and steady traffic never end, so start anew now and then. That lets a change of the database through, and an
-        -- upgraded procedure take over.
-        IF @now > DATEADD(second, CASE WHEN @is_polling = 1 THEN 5 ELSE 60 END, @started)
-        BEGIN
-            EXEC [ssbroker].[wake_pump];
-            RETURN;
-        END;
-        SET @wait = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
+        BEGIN TRY
+            IF @wait >= 1000 AND @is_woken = 0 AND @now >= @stay_until
+            BEGIN
+                SET @wait = @wait / 1000;
+                EXEC [ssbroker_internal].[set_timer] @wait;
+                RETURN;
+            END;
+            -- Polling and steady traffic never end, so start anew now and then. That lets a change of the database through, and an
+            -- upgraded procedure take over.
+            IF @now > DATEADD(second, CASE WHEN @is_polling = 1 THEN 5 ELSE 60 END, @started)
+            BEGIN
+                EXEC [ssbroker_internal].[set_timer] 5;
+                EXEC [ssbroker].[wake_pump];
+                RETURN;
+            END;
+            SET @wait = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
+        END TRY
+        BEGIN CATCH
+            IF XACT_STATE() <> 0 ROLLBACK;
+            SET @wait = 1000;
+        END CATCH;
     END;
 END;
 GO
