@@ -7,7 +7,7 @@ mod health;
 
 pub(crate) use health::Health;
 
-use crate::activator::config::{Config, NotificationService};
+use crate::activator::config::{Config, ConnectionString, NotificationService};
 use crate::client::{self, Broker, BrokerOptions};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -86,4 +86,29 @@ pub(crate) fn all(config: &Config) -> Result<Vec<Link>, UnusableConnection> {
 pub(crate) fn of(service: &NotificationService) -> Result<Link, UnusableConnection> {
     let options = BrokerOptions::from_connection_string(service.connection.expose());
     options.map(Link::new).map_err(|source| UnusableConnection { service: service.name.clone(), source })
+}
+
+/// Whether two connections have the same address. The server's own name would not do, because copies of a machine or
+/// container share it.
+pub(crate) fn is_same_server(one: &BrokerOptions, other: &BrokerOptions) -> bool {
+    one.host().eq_ignore_ascii_case(other.host())
+        && one.port() == other.port()
+        && one.instance().unwrap_or_default().eq_ignore_ascii_case(other.instance().unwrap_or_default())
+}
+
+pub(crate) fn is_in_database(options: &BrokerOptions, database: &str) -> bool {
+    options.database().is_some_and(|own| own.to_lowercase() == database.to_lowercase())
+}
+
+/// The connections through which to look for a queue of `database`. If a server has any to that database, its others
+/// are left out, because they may be those of other tenants.
+pub(crate) fn nearest(mut connections: Vec<ConnectionString>, database: &str) -> Vec<ConnectionString> {
+    let parse = |it: &ConnectionString| BrokerOptions::from_connection_string(it.expose()).ok();
+    let direct: Vec<_> =
+        connections.iter().filter_map(parse).filter(|it| is_in_database(it, database)).collect();
+    let is_detour = |it: BrokerOptions| {
+        !is_in_database(&it, database) && direct.iter().any(|direct| is_same_server(direct, &it))
+    };
+    connections.retain(|it| !parse(it).is_some_and(is_detour));
+    connections
 }

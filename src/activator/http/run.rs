@@ -88,6 +88,7 @@ impl Run {
     pub(super) async fn deliver(self: Arc<Self>, connections: Vec<ConnectionString>) {
         let Signals { stop, ended, .. } = &self.signals;
         let _ended = ended.drop_guard_ref();
+        let connections = crate::activator::connections::nearest(connections, &self.app.on.database);
         let (app, board) = (&self.app.name, &self.resources.board);
         let (mut servers, mut followed, is_only) = (JoinSet::new(), Vec::new(), connections.len() == 1);
         for connection in connections.into_iter().filter(|_| !stop.is_cancelled()) {

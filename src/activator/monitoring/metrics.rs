@@ -216,10 +216,15 @@ impl Families {
         };
         let is_off = |state| matches!(state, ListenerState::Disabled | ListenerState::Standby);
         let enabled = || status.listeners.iter().filter(|one| !is_off(one.state));
-        let up = enabled()
-            .map(|one| (labels(&one.service, &one.server), u64::from(one.state == ListenerState::Listening)));
+        // Services in different databases can have the same labels. The last sample counts, so that must be the worst.
+        let mut up: Vec<_> = enabled()
+            .map(|one| (labels(&one.service, &one.server), u64::from(one.state == ListenerState::Listening)))
+            .collect();
+        up.sort_by_key(|(_, up)| std::cmp::Reverse(*up));
         self.gauge("listener_up", "1 if the activator is listening on the notification service", up);
-        let depth = enabled().filter_map(|one| Some((labels(&one.service, &one.server), one.depth?)));
+        let mut depth: Vec<_> =
+            enabled().filter_map(|one| Some((labels(&one.service, &one.server), one.depth?))).collect();
+        depth.sort_by_key(|(_, depth)| *depth);
         self.gauge("notification_queue_depth", "Messages in the notification queue, approximately", depth);
         let warnings = enabled().flat_map(|one| {
             let labels = |id: &str| vec![("service", one.service.clone()), ("id", id.to_owned())];

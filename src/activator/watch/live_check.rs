@@ -3,6 +3,7 @@
 //! It connects to every enabled notification service with that service's login, and only reads. It runs the same
 //! checks as a running daemon and `doctor`, and also reports what would keep the daemon from starting.
 
+use super::roster::{Duty, Roster};
 use super::{endpoint_check, permission_check};
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
 use crate::activator::monitoring::status::warnings::Found;
@@ -16,6 +17,7 @@ use crate::client::{
 };
 use crate::diagnosis::watching::Watcher;
 use serde::Serialize;
+use std::collections::HashMap;
 use std::fmt;
 
 /// The severity of a finding.
@@ -72,12 +74,20 @@ pub async fn check_live(config: &Config) -> Vec<LiveFinding> {
 
 /// Like `check_live`, but without checking the HTTP endpoints.
 pub(crate) async fn check_servers(config: &Config) -> Vec<LiveFinding> {
-    let (placed, sessions) = (vec![false; config.applications.len()], SessionsOfPoll::default());
-    let mut check = Check { config, findings: Vec::new(), placed, sessions };
-    for service in config.notifications.iter().filter(|service| service.enabled) {
-        if let Err(error) = check.service(service).await {
-            check.failure(&service.name, &error);
+    let placed = vec![false; config.applications.len()];
+    let mut check = Check { config, findings: Vec::new(), placed, roster: Roster::default() };
+    let mut servers = HashMap::new();
+    for (index, service) in config.notifications.iter().enumerate().filter(|(_, service)| service.enabled) {
+        match check.service(index, service).await {
+            Ok(server) => servers.extend(server.map(|server| (index, server))),
+            Err(error) => check.failure(&service.name, &error),
         }
+        if !servers.contains_key(&index) {
+            check.roster.failed(index);
+        }
+    }
+    for (position, app) in config.applications.iter().enumerate().filter(|(_, app)| app.enabled) {
+        check.placed[position] = check.on_each_server(&mut servers, app).await;
     }
     check.nowhere();
     check.findings
@@ -99,17 +109,28 @@ struct Check<'a> {
     findings: Vec<LiveFinding>,
     /// Whether the queue of the application at the same position was found anywhere.
     placed: Vec<bool>,
-    /// The sessions of the server that is being checked.
+    roster: Roster,
+}
+
+/// The connection of a notification service.
+struct Server {
+    broker: Broker,
+    here: DatabaseState,
     sessions: SessionsOfPoll,
 }
 
 impl Check<'_> {
-    async fn service(&mut self, service: &NotificationService) -> client::Result<()> {
+    async fn service(
+        &mut self,
+        index: usize,
+        service: &NotificationService,
+    ) -> client::Result<Option<Server>> {
         let options =
             BrokerOptions::from_connection_string(service.connection.expose())?.with_max_pool_size(1);
+        self.roster.add(index, &service.name, options.clone());
         let broker = Broker::with_options(options).await?;
-        let Some(here) = broker.inspect_database(None).await? else { return Ok(()) };
-        self.sessions = SessionsOfPoll::default();
+        let Some(here) = broker.inspect_database(None).await? else { return Ok(None) };
+        self.roster.connected(index, &here);
         let name = ServiceName::new(&*service.name)?;
         match broker.inspect_service(&name).await? {
             Some(state) => self.notification_queue(&broker, service, &here, &state).await?,
@@ -126,19 +147,41 @@ impl Check<'_> {
         if let Some(found) = permission_check::of_service(&broker, self.config, service).await? {
             self.add(Severity::Fault, &service.name, found);
         }
-        for (position, app) in self.config.applications.iter().enumerate().filter(|(_, app)| app.enabled) {
-            match self.app(&broker, service, &here, position, app).await {
-                Err(error)
-                    if error.kind() == ErrorKind::Failover
-                        && concerns_only(&app.on.database, Some(&here.database), &error) =>
-                {
-                    self.placed[position] = true;
-                    self.add(Severity::Fault, &app.name, findings::unseen(&app.on, &errors::chain(&error)));
+        Ok(Some(Server { broker, here, sessions: SessionsOfPoll::default() }))
+    }
+
+    /// Checks an application through the services that would poll it. Returns whether any server has its database.
+    async fn on_each_server(&mut self, servers: &mut HashMap<usize, Server>, app: &Application) -> bool {
+        let mut inspected = Vec::new();
+        for index in self.roster.line(app) {
+            if let Some(server) = servers.get(&index)
+                && self.roster.duty(index, app) != Duty::None
+            {
+                let state = inspect(&server.broker, app).await;
+                if let Ok(state) = &state {
+                    self.roster.saw(index, app, state.as_ref());
                 }
-                other => other?,
+                inspected.extend(state.transpose().map(|state| (index, state)));
             }
         }
-        Ok(())
+        let is_placed = !inspected.is_empty();
+        inspected.retain(|(index, _)| self.roster.duty(*index, app) == Duty::Poll);
+        for (index, state) in inspected {
+            let Some(server) = servers.get_mut(&index) else { continue };
+            let checked = match state {
+                Ok(state) => self.app(index, server, app, state).await,
+                Err(error) => Err(error),
+            };
+            let Err(error) = checked else { continue };
+            if error.kind() == ErrorKind::Failover
+                && concerns_only(&app.on.database, Some(&server.here.database), &error)
+            {
+                self.add(Severity::Fault, &app.name, findings::unseen(&app.on, &errors::chain(&error)));
+            } else {
+                self.failure(&self.config.notifications[index].name, &error);
+            }
+        }
+        is_placed
     }
 
     async fn notification_queue(
@@ -195,16 +238,13 @@ impl Check<'_> {
 
     async fn app(
         &mut self,
-        broker: &Broker,
-        service: &NotificationService,
-        here: &DatabaseState,
-        position: usize,
+        index: usize,
+        server: &mut Server,
         app: &Application,
+        state: QueueState,
     ) -> client::Result<()> {
-        let queue = QueueName::in_schema(&app.on.schema, &app.on.queue)?;
-        let location = QueueLocation::in_database(&app.on.database, queue);
-        let Some(state) = broker.inspect_queue(&location).await? else { return Ok(()) };
-        self.placed[position] = true;
+        let service = &self.config.notifications[index];
+        let Server { broker, here, sessions } = server;
         self.server_name(app, &here.server_name);
         if state.details == Visible::Known(None) {
             let found = missing_queue(broker, app).await?;
@@ -213,14 +253,15 @@ impl Check<'_> {
         }
         let known_services: Vec<String> =
             self.config.notifications.iter().map(|one| one.name.clone()).collect();
+        let to = self.roster.addressee(index, &state);
         let watcher = Watcher {
-            service: &service.name,
-            broker: here.broker_id.to_string(),
+            service: &to.service,
+            broker: to.broker,
             known_services: &known_services,
             reenables: app.reenable.is_some(),
             busy_seconds: 0,
         };
-        let snapshot = broker.admin().snapshot_of_queue(&state, &mut self.sessions).await?;
+        let snapshot = broker.admin().snapshot_of_queue(&state, sessions).await?;
         let all = findings::of_queue(&app.on, &state, &snapshot, &watcher);
         for found in all.into_iter().filter(|found| findings::concerns(app, found)) {
             let is_needed = found.id == "disabled-unheard" && watcher.reenables;
@@ -375,6 +416,11 @@ impl Check<'_> {
             self.findings.push(finding);
         }
     }
+}
+
+async fn inspect(broker: &Broker, app: &Application) -> client::Result<Option<QueueState>> {
+    let queue = QueueName::in_schema(&app.on.schema, &app.on.queue)?;
+    broker.inspect_queue(QueueLocation::in_database(&app.on.database, queue)).await
 }
 
 /// The activator can work with fewer permissions. Any other finding breaks something.

@@ -8,3 +8,4 @@ pub(crate) mod live_check;
 mod permission_check;
 pub(crate) mod reconcile;
 pub(crate) mod reenabling;
+mod roster;

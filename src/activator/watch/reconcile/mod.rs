@@ -1,6 +1,7 @@
 //! Polls the queues, independently of notifications, to find missing handlers and other problems.
 //!
-//! One task for each notification service, which uses that service's connection and no other. It polls as follows:
+//! One task for each notification service, which uses that service's connection and no other. It polls the
+//! applications that the [`Roster`] gives it, as follows:
 //!
 //! - *sweep*, every second while an application is idle: one request for all queues without a process, which asks
 //!   for the first row that can be received and never counts rows. Its results are evaluated by the pure
@@ -41,9 +42,9 @@ use crate::activator::tasks::beat;
 use crate::activator::tasks::guarded;
 use crate::activator::text::errors;
 use crate::activator::watch::reenabling::Reenabling;
+use crate::activator::watch::roster::Roster;
 use crate::admin::queue_snapshot::SessionsOfPoll;
-use crate::client::{self, Broker, DatabaseState, Error, ErrorKind, QueueLocation, ServiceName};
-use crate::diagnosis::watching::Watcher;
+use crate::client::{self, Broker, Error, ErrorKind, QueueLocation, ServiceName};
 use depths::DepthPoll;
 use missing_handler::NextStep;
 use std::sync::Arc;
@@ -71,6 +72,8 @@ pub(crate) struct Parts {
     pub(crate) service: String,
     pub(crate) link: Link,
     pub(crate) config: watch::Receiver<Arc<Config>>,
+    /// Shared by all reconcilers.
+    pub(crate) roster: watch::Sender<Roster>,
     pub(crate) board: Board,
     pub(crate) reenabling: Reenabling,
     pub(crate) events: EventSender,
@@ -103,8 +106,8 @@ struct Reconciler {
     health: Health,
     stored: StoredPoll,
     depths: DepthPoll,
-    /// The database of the notification service, as last seen.
-    here: Option<DatabaseState>,
+    /// Whether a full poll has reached the service's database since the last failure to do so.
+    has_database: bool,
 }
 
 impl Reconciler {
@@ -118,7 +121,7 @@ impl Reconciler {
             health: Health::default(),
             stored: StoredPoll::new(),
             depths: DepthPoll::after(now),
-            here: None,
+            has_database: false,
         };
         reconciler.configure();
         reconciler
@@ -142,6 +145,7 @@ impl Reconciler {
         let stop = self.parts.stop.clone();
         let mut changes = self.parts.board.changes();
         let mut config = self.parts.config.clone();
+        let mut roster = self.parts.roster.subscribe();
         loop {
             let Some(next) = stop.run_until_cancelled(self.round()).await else { return };
             tokio::select! {
@@ -149,7 +153,21 @@ impl Reconciler {
                 () = tokio::time::sleep_until(next.into()) => {}
                 Ok(()) = changes.changed() => tokio::time::sleep(MIN_POLL_INTERVAL).await,
                 Ok(()) = config.changed() => self.configure(),
+                () = self.new_duty(&mut roster) => self.full_look_at = Instant::now(),
                 Some(request) = requests.recv() => self.look_now(request).await,
+            }
+        }
+    }
+
+    /// Waits until this service has to take an application over, or to hand one back. One that is failing polls in full
+    /// when it works again.
+    async fn new_duty(&self, roster: &mut watch::Receiver<Roster>) {
+        // The channel stays open, because `parts` has a sender.
+        while roster.changed().await.is_ok() {
+            let roster = roster.borrow();
+            let has_changed = |queue: &Watched| queue.duty != roster.duty(self.parts.index, &queue.app);
+            if self.has_database && self.queues.iter().any(has_changed) {
+                return;
             }
         }
     }
@@ -174,6 +192,12 @@ impl Reconciler {
             }
             Err(error) => {
                 self.tell_failure(&error);
+                // Another service would get the same error from a query, but may still have a connection.
+                if error.is_unreachable() || error.is_connection_lost() || !self.has_database {
+                    self.has_database = false;
+                    self.full_look_at = Instant::now();
+                    self.parts.roster.send_if_modified(|roster| roster.failed(self.parts.index));
+                }
                 Instant::now() + RETRY
             }
         }
@@ -211,28 +235,23 @@ impl Reconciler {
     /// Runs a full poll of everything that the login can see.
     async fn full_look(&mut self, broker: &Broker) -> client::Result<()> {
         let Some(here) = broker.inspect_database(None).await? else { return Ok(()) };
+        self.has_database = true;
+        self.parts.roster.send_if_modified(|roster| roster.connected(self.parts.index, &here));
         self.looked_at = Instant::now();
         self.full_look_at = self.looked_at + FULL;
         let service = self.parts.service.clone();
         self.look_at_service(broker, &service).await?;
         let known_services: Vec<String> =
             self.parts.config.borrow().notifications.iter().map(|one| one.name.clone()).collect();
-        let to = Watcher {
-            service: &service,
-            broker: here.broker_id.to_string(),
-            known_services: &known_services,
-            ..Watcher::default()
-        };
         let mut sessions = SessionsOfPoll::default();
         for queue in &mut self.queues {
-            let look_at = match queue.look(broker, &self.parts, &here, &to, &mut sessions).await {
+            let look_at = match queue.look(broker, &self.parts, &here, &known_services, &mut sessions).await {
                 Ok(look_at) => look_at,
                 Err(error) => Some(queue.set_aside(&self.parts, error)?),
             };
             self.full_look_at = look_at.map_or(self.full_look_at, |at| self.full_look_at.min(at));
         }
         self.parts.board.has_looked(self.parts.index);
-        self.here = Some(here);
         Ok(())
     }
 

@@ -6,6 +6,7 @@ use crate::activator::connections::Link;
 use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::status::{Board, Looks};
 use crate::activator::watch::reenabling::Reenabling;
+use crate::activator::watch::roster::Roster;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
@@ -20,6 +21,7 @@ pub(crate) struct Reconcilers {
     stops: HashMap<usize, DropGuard>,
     looks: Looks,
     config: watch::Sender<Arc<Config>>,
+    roster: watch::Sender<Roster>,
     board: Board,
     reenabling: Reenabling,
     events: EventSender,
@@ -33,19 +35,28 @@ impl Reconcilers {
         reenabling: Reenabling,
         events: EventSender,
     ) -> Self {
-        let config = watch::channel(config).0;
-        let (tasks, stops, looks) = (JoinSet::new(), HashMap::new(), Looks::default());
-        Self { tasks, stops, looks, config, board, reenabling, events }
+        Self {
+            tasks: JoinSet::new(),
+            stops: HashMap::new(),
+            looks: Looks::default(),
+            config: watch::Sender::new(config),
+            roster: watch::Sender::new(Roster::default()),
+            board,
+            reenabling,
+            events,
+        }
     }
 
     /// Starts the reconciler of the notification service at position `index`, replacing any earlier one.
     pub(crate) fn start(&mut self, index: usize, service: &str, link: Link) {
         let stop = CancellationToken::new();
+        self.roster.send_modify(|roster| roster.add(index, service, link.options().clone()));
         let parts = Parts {
             index,
             service: service.to_owned(),
             link,
             config: self.config.subscribe(),
+            roster: self.roster.clone(),
             board: self.board.clone(),
             reenabling: self.reenabling.clone(),
             events: self.events.clone(),
@@ -63,12 +74,14 @@ impl Reconcilers {
     pub(crate) fn stop(&mut self, index: usize) {
         self.looks.remove(index);
         self.stops.remove(&index);
+        self.roster.send_modify(|roster| roster.remove(index));
     }
 
     /// Stops all reconcilers.
     pub(crate) fn stop_all(&mut self) {
         self.looks.clear();
         self.stops.clear();
+        self.roster.send_replace(Roster::default());
     }
 
     /// Passes a new configuration to the reconcilers.

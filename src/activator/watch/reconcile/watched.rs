@@ -15,6 +15,7 @@ use crate::activator::notification::{Notice, QueueEvent};
 use crate::activator::supervisor::Event;
 use crate::activator::text::errors;
 use crate::activator::text::nearest::nearest;
+use crate::activator::watch::roster::Duty;
 use crate::admin::queue_snapshot::SessionsOfPoll;
 use crate::client::{
     self, Broker, DatabaseState, Error, EventNotification, QueueDetails, QueueLocation, QueueName,
@@ -29,6 +30,8 @@ use std::time::{Duration, Instant};
 pub(super) struct Watched {
     pub(super) app: Arc<Application>,
     pub(super) location: QueueLocation,
+    /// What this service did for the application at its last full poll.
+    pub(super) duty: Duty,
     pub(super) missing_handler: MissingHandler,
     pub(super) scaling: Scaling,
     /// The names to give a handler; `None` while the queue is not known to be on this server.
@@ -53,6 +56,7 @@ impl Watched {
         Some(Self {
             location: QueueLocation::in_database(&app.on.database, name),
             app: Arc::clone(app),
+            duty: Duty::None,
             scaling: Scaling::default(),
             missing_handler: MissingHandler::new(launches, has_taken_over),
             target: None,
@@ -116,29 +120,25 @@ impl Watched {
         broker: &Broker,
         parts: &Parts,
         here: &DatabaseState,
-        to: &Watcher<'_>,
+        known_services: &[String],
         sessions: &mut SessionsOfPoll,
     ) -> client::Result<Option<Instant>> {
         let looked_at = Instant::now();
-        if self.belongs_elsewhere(parts, &here.server_name) {
-            self.forget(parts);
-            return Ok(None);
-        }
-        let Some(state) = broker.inspect_queue(&self.location).await? else {
-            self.forget(parts);
-            return Ok(None);
-        };
+        let Some(state) = self.inspect(broker, parts, here).await? else { return Ok(None) };
         if state.details == Visible::Known(None) {
-            self.forget(parts);
+            self.stop_polling();
             let found = missing_queue(broker, &self.app).await?;
             parts.board.look(parts.index, &self.app.name, None, nothing(), vec![found]);
             return Ok(None);
         }
         self.learn(&state);
+        let to = parts.roster.borrow().addressee(parts.index, &state);
         let watcher = Watcher {
+            service: &to.service,
+            broker: to.broker,
+            known_services,
             reenables: self.app.reenable.is_some(),
             busy_seconds: self.busy_seconds(&parts.board, &state),
-            ..to.clone()
         };
         let snapshot = broker.admin().snapshot_of_queue(&state, sessions).await?;
         let mut found = findings::of_queue(&self.app.on, &state, &snapshot, &watcher);
@@ -161,9 +161,35 @@ impl Watched {
         }
         found.extend(self.attend_to_hanging(parts, &state).await);
         found.extend(self.held.poll(broker, &parts.board, &self.app, (&self.location, &state)).await?);
-        let status = QueueStatus { held: self.held.seconds(), ..status(&state, to) };
+        let status = QueueStatus { held: self.held.seconds(), ..status(&state, &watcher) };
         parts.board.look(parts.index, &self.app.name, self.target.clone(), status, found);
         Ok(attended.look_at)
+    }
+
+    /// Reads the state of the queue. Returns `None` if it is not on this server, or if another service polls it.
+    async fn inspect(
+        &mut self,
+        broker: &Broker,
+        parts: &Parts,
+        here: &DatabaseState,
+    ) -> client::Result<Option<QueueState>> {
+        let mut state = None;
+        self.duty = parts.roster.borrow().duty(parts.index, &self.app);
+        if self.duty != Duty::None && !self.belongs_elsewhere(parts, &here.server_name) {
+            state = broker.inspect_queue(&self.location).await?;
+            parts.roster.send_if_modified(|roster| roster.saw(parts.index, &self.app, state.as_ref()));
+            self.duty = parts.roster.borrow().duty(parts.index, &self.app);
+        }
+        if self.duty != Duty::Poll {
+            self.stop_polling();
+            parts.board.leave(parts.index, &self.app.name);
+            return Ok(None);
+        }
+        if state.is_none() {
+            self.stop_polling();
+            parts.board.look(parts.index, &self.app.name, None, nothing(), Vec::new());
+        }
+        Ok(state)
     }
 
     /// How long a RECEIVE may stay uncommitted because it may be that of a working handler.
@@ -215,9 +241,10 @@ impl Watched {
         is_other && (self.app.strict_server || parts.board.is_placed_on(&self.app.name, wanted))
     }
 
-    fn forget(&mut self, parts: &Parts) {
-        (self.target, self.monitor, self.can_select) = (None, None, false);
-        parts.board.look(parts.index, &self.app.name, None, nothing(), Vec::new());
+    fn stop_polling(&mut self) {
+        self.target = None;
+        self.monitor = None;
+        self.can_select = false;
     }
 
     /// Handles a queue that cannot be polled now. The other queues are still polled. Returns when to poll this one
@@ -229,7 +256,7 @@ impl Watched {
         if !concerns_only(&self.app.on.database, parts.link.options().database(), &error) {
             return Err(error);
         }
-        (self.target, self.monitor, self.can_select) = (None, None, false);
+        self.stop_polling();
         let found = findings::unseen(&self.app.on, &errors::chain(&error));
         parts.board.look(parts.index, &self.app.name, None, nothing(), vec![found]);
         Ok(Instant::now() + RETRY)

@@ -229,6 +229,11 @@ impl Board {
         log_app_warnings(app, changes);
     }
 
+    /// Forgets what a listener has seen of an application's queue, because another one of its server polls that.
+    pub(crate) fn leave(&self, listener: usize, app: &str) {
+        self.lock().with(app, |board| drop(board.places.remove(&listener)));
+    }
+
     /// Records how many dead letters a listener's server has for an application's queue; `None` if the table cannot be
     /// read.
     pub(crate) fn set_dead_letters(&self, listener: usize, app: &str, count: Option<u64>) {
@@ -478,7 +483,8 @@ impl State {
             let same = |board: &ListenerBoard| board.service == service.name && board.server == *server;
             let known = before.iter().position(same);
             let fresh = || ListenerBoard::new(&service.name, server, service.enabled, now);
-            self.listeners.push(known.map_or_else(fresh, |at| before.swap_remove(at)));
+            // The order tells services of the same name apart.
+            self.listeners.push(known.map_or_else(fresh, |at| before.remove(at)));
         }
     }
 
