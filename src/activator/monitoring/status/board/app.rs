@@ -5,6 +5,7 @@ use super::super::progress::{FeedProgress, Owner};
 use super::super::quotes::Audience;
 use super::super::view::{AppStatus, ChildStatus, LastExit, QueueStatus, Warning};
 use super::super::warnings::{Changes, Found, Warnings};
+use super::standstill::{Observation, Standstill};
 use crate::activator::config::Application;
 use crate::activator::launch::{LaunchId, Outcome, Target};
 use crate::activator::monitoring::readiness::OF_HANDLERS;
@@ -68,6 +69,7 @@ pub(super) struct QueueOnServer {
     /// These warnings are polled more often than the others, so they are stored separately.
     dead_letter_warning: Warnings,
     job_warning: Warnings,
+    standstill: Standstill,
 }
 
 /// How long a process has been silent.
@@ -179,6 +181,7 @@ impl AppBoard {
     pub(super) fn set_jobs(&mut self, listener: usize, jobs: Option<Jobs>, now: SystemTime) -> Changes {
         // This poll is regular, so a warning that depends on time is logged even if nobody asks for the status.
         self.warn(now);
+        let overdue = self.overdue_jobs(listener, jobs.as_ref());
         let on = &self.app.on;
         let found = jobs.iter().filter(|jobs| jobs.failing > 0).map(|jobs| Found {
             id: "jobs-failing",
@@ -208,10 +211,30 @@ impl AppBoard {
                 on.database
             ),
         });
-        let found = found.chain(postponed).chain(paused).collect();
+        let found = found.chain(postponed).chain(paused).chain(overdue).collect();
         let Some(place) = self.places.get_mut(&listener) else { return Changes::default() };
         place.jobs = jobs;
         place.job_warning.replace(found, now)
+    }
+
+    fn overdue_jobs(&mut self, listener: usize, jobs: Option<&Jobs>) -> Option<Found> {
+        let totals = self.totals();
+        let attempts = totals.handled + totals.retried + totals.dead_lettered;
+        let has_busy_reader = totals.busy_readers > 0;
+        drop(totals);
+        let is_busy = has_busy_reader || self.feeds.values().any(|feed| feed.busy_for().is_some());
+        let explains = |id: &str| OF_HANDLERS.contains(&id) || id.starts_with("consumer-");
+        let is_explained = self.own_warnings.list().iter().any(|warning| explains(&warning.id));
+        let is_excused = is_busy || is_explained || self.handlers.paused;
+        let place = self.places.get_mut(&listener).filter(|_| self.app.kind.runs_jobs())?;
+        let seen = Observation { jobs, oldest: place.queue.oldest, attempts, is_excused };
+        place.standstill.see(&seen, Instant::now()).then(|| Found {
+            id: "jobs-overdue",
+            text: format!("jobs of queue {} have waited for more than a minute, and none starts", self.app.on),
+            cure: "fix the application's other warnings; without any, run `ssbroker activator check --live` and see the \
+                   activator's log"
+                .to_owned(),
+        })
     }
 
     /// The highest value of `count` on any server, if the application runs jobs or has some left.

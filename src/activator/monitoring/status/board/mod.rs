@@ -7,6 +7,7 @@
 mod app;
 mod listener;
 mod self_check;
+mod standstill;
 
 pub(crate) use app::{Handlers, Silence, Work};
 
