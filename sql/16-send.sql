@@ -69,6 +69,9 @@ BEGIN
         WHEN ISNULL(DATALENGTH(@to), 0) NOT BETWEEN 2 AND 512 THEN N'@to must be a service name of 1 to 256 characters'
         WHEN [ssbroker_internal].[is_reserved](@from) = 1 THEN CONCAT(N'the service "', @from, N'" is internal')
         WHEN [ssbroker_internal].[is_reserved](@to) = 1 THEN CONCAT(N'the service "', @to, N'" is internal')
+        -- Without its role, the pump's user sees no service.
+        WHEN ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
+            THEN N'the user ssbroker_pump is no longer in the role db_owner; run `ssbroker setup upgrade --yes` to add it again'
         WHEN @queue IS NULL
             THEN CONCAT(N'the sending service "', @from, N'" does not exist in this database; names are case-sensitive')
         WHEN @is_denied = 1

@@ -795,22 +795,25 @@ BEGIN
     SELECT CASE WHEN @count > 0 THEN 'changed' END AS outcome, CAST(NULL AS nvarchar(2048)) AS reason;
 END;
 GO
+-- The active schedules that fail, keep being skipped, or have been due since @late.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[troubled_schedules] (@late datetime2(3)) RETURNS TABLE AS RETURN
+    SELECT name, from_service_name AS from_service, to_service_name AS service, due, skipped, last_error AS error
+    FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
+    WHERE cron > N'' AND is_paused = 0 AND (due <= @late OR skipped >= 3 OR last_error IS NOT NULL)
+    UNION ALL
+    SELECT name, from_service_name, to_service_name, due, skipped, last_error FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
+    WHERE is_paused = CAST(0 AS bit) AND attempt_at <= DATEADD(second, 30, SYSUTCDATETIME()) AND cron IS NULL
+        AND (due <= @late OR last_error IS NOT NULL);
+GO
 -- For pump_state: up to 100 schedules that fail, have been due for a minute, or have skipped three runs in a row. Then the number
 -- of dialogs that schedules keep open, which are no leak.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[schedule_state] AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME();
-    DECLARE @soon datetime2(3) = DATEADD(second, 30, @now), @late datetime2(3) = DATEADD(second, -60, @now);
-    SELECT TOP (100) name, from_service_name AS from_service, to_service_name AS service, DATEDIFF_BIG(second, due, @now) AS seconds,
-        skipped, last_error AS error
-    FROM (
-        SELECT name, from_service_name, to_service_name, due, skipped, last_error FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
-        WHERE cron > N'' AND is_paused = 0 AND (due <= @late OR skipped >= 3 OR last_error IS NOT NULL)
-        UNION ALL
-        SELECT name, from_service_name, to_service_name, due, skipped, last_error FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
-        WHERE is_paused = CAST(0 AS bit) AND attempt_at <= @soon AND cron IS NULL AND (due <= @late OR last_error IS NOT NULL)
-    ) AS troubled ORDER BY due;
+    DECLARE @late datetime2(3) = DATEADD(second, -60, @now);
+    SELECT TOP (100) name, from_service, service, DATEDIFF_BIG(second, due, @now) AS seconds, skipped, error
+    FROM [ssbroker_internal].[troubled_schedules](@late) ORDER BY due;
     SELECT from_service_name AS from_service, to_service_name AS service, COUNT_BIG(*) AS count
     FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE lane = (SELECT schedule_lane FROM [ssbroker_internal].[codes])
     GROUP BY from_service_name, to_service_name;

@@ -1,14 +1,14 @@
 //! Partial snapshots of one queue, so that the activator's polls are judged by the same checks as a full one.
 //!
-//! A full snapshot reads a whole database, which is too much for every poll. These hold only what
-//! [`QueueState`] and [`ServiceState`] have.
+//! A full snapshot reads a whole database, which is too much for every poll. These hold only what the checks
+//! of the activator need.
 
 use std::collections::hash_map::Entry;
 
 use super::Admin;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
-use crate::client::inspect::snapshot::read::{blocking_in, own_objects, server_and_sessions};
+use crate::client::inspect::snapshot::read::{self, blocking_in, server_and_sessions};
 use crate::client::inspect::snapshot::{
     Contents, Contract, Conversations, Database, Held, Monitor, Notification, Offer, Queue, Server, Service,
     Snapshot,
@@ -16,7 +16,6 @@ use crate::client::inspect::snapshot::{
 use crate::client::inspect::{EventNotification, QueueDetails, QueueState, ServiceState, Visible};
 use crate::client::runtime::HashMap;
 use crate::client::statements::inspect::EVENT_NOTIFICATIONS;
-use crate::client::statements::watches::WATCH_SCHEMA;
 
 /// What one poll has read about a server's sessions and objects, so that all queues share those queries.
 #[derive(Debug, Default)]
@@ -24,8 +23,8 @@ pub(crate) struct SessionsOfPoll {
     server: Option<Snapshot>,
     /// By database. They are read only if the server has any session of interest.
     databases: HashMap<String, Snapshot>,
-    /// ssbroker's objects, by database and the queue of a watch.
-    own_objects: HashMap<(String, Option<String>), Snapshot>,
+    /// The mode, the services and ssbroker's objects, by database.
+    catalogs: HashMap<String, Snapshot>,
 }
 
 async fn with_sessions(
@@ -35,7 +34,8 @@ async fn with_sessions(
 ) -> Result<Snapshot> {
     let mut snapshot = Snapshot::of_queue(state);
     let Some(queue) = snapshot.queues.first().map(|queue| queue.id) else { return Ok(snapshot) };
-    snapshot.add_own_objects(pool, read).await?;
+    snapshot.add_catalog(pool, read).await?;
+    snapshot.add_incoming(pool).await?;
     let server = match &mut read.server {
         Some(server) => server,
         unread => unread.insert(server_and_sessions(pool).await?),
@@ -104,18 +104,39 @@ impl Snapshot {
         snapshot
     }
 
-    /// Adds the versions of ssbroker's objects in the queue's database, and the queue's watch if it has one.
-    async fn add_own_objects(&mut self, sessions: &SessionPool, poll: &mut SessionsOfPoll) -> Result<()> {
+    /// Adds the mode of the database, the queue's services, and the versions and indexes of ssbroker's objects.
+    async fn add_catalog(&mut self, sessions: &SessionPool, poll: &mut SessionsOfPoll) -> Result<()> {
+        let database = &self.server.database;
+        let catalog = match poll.catalogs.entry(database.clone()) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(unread) => unread.insert(read::of_database(sessions, database).await?),
+        };
+        if let Some((own, mode)) = self.databases.first_mut().zip(catalog.databases.first()) {
+            own.access.clone_from(&mode.access);
+            own.is_read_only = mode.is_read_only;
+            self.server.is_read_only = catalog.server.is_read_only;
+        }
+        let is_on_queue = |service: &&Service| self.queues.iter().any(|queue| queue.id == service.queue);
+        self.services = catalog.services.iter().filter(is_on_queue).cloned().collect();
+        self.installed.clone_from(&catalog.installed);
+        self.indexes.clone_from(&catalog.indexes);
+        self.unread.extend_from_slice(&catalog.unread);
+        Ok(())
+    }
+
+    /// Adds the pump, the messages that have yet to reach the queue, and its watch if it has one.
+    async fn add_incoming(&mut self, sessions: &SessionPool) -> Result<()> {
         let Some(queue) = self.queues.first() else { return Ok(()) };
-        let watch_queue = queue.schema.eq_ignore_ascii_case(WATCH_SCHEMA).then_some(queue.name.as_str());
-        let read =
-            match poll.own_objects.entry((self.server.database.clone(), watch_queue.map(str::to_owned))) {
-                Entry::Occupied(read) => read.get().clone(),
-                Entry::Vacant(unread) => {
-                    unread.insert(own_objects(sessions, &self.server.database, watch_queue).await?).clone()
-                }
-            };
-        (self.installed, self.watches, self.watch_queues) = (read.installed, read.watches, read.watch_queues);
+        let incoming = read::of_queue(sessions, &self.server.database, queue).await?;
+        self.pumps = incoming.pumps;
+        self.outgoing = incoming.outgoing;
+        self.overdue = incoming.overdue;
+        self.own_unsent = incoming.own_unsent;
+        self.schedules = incoming.schedules;
+        self.watches = incoming.watches;
+        self.watch_queues = incoming.watch_queues;
+        self.held.extend(incoming.held);
+        self.unread.extend(incoming.unread);
         Ok(())
     }
 

@@ -88,6 +88,10 @@ pub(super) fn user_missing(facts: &Facts<'_>, found: &mut Sightings) {
 pub(super) fn not_allowed(facts: &Facts<'_>, found: &mut Sightings) {
     for (queue, procedure) in activated(facts) {
         let Some((user, denial)) = denied_user(facts, queue) else { continue };
+        // The pump needs its role, and a GRANT would only hide that.
+        if facts.seen.pump_queue() == Some(queue) && super::pump::lacks_role(facts) {
+            continue;
+        }
         let user = facts.user(user);
         let grant =
             facts.sql(&format!("GRANT EXECUTE ON {procedure} TO {}; {}", quote(&user), restart(queue)));

@@ -8,10 +8,11 @@ use super::facts::Facts;
 use super::finding::Severity::{self, Error, Info, Warning};
 use super::finding::{Finding, Sighting, Sightings};
 use super::{
-    activation, availability, conversations, database, installation, jobs, neighbours, notifications, outbox,
-    pump, queues, routes, schedules, security, servers, services, sessions, stored, stranded, table_changes,
-    targets, waits,
+    activation, availability, conversations, database, indexes, installation, jobs, neighbours,
+    notifications, outbox, pump, queues, routes, schedules, security, servers, services, sessions, stored,
+    stranded, table_changes, targets, waits,
 };
+use InActivator::{CoveredBy, Never, OfBoth, OfService, Raised, RaisedAs};
 
 /// One problem that `doctor` looks for.
 #[derive(Clone, Copy, Debug)]
@@ -25,7 +26,39 @@ pub struct Check {
     pub summary: &'static str,
     /// The evidence for the rule, in the shorthand of the contributors' pages.
     pub source: &'static str,
+    pub(crate) in_activator: InActivator,
     find: Find,
+}
+
+/// Whether the activator runs a check. If it does, a snapshot of one queue must have the facts that the check needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum InActivator {
+    /// It is a warning of an application.
+    Raised,
+    /// The same under another id, which was released and which alerts match on.
+    RaisedAs(&'static str),
+    /// It is a warning of a notification service, under this id.
+    OfService(&'static str),
+    /// It is a warning of an application under the first id, and of a notification service under the second.
+    OfBoth(&'static str, &'static str),
+    /// The activator does not run it. If the problem stops delivery to an application, it has this warning.
+    CoveredBy(&'static str),
+    /// The activator does not run it, for this reason.
+    Never(&'static str),
+}
+
+const HARMLESS: InActivator = Never("delivery continues");
+const BACKLOG: InActivator = Never("a backlog shows in the metrics");
+const NO_APPLICATION: InActivator = Never("it concerns no queue of an application");
+const AT_SENDER: InActivator = Never("only the sender knows whether messages fail");
+const ON_REQUEST: InActivator = Never("it needs a conversation's handle");
+const HELD: InActivator = CoveredBy("held-...");
+const STALE_WATCH: InActivator = RaisedAs("watch-stale");
+
+/// Whether the check with this id finds a stale watch: a copy that is kept from its events may differ from the table.
+#[cfg(all(feature = "cli", feature = "emulator"))]
+pub(crate) fn finds_stale_watch(id: &str) -> bool {
+    CHECKS.iter().any(|check| check.id == id && check.in_activator == STALE_WATCH)
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -57,12 +90,13 @@ pub(super) const fn check(
     summary: &'static str,
     source: &'static str,
     find: fn(&Facts<'_>, &mut Sightings),
+    in_activator: InActivator,
 ) -> Check {
-    Check { id, severity, summary, source, find: Find::By(find) }
+    Check { id, severity, summary, source, in_activator, find: Find::By(find) }
 }
 
 const fn held(id: &'static str, summary: &'static str, source: &'static str) -> Check {
-    Check { id, severity: Error, summary, source, find: Find::Held }
+    Check { id, severity: Error, summary, source, in_activator: Raised, find: Find::Held }
 }
 
 /// Every check, by subject.
@@ -74,6 +108,7 @@ pub const CHECKS: &[Check] = &[
         "Service Broker is disabled in the database",
         "alter-database-transact-sql-set-options",
         database::broker_off,
+        OfBoth("broker-disabled", "broker-disabled"),
     ),
     check(
         "database-restored",
@@ -81,6 +116,7 @@ pub const CHECKS: &[Check] = &[
         "Conversations remain from before a restore or attach",
         "M142",
         database::restored,
+        CoveredBy("broker-disabled"),
     ),
     check(
         "broker-id-twice",
@@ -88,6 +124,7 @@ pub const CHECKS: &[Check] = &[
         "Two databases have the same broker identifier",
         "managing-service-broker-identities, M143",
         database::same_broker,
+        CoveredBy("broker-disabled"),
     ),
     check(
         "database-single-user",
@@ -95,14 +132,23 @@ pub const CHECKS: &[Check] = &[
         "The database is in single-user mode",
         "error 28015, error 9771",
         database::single_user,
+        Raised,
     ),
-    check("database-read-only", Error, "The database is read-only", "error 28014", database::read_only),
+    check(
+        "database-read-only",
+        Error,
+        "The database is read-only",
+        "error 28014",
+        database::read_only,
+        Raised,
+    ),
     check(
         "database-owner-gone",
         Warning,
         "The database owner is not a login of this server",
         "dba.stackexchange.com 18610",
         database::no_owner,
+        HELD,
     ),
     check(
         "msdb-broker-disabled",
@@ -110,6 +156,7 @@ pub const CHECKS: &[Check] = &[
         "Service Broker is disabled in msdb",
         "errors 9788 to 9790, error 8355",
         database::msdb_off,
+        AT_SENDER,
     ),
     check(
         "priority-not-sent",
@@ -117,6 +164,7 @@ pub const CHECKS: &[Check] = &[
         "Broker priorities do not affect sending",
         "conversation-priorities",
         database::priority_ignored,
+        HARMLESS,
     ),
     check(
         "edition-without-broker",
@@ -124,6 +172,7 @@ pub const CHECKS: &[Check] = &[
         "The edition does not support Service Broker",
         "C110",
         availability::edition_without_broker,
+        CoveredBy("not-listening"),
     ),
     check(
         "managed-instance-route",
@@ -131,6 +180,7 @@ pub const CHECKS: &[Check] = &[
         "A Managed Instance cannot use a route's address",
         "create-route-transact-sql",
         availability::managed_route,
+        AT_SENDER,
     ),
     check(
         "database-not-trusted",
@@ -138,6 +188,7 @@ pub const CHECKS: &[Check] = &[
         "A dialog leaves a database that is not TRUSTWORTHY",
         "M091, C098",
         neighbours::not_trusted,
+        AT_SENDER,
     ),
     check(
         "database-owners-differ",
@@ -145,6 +196,7 @@ pub const CHECKS: &[Check] = &[
         "The two databases of a dialog have different owners",
         "C098 (assumed)",
         neighbours::owners_differ,
+        AT_SENDER,
     ),
     check(
         "peer-database-off",
@@ -152,6 +204,7 @@ pub const CHECKS: &[Check] = &[
         "The target database is offline or its broker disabled",
         "service-broker-routing",
         neighbours::peer_off,
+        AT_SENDER,
     ),
     check(
         "peer-broker-gone",
@@ -159,6 +212,7 @@ pub const CHECKS: &[Check] = &[
         "The peer's broker instance no longer exists",
         "M140, error 9795",
         neighbours::peer_gone,
+        AT_SENDER,
     ),
     check(
         "database-secondary",
@@ -166,6 +220,7 @@ pub const CHECKS: &[Check] = &[
         "The connection reached a secondary replica",
         "service-broker-with-always-on-availability-groups",
         availability::secondary,
+        Raised,
     ),
     check(
         "availability-group",
@@ -173,6 +228,7 @@ pub const CHECKS: &[Check] = &[
         "The database is in an availability group",
         "service-broker-with-always-on-availability-groups",
         availability::in_group,
+        HARMLESS,
     ),
     check(
         "managed-instance-notifications",
@@ -180,6 +236,7 @@ pub const CHECKS: &[Check] = &[
         "A Managed Instance may lack event notifications",
         "transact-sql-tsql-differences-sql-server",
         availability::managed_notifications,
+        Raised,
     ),
     // Sessions that hold up a queue.
     check(
@@ -188,6 +245,7 @@ pub const CHECKS: &[Check] = &[
         "A queue's reader has waited 10 s for a lock",
         "sys-dm-exec-requests-transact-sql",
         sessions::reader_blocked,
+        Raised,
     ),
     check(
         "receive-uncommitted",
@@ -195,6 +253,7 @@ pub const CHECKS: &[Check] = &[
         "A RECEIVE has been uncommitted for 20 s",
         "dba.stackexchange.com 73833",
         sessions::receive_uncommitted,
+        Raised,
     ),
     check(
         "session-blocked",
@@ -202,6 +261,7 @@ pub const CHECKS: &[Check] = &[
         "A sender or a possible reader waits for a lock",
         "conversation-group-locks",
         sessions::session_blocked,
+        Raised,
     ),
     // ssbroker's own tables.
     check(
@@ -210,14 +270,23 @@ pub const CHECKS: &[Check] = &[
         "Failed messages are in the dead-letter queue",
         "sql/05-dead-letters.sql",
         stored::dead_letters,
+        CoveredBy("dead-letters"),
     ),
-    check("jobs-busy", Warning, "Jobs wait behind slow or hanging jobs", "sql/11-work-items.sql", jobs::busy),
+    check(
+        "jobs-busy",
+        Warning,
+        "Jobs wait behind slow or hanging jobs",
+        "sql/11-work-items.sql",
+        jobs::busy,
+        BACKLOG,
+    ),
     check(
         "jobs-failing",
         Warning,
         "Jobs have been failing for an hour",
         "sql/11-work-items.sql",
         jobs::failing,
+        CoveredBy("jobs-failing"),
     ),
     check(
         "jobs-postponed",
@@ -225,6 +294,7 @@ pub const CHECKS: &[Check] = &[
         "Jobs keep postponing themselves",
         "sql/11-work-items.sql",
         jobs::postponed,
+        CoveredBy("jobs-postponed"),
     ),
     check(
         "jobs-overdue",
@@ -232,6 +302,7 @@ pub const CHECKS: &[Check] = &[
         "No handler takes the jobs that are due",
         "sql/11-work-items.sql",
         jobs::overdue,
+        CoveredBy("jobs-overdue"),
     ),
     check(
         "jobs-slowed",
@@ -239,15 +310,24 @@ pub const CHECKS: &[Check] = &[
         "Jobs wait although their consumer lives",
         "sql/12-job-control.sql",
         jobs::slowed,
+        CoveredBy("jobs-overdue"),
     ),
-    check("jobs-paused", Warning, "A queue of jobs is paused", "sql/12-job-control.sql", jobs::paused),
-    check("jobs-limited", Info, "Jobs wait behind a limit", "sql/12-job-control.sql", jobs::limited),
+    check(
+        "jobs-paused",
+        Warning,
+        "A queue of jobs is paused",
+        "sql/12-job-control.sql",
+        jobs::paused,
+        CoveredBy("jobs-paused"),
+    ),
+    check("jobs-limited", Info, "Jobs wait behind a limit", "sql/12-job-control.sql", jobs::limited, BACKLOG),
     check(
         "jobs-running-long",
         Warning,
         "A job has been running for ten minutes",
         "sql/11-work-items.sql",
         jobs::running_long,
+        CoveredBy("handler-hangs"),
     ),
     check(
         "messages-stranded",
@@ -255,6 +335,7 @@ pub const CHECKS: &[Check] = &[
         "Jobs or retries belong to a renamed or dropped queue",
         "sql/11-work-items.sql",
         stranded::messages,
+        NO_APPLICATION,
     ),
     check(
         "rows-stranded",
@@ -262,14 +343,23 @@ pub const CHECKS: &[Check] = &[
         "A missing queue still has dead letters or settings",
         "sql/12-job-control.sql",
         stranded::other_rows,
+        NO_APPLICATION,
     ),
-    check("jobs-stored", Info, "Jobs are running or wait for a retry", "sql/11-work-items.sql", jobs::stored),
+    check(
+        "jobs-stored",
+        Info,
+        "Jobs are running or wait for a retry",
+        "sql/11-work-items.sql",
+        jobs::stored,
+        BACKLOG,
+    ),
     check(
         "retries-overdue",
         Warning,
         "No worker handles the retries that are due",
         "sql/10-retries.sql",
         stored::retries_overdue,
+        BACKLOG,
     ),
     check(
         "conversation-blocked",
@@ -277,6 +367,7 @@ pub const CHECKS: &[Check] = &[
         "Messages that have failed hold up their conversations",
         "sql/05-dead-letters.sql",
         stored::conversation_blocked,
+        CoveredBy("consumer-paused"),
     ),
     check(
         "messages-unsent",
@@ -284,15 +375,24 @@ pub const CHECKS: &[Check] = &[
         "Senders have saved undeliverable messages",
         "sql/07-sending.sql",
         stored::unsent,
+        Raised,
     ),
     // Queues.
-    check("queue-off", Error, "A queue is disabled", "starting-and-stopping-the-queue, M100", queues::off),
+    check(
+        "queue-off",
+        Error,
+        "A queue is disabled",
+        "starting-and-stopping-the-queue, M100",
+        queues::off,
+        OfBoth("queue-disabled", "notification-queue-disabled"),
+    ),
     check(
         "poison-undetected",
         Info,
         "Poison message handling is disabled",
         "handling-poison-messages",
         queues::poison_undetected,
+        HARMLESS,
     ),
     check(
         "poison-suspected",
@@ -300,6 +400,7 @@ pub const CHECKS: &[Check] = &[
         "A queue has readers, but an old message stays",
         "removing-poison-messages",
         queues::poison_suspected,
+        BACKLOG,
     ),
     check(
         "retention-piles-up",
@@ -307,6 +408,7 @@ pub const CHECKS: &[Check] = &[
         "Retained messages accumulate",
         "message-retention, C020",
         queues::retention,
+        HARMLESS,
     ),
     check(
         "queue-unread",
@@ -314,6 +416,7 @@ pub const CHECKS: &[Check] = &[
         "Messages wait in a queue without activation",
         "understanding-when-activation-occurs",
         queues::unread,
+        BACKLOG,
     ),
     check(
         "queue-without-service",
@@ -321,6 +424,7 @@ pub const CHECKS: &[Check] = &[
         "No service uses a queue",
         "sys-services-transact-sql",
         queues::without_service,
+        Raised,
     ),
     check(
         "queue-left-over",
@@ -328,6 +432,7 @@ pub const CHECKS: &[Check] = &[
         "A crashed process may have left its queue behind",
         "C109",
         queues::left_over,
+        NO_APPLICATION,
     ),
     check(
         "errors-unread",
@@ -335,6 +440,7 @@ pub const CHECKS: &[Check] = &[
         "Error messages wait in a queue",
         "handling-service-broker-error-messages, C009",
         queues::errors_unread,
+        HARMLESS,
     ),
     check(
         "readers-without-work",
@@ -342,6 +448,7 @@ pub const CHECKS: &[Check] = &[
         "There are fewer conversation groups than readers",
         "conversation-group-locks, C116",
         queues::too_many_readers,
+        CoveredBy("internal-activation"),
     ),
     check(
         "readers-at-limit",
@@ -349,6 +456,7 @@ pub const CHECKS: &[Check] = &[
         "All activated readers are busy",
         "understanding-when-activation-occurs",
         queues::readers_at_limit,
+        CoveredBy("internal-activation"),
     ),
     check(
         "event-errors",
@@ -356,6 +464,7 @@ pub const CHECKS: &[Check] = &[
         "Event notifications have reported errors",
         "event-notifications",
         queues::lost_events,
+        CoveredBy("notification-missing"),
     ),
     // Activation by the server.
     check(
@@ -364,6 +473,7 @@ pub const CHECKS: &[Check] = &[
         "The activation procedure does not exist",
         "M017",
         activation::procedure_missing,
+        CoveredBy("internal-activation"),
     ),
     check(
         "activation-elsewhere",
@@ -371,14 +481,23 @@ pub const CHECKS: &[Check] = &[
         "The activation procedure is in another database",
         "internal-activation-context, C061",
         activation::procedure_elsewhere,
+        CoveredBy("internal-activation"),
     ),
-    check("activation-no-readers", Error, "MAX_QUEUE_READERS is 0", "M016", activation::no_readers),
+    check(
+        "activation-no-readers",
+        Error,
+        "MAX_QUEUE_READERS is 0",
+        "M016",
+        activation::no_readers,
+        CoveredBy("internal-activation"),
+    ),
     check(
         "activation-user-missing",
         Error,
         "The activation user does not exist",
         "create-queue-transact-sql",
         activation::user_missing,
+        CoveredBy("internal-activation"),
     ),
     check(
         "activation-not-allowed",
@@ -386,6 +505,7 @@ pub const CHECKS: &[Check] = &[
         "The activation user may not execute the procedure",
         "create-queue-transact-sql, M112",
         activation::not_allowed,
+        CoveredBy("internal-activation"),
     ),
     check(
         "activation-off",
@@ -393,6 +513,7 @@ pub const CHECKS: &[Check] = &[
         "Messages wait while activation is disabled",
         "alter-queue-transact-sql",
         activation::switched_off,
+        CoveredBy("pump-stopped"),
     ),
     check(
         "activation-fails",
@@ -400,6 +521,7 @@ pub const CHECKS: &[Check] = &[
         "The activation procedure ends without a RECEIVE",
         "rusanu.com Understanding Queue Monitors, M111",
         activation::fails,
+        CoveredBy("internal-activation"),
     ),
     // Event notifications, for activation from outside.
     check(
@@ -408,6 +530,7 @@ pub const CHECKS: &[Check] = &[
         "An event notification's service does not exist",
         "M129",
         notifications::service_missing,
+        CoveredBy("not-listening"),
     ),
     check(
         "notification-service-case",
@@ -415,6 +538,7 @@ pub const CHECKS: &[Check] = &[
         "An event notification's service name has the wrong case",
         "M001",
         notifications::service_case,
+        CoveredBy("notification-missing"),
     ),
     check(
         "notification-contract-missing",
@@ -422,6 +546,7 @@ pub const CHECKS: &[Check] = &[
         "A service does not accept event notifications",
         "M129, C069",
         notifications::contract_missing,
+        OfService("contract-missing"),
     ),
     check(
         "notification-broker-unknown",
@@ -429,6 +554,7 @@ pub const CHECKS: &[Check] = &[
         "An event notification names the wrong broker instance",
         "M125",
         notifications::broker_unknown,
+        RaisedAs("notification-elsewhere"),
     ),
     check(
         "notification-dead",
@@ -436,6 +562,7 @@ pub const CHECKS: &[Check] = &[
         "An event notification's conversation has ended",
         "event-notifications, C053",
         notifications::dead,
+        Raised,
     ),
     check(
         "notification-dropped",
@@ -443,6 +570,7 @@ pub const CHECKS: &[Check] = &[
         "The server has dropped an event notification",
         "event-notifications",
         notifications::dropped,
+        CoveredBy("notification-missing"),
     ),
     check(
         "notification-held",
@@ -450,6 +578,7 @@ pub const CHECKS: &[Check] = &[
         "Events stay in the transmission queue",
         "sys-transmission-queue-transact-sql",
         notifications::held,
+        Raised,
     ),
     check(
         "notification-no-route",
@@ -457,6 +586,7 @@ pub const CHECKS: &[Check] = &[
         "No route leads to an event notification's service",
         "service-broker-routing",
         notifications::no_way,
+        CoveredBy("notification-held"),
     ),
     check(
         "notification-twice",
@@ -464,6 +594,7 @@ pub const CHECKS: &[Check] = &[
         "Two event notifications send the same events",
         "rusanu.com Parallel Activation",
         notifications::twice,
+        HARMLESS,
     ),
     check(
         "notification-silent",
@@ -471,6 +602,7 @@ pub const CHECKS: &[Check] = &[
         "An empty queue's monitor is stuck in NOTIFIED",
         "rusanu.com Understanding Queue Monitors",
         notifications::silent,
+        RaisedAs("stuck-notified"),
     ),
     check(
         "events-untaken",
@@ -478,6 +610,7 @@ pub const CHECKS: &[Check] = &[
         "No activator receives the events",
         "event-based-activation",
         notifications::untaken,
+        OfService("notifications-wait"),
     ),
     check(
         "disabling-unheard",
@@ -485,6 +618,7 @@ pub const CHECKS: &[Check] = &[
         "No event reports that a queue was disabled",
         "handling-poison-messages, M101",
         notifications::disabling_unheard,
+        RaisedAs("disabled-unheard"),
     ),
     // Services, contracts, message types, and who may send.
     check(
@@ -493,6 +627,7 @@ pub const CHECKS: &[Check] = &[
         "The target service does not exist",
         "M090, C001",
         services::target_missing,
+        AT_SENDER,
     ),
     check(
         "target-case",
@@ -500,6 +635,7 @@ pub const CHECKS: &[Check] = &[
         "The target service's name has the wrong case",
         "naming-service-broker-objects, C003",
         services::target_case,
+        AT_SENDER,
     ),
     check(
         "contract-refused",
@@ -507,6 +643,7 @@ pub const CHECKS: &[Check] = &[
         "The target service does not accept the contract",
         "error 8408, C009",
         services::contract_refused,
+        AT_SENDER,
     ),
     check(
         "contract-case",
@@ -514,6 +651,7 @@ pub const CHECKS: &[Check] = &[
         "The contract's name has the wrong case",
         "naming-service-broker-objects, M001",
         services::contract_case,
+        AT_SENDER,
     ),
     check(
         "contract-not-shared",
@@ -521,6 +659,7 @@ pub const CHECKS: &[Check] = &[
         "Two services have no contract in common",
         "contracts",
         services::nothing_in_common,
+        AT_SENDER,
     ),
     check(
         "name-with-https",
@@ -528,14 +667,16 @@ pub const CHECKS: &[Check] = &[
         "A system name is written with https://",
         "rusanu.com, catalog views",
         services::secure_scheme,
+        AT_SENDER,
     ),
-    check("names-alike", Warning, "Two names differ only in case", "M001", services::alike),
+    check("names-alike", Warning, "Two names differ only in case", "M001", services::alike, HARMLESS),
     check(
         "name-any",
         Warning,
         "A service or contract is named ANY",
         "create-broker-priority-transact-sql",
         services::named_any,
+        HARMLESS,
     ),
     check(
         "name-with-blank",
@@ -543,6 +684,7 @@ pub const CHECKS: &[Check] = &[
         "A name begins or ends with a space",
         "naming-service-broker-objects",
         services::blank_at_end,
+        HARMLESS,
     ),
     check(
         "send-denied",
@@ -550,6 +692,7 @@ pub const CHECKS: &[Check] = &[
         "SEND is denied on a service",
         "identity-and-access-control, C094",
         services::send_denied,
+        AT_SENDER,
     ),
     check(
         "send-by-group",
@@ -557,6 +700,7 @@ pub const CHECKS: &[Check] = &[
         "SEND is granted only to Windows groups",
         "C095",
         services::send_by_group,
+        AT_SENDER,
     ),
     check(
         "send-not-granted",
@@ -564,6 +708,7 @@ pub const CHECKS: &[Check] = &[
         "The sender has no SEND permission on the target",
         "grant-service-broker-permissions, C094",
         services::send_missing,
+        AT_SENDER,
     ),
     // Routes and the transport.
     check(
@@ -572,6 +717,7 @@ pub const CHECKS: &[Check] = &[
         "No route leads to the target service",
         "service-broker-routing",
         routes::missing,
+        HELD,
     ),
     check(
         "route-expired",
@@ -579,6 +725,7 @@ pub const CHECKS: &[Check] = &[
         "A route's lifetime has expired",
         "create-route-transact-sql",
         routes::expired,
+        HELD,
     ),
     check(
         "route-case",
@@ -586,6 +733,7 @@ pub const CHECKS: &[Check] = &[
         "A route's service name has the wrong case",
         "create-route-transact-sql",
         routes::case,
+        HELD,
     ),
     check(
         "routes-split-dialog",
@@ -593,6 +741,7 @@ pub const CHECKS: &[Check] = &[
         "Routes can split one dialog between two servers",
         "team blog Using multiple routes",
         routes::split,
+        AT_SENDER,
     ),
     check(
         "route-without-broker",
@@ -600,6 +749,7 @@ pub const CHECKS: &[Check] = &[
         "A remote route names no broker instance",
         "team blog Using multiple routes",
         routes::without_broker,
+        HARMLESS,
     ),
     check(
         "routes-ignored",
@@ -607,14 +757,23 @@ pub const CHECKS: &[Check] = &[
         "One route hides the others for the same service",
         "team blog Using multiple routes",
         routes::shadowed,
+        HARMLESS,
     ),
-    check("route-twice", Info, "Two routes are the same", "team blog Using multiple routes", routes::twice),
+    check(
+        "route-twice",
+        Info,
+        "Two routes are the same",
+        "team blog Using multiple routes",
+        routes::twice,
+        HARMLESS,
+    ),
     check(
         "route-to-nowhere",
         Error,
         "A LOCAL route names a service that does not exist",
         "service-broker-routing",
         routes::to_nowhere,
+        AT_SENDER,
     ),
     check(
         "route-broker-gone",
@@ -622,6 +781,7 @@ pub const CHECKS: &[Check] = &[
         "A LOCAL route names a broker that does not exist",
         "alter-database-transact-sql-set-options",
         routes::broker_gone,
+        HELD,
     ),
     check(
         "route-hides-service",
@@ -629,6 +789,7 @@ pub const CHECKS: &[Check] = &[
         "A route sends a local service's messages elsewhere",
         "service-broker-routing",
         routes::hides_local,
+        HELD,
     ),
     check(
         "routes-contradict",
@@ -636,6 +797,7 @@ pub const CHECKS: &[Check] = &[
         "A service has both a LOCAL and a remote route",
         "service-broker-routing",
         routes::contradict,
+        HELD,
     ),
     check(
         "route-without-address",
@@ -643,6 +805,7 @@ pub const CHECKS: &[Check] = &[
         "A TRANSPORT route finds no address in the name",
         "create-route-transact-sql",
         routes::no_address_in_name,
+        HELD,
     ),
     check(
         "transport-missing",
@@ -650,6 +813,7 @@ pub const CHECKS: &[Check] = &[
         "The server has no Service Broker endpoint",
         "error 9666",
         routes::no_transport,
+        AT_SENDER,
     ),
     check(
         "transport-stopped",
@@ -657,6 +821,7 @@ pub const CHECKS: &[Check] = &[
         "The Service Broker endpoint is not started",
         "sys-service-broker-endpoints-transact-sql",
         routes::transport_stopped,
+        AT_SENDER,
     ),
     check(
         "transport-certificate-expired",
@@ -664,6 +829,7 @@ pub const CHECKS: &[Check] = &[
         "The endpoint's certificate has expired",
         "error 28036",
         servers::certificate_expired,
+        AT_SENDER,
     ),
     check(
         "transport-certificate-expiring",
@@ -671,6 +837,7 @@ pub const CHECKS: &[Check] = &[
         "The endpoint's certificate expires within 30 days",
         "sys-certificates-transact-sql",
         servers::certificate_expiring,
+        HARMLESS,
     ),
     check(
         "return-route-missing",
@@ -678,6 +845,7 @@ pub const CHECKS: &[Check] = &[
         "No route leads back to a sender on another server",
         "C107",
         servers::no_return_route,
+        AT_SENDER,
     ),
     check(
         "return-route-broken",
@@ -685,6 +853,7 @@ pub const CHECKS: &[Check] = &[
         "Acknowledgements cannot reach a sender on another server",
         "C107, get-transmission-status-transact-sql",
         servers::broken_return_route,
+        AT_SENDER,
     ),
     check(
         "target-without-master-key",
@@ -692,6 +861,7 @@ pub const CHECKS: &[Check] = &[
         "A secured service lacks a usable master key",
         "error 28054",
         servers::target_without_master_key,
+        AT_SENDER,
     ),
     check(
         "target-without-certificate",
@@ -699,6 +869,7 @@ pub const CHECKS: &[Check] = &[
         "A secured service's owner has no certificate",
         "team blog Securing a dialog with certificates, error 28056",
         servers::target_without_certificate,
+        AT_SENDER,
     ),
     check(
         "sender-not-trusted",
@@ -706,6 +877,7 @@ pub const CHECKS: &[Check] = &[
         "A secured service knows no sender's certificate",
         "team blog Securing a dialog with certificates",
         servers::no_trusted_sender,
+        AT_SENDER,
     ),
     check(
         "incoming-route-missing",
@@ -713,6 +885,7 @@ pub const CHECKS: &[Check] = &[
         "msdb has no route for incoming messages",
         "C107, team blog Using multiple routes",
         routes::no_way_in,
+        AT_SENDER,
     ),
     check(
         "forwarding-off",
@@ -720,6 +893,7 @@ pub const CHECKS: &[Check] = &[
         "msdb has a forwarding route, but forwarding is disabled",
         "error 9792",
         routes::no_forwarding,
+        AT_SENDER,
     ),
     // Messages that wait, by the server's reason.
     held("held-owner", "Not sent: the database owner cannot be resolved", "errors 15517, 15404 and 33009"),
@@ -769,6 +943,7 @@ pub const CHECKS: &[Check] = &[
         "Sent messages are not acknowledged",
         "C107, C108",
         outbox::unacknowledged,
+        Raised,
     ),
     check(
         "held-unexplained",
@@ -776,6 +951,7 @@ pub const CHECKS: &[Check] = &[
         "Not sent, for a reason that ssbroker does not know",
         "sys-transmission-queue-transact-sql",
         outbox::unexplained,
+        Raised,
     ),
     // Conversations.
     check(
@@ -784,6 +960,7 @@ pub const CHECKS: &[Check] = &[
         "END CONVERSATION is missing in the application",
         "C106",
         conversations::never_ended,
+        HARMLESS,
     ),
     check(
         "slot-has-two-dialogs",
@@ -791,6 +968,7 @@ pub const CHECKS: &[Check] = &[
         "A slot of a dialog pool has more than one open dialog",
         "techcommunity.microsoft.com Previously committed rows might be missed if NOLOCK hint is used",
         conversations::doubled_slots,
+        HARMLESS,
     ),
     check(
         "conversations-half-closed",
@@ -798,6 +976,7 @@ pub const CHECKS: &[Check] = &[
         "Only the peer has ended many conversations",
         "M070, C106",
         conversations::half_closed,
+        HARMLESS,
     ),
     check(
         "conversations-broken",
@@ -805,6 +984,7 @@ pub const CHECKS: &[Check] = &[
         "Failed conversations have not been ended",
         "M093",
         conversations::in_error,
+        HARMLESS,
     ),
     check(
         "conversations-leak",
@@ -812,6 +992,7 @@ pub const CHECKS: &[Check] = &[
         "Closed conversations are never removed",
         "rusanu.com How to prevent conversation endpoint leaks",
         conversations::leaking,
+        HARMLESS,
     ),
     check(
         "conversations-unused",
@@ -819,6 +1000,7 @@ pub const CHECKS: &[Check] = &[
         "Many dialogs have never carried a message",
         "M035",
         conversations::unused,
+        HARMLESS,
     ),
     check(
         "conversations-short",
@@ -826,14 +1008,23 @@ pub const CHECKS: &[Check] = &[
         "Many dialogs carry one message each",
         "team blog Fast data push tuning, C014",
         conversations::one_message_each,
+        HARMLESS,
     ),
-    check("conversations-old", Info, "Many conversations are older than 30 days", "C106", conversations::old),
+    check(
+        "conversations-old",
+        Info,
+        "Many conversations are older than 30 days",
+        "C106",
+        conversations::old,
+        HARMLESS,
+    ),
     check(
         "conversations-too-many",
         Warning,
         "The database has 10,000 conversations or more",
         "C106",
         conversations::too_many,
+        HARMLESS,
     ),
     check(
         "conversation-held",
@@ -841,6 +1032,7 @@ pub const CHECKS: &[Check] = &[
         "The named conversation's messages are not sent",
         "get-transmission-status-transact-sql",
         conversations::asked_held,
+        ON_REQUEST,
     ),
     check(
         "conversation-over",
@@ -848,6 +1040,7 @@ pub const CHECKS: &[Check] = &[
         "The named conversation has ended or failed",
         "sys-conversation-endpoints-transact-sql",
         conversations::asked_over,
+        ON_REQUEST,
     ),
     check(
         "conversation-ends-soon",
@@ -855,15 +1048,24 @@ pub const CHECKS: &[Check] = &[
         "The named conversation expires within an hour",
         "M079, C078",
         conversations::asked_ends_soon,
+        ON_REQUEST,
     ),
     // Secured dialogs.
-    check("certificate-expired", Error, "A certificate has expired", "error 28025", security::expired),
+    check(
+        "certificate-expired",
+        Error,
+        "A certificate has expired",
+        "error 28025",
+        security::expired,
+        AT_SENDER,
+    ),
     check(
         "certificate-expiring",
         Warning,
         "A certificate expires within 30 days",
         "sys-certificates-transact-sql",
         security::expiring,
+        HARMLESS,
     ),
     check(
         "certificate-too-early",
@@ -871,6 +1073,7 @@ pub const CHECKS: &[Check] = &[
         "A certificate is not valid yet",
         "error 28024",
         security::too_early,
+        AT_SENDER,
     ),
     check(
         "certificate-inactive",
@@ -878,6 +1081,7 @@ pub const CHECKS: &[Check] = &[
         "A certificate is not active for BEGIN DIALOG",
         "sys-certificates-transact-sql",
         security::inactive,
+        AT_SENDER,
     ),
     check(
         "certificate-key-locked",
@@ -885,6 +1089,7 @@ pub const CHECKS: &[Check] = &[
         "A password protects a certificate's private key",
         "errors 9731 to 9737",
         security::key_locked,
+        AT_SENDER,
     ),
     check(
         "binding-without-certificate",
@@ -892,6 +1097,7 @@ pub const CHECKS: &[Check] = &[
         "A remote service binding's user has no certificate",
         "create-remote-service-binding-transact-sql",
         security::user_without_certificate,
+        AT_SENDER,
     ),
     check(
         "binding-without-master-key",
@@ -899,6 +1105,7 @@ pub const CHECKS: &[Check] = &[
         "Secured dialogs lack a usable master key",
         "M030, error 28054",
         security::no_master_key,
+        AT_SENDER,
     ),
     check(
         "owner-without-certificate",
@@ -906,6 +1113,7 @@ pub const CHECKS: &[Check] = &[
         "The sending service's owner has no certificate",
         "team blog Securing a dialog with certificates, C101",
         security::owner_without_certificate,
+        AT_SENDER,
     ),
     check(
         "binding-for-own-service",
@@ -913,6 +1121,7 @@ pub const CHECKS: &[Check] = &[
         "A remote service binding names a local service",
         "C096",
         security::binding_here,
+        HELD,
     ),
     check(
         "binding-case",
@@ -920,6 +1129,7 @@ pub const CHECKS: &[Check] = &[
         "A binding's service name has the wrong case",
         "create-remote-service-binding-transact-sql",
         security::binding_case,
+        AT_SENDER,
     ),
     check(
         "binding-user-too-strong",
@@ -927,6 +1137,7 @@ pub const CHECKS: &[Check] = &[
         "A binding's user controls the whole database",
         "identity-and-access-control",
         security::peer_is_owner,
+        HARMLESS,
     ),
     // The pump and the watches.
     check(
@@ -935,14 +1146,16 @@ pub const CHECKS: &[Check] = &[
         "The pump of ssbroker.send and the watches is not running",
         "M140, alter-queue-transact-sql",
         pump::stopped,
+        Raised,
     ),
-    check("pump-late", Warning, "Messages wait in the pump's log", "sql/15-pump.sql", pump::late),
+    check("pump-late", Warning, "Messages wait in the pump's log", "sql/15-pump.sql", pump::late, Raised),
     check(
         "target-ends-dialogs",
         Warning,
         "Other code has ended a shared dialog",
         "end-conversation-transact-sql",
         targets::ended_shared,
+        HARMLESS,
     ),
     check(
         "target-keys-shared",
@@ -950,6 +1163,7 @@ pub const CHECKS: &[Check] = &[
         "Keys share dialogs to a separate target",
         "sql/15-pump.sql",
         targets::keys_shared,
+        HARMLESS,
     ),
     check(
         "sender-has-procedure",
@@ -957,6 +1171,7 @@ pub const CHECKS: &[Check] = &[
         "A procedure reads the replies of shared dialogs",
         "end-conversation-transact-sql",
         targets::sender_has_procedure,
+        HARMLESS,
     ),
     check(
         "delayed-overdue",
@@ -964,6 +1179,7 @@ pub const CHECKS: &[Check] = &[
         "Delayed messages are overdue",
         "sql/08-delayed-messages.sql",
         pump::delayed_overdue,
+        Raised,
     ),
     check(
         "schedule-failing",
@@ -971,14 +1187,23 @@ pub const CHECKS: &[Check] = &[
         "A schedule cannot send its message",
         "sql/17-schedules.sql",
         schedules::failing,
+        Raised,
     ),
-    check("schedule-overdue", Warning, "A schedule is overdue", "sql/17-schedules.sql", schedules::overdue),
+    check(
+        "schedule-overdue",
+        Warning,
+        "A schedule is overdue",
+        "sql/17-schedules.sql",
+        schedules::overdue,
+        Raised,
+    ),
     check(
         "schedule-skipped",
         Warning,
         "The runs of a schedule keep being skipped",
         "sql/17-schedules.sql",
         schedules::skipped,
+        Raised,
     ),
     check(
         "objects-outdated",
@@ -986,6 +1211,15 @@ pub const CHECKS: &[Check] = &[
         "ssbroker's objects in the database are outdated",
         "sql/15-pump.sql",
         installation::outdated,
+        Raised,
+    ),
+    check(
+        "index-unusable",
+        Error,
+        "An index of ssbroker's tables is missing or disabled",
+        "errors 308, 315 and 8622",
+        indexes::unusable,
+        Raised,
     ),
     check(
         "objects-foreign-control",
@@ -993,6 +1227,7 @@ pub const CHECKS: &[Check] = &[
         "A user outside db_owner controls objects of the pump",
         "manage-trigger-security",
         installation::foreign_control,
+        HARMLESS,
     ),
     check(
         "watch-incomplete",
@@ -1000,6 +1235,7 @@ pub const CHECKS: &[Check] = &[
         "The table, service or definition of a watch is missing",
         "sql/17-watches.sql",
         table_changes::object_missing,
+        STALE_WATCH,
     ),
     check(
         "watch-trigger-disabled",
@@ -1007,13 +1243,7 @@ pub const CHECKS: &[Check] = &[
         "The trigger of a watch is disabled or missing",
         "disable-trigger-transact-sql",
         table_changes::trigger_disabled,
-    ),
-    check(
-        "watch-columns-changed",
-        Warning,
-        "The columns of a watched table have changed",
-        "sys-columns-transact-sql",
-        table_changes::columns_changed,
+        STALE_WATCH,
     ),
     check(
         "watch-tracking-disabled",
@@ -1021,6 +1251,7 @@ pub const CHECKS: &[Check] = &[
         "Change tracking is disabled on a watched table",
         "sys-change-tracking-tables",
         table_changes::tracking_disabled,
+        STALE_WATCH,
     ),
     check(
         "watch-tracking-expired",
@@ -1028,6 +1259,15 @@ pub const CHECKS: &[Check] = &[
         "A watch has to send its whole table again",
         "change-tracking-min-valid-version-transact-sql",
         table_changes::tracking_expired,
+        HARMLESS,
+    ),
+    check(
+        "watch-stale",
+        Error,
+        "A watch has missed changes",
+        "sql/17-watches.sql",
+        table_changes::stale,
+        STALE_WATCH,
     ),
     check(
         "watch-failing",
@@ -1035,14 +1275,23 @@ pub const CHECKS: &[Check] = &[
         "The pump cannot read a watched table",
         "sql/17-watches.sql",
         table_changes::failing,
+        STALE_WATCH,
     ),
-    check("watch-stale", Error, "A watch has missed changes", "sql/17-watches.sql", table_changes::stale),
+    check(
+        "watch-columns-changed",
+        Warning,
+        "The columns of a watched table have changed",
+        "sys-columns-transact-sql",
+        table_changes::columns_changed,
+        STALE_WATCH,
+    ),
     check(
         "watch-without-queue",
         Warning,
         "No queue gets the events of a watch",
         "sql/17-watches.sql",
         table_changes::without_queue,
+        NO_APPLICATION,
     ),
     check(
         "watch-table-renamed",
@@ -1050,6 +1299,7 @@ pub const CHECKS: &[Check] = &[
         "A watched table was renamed",
         "sp-rename-transact-sql",
         table_changes::table_renamed,
+        HARMLESS,
     ),
     check(
         "watch-row-security",
@@ -1057,6 +1307,7 @@ pub const CHECKS: &[Check] = &[
         "Row-level security can hide rows from a watch",
         "row-level-security",
         table_changes::row_security,
+        Never("it is a risk, and may be intended"),
     ),
     check(
         "watch-nested-triggers",
@@ -1064,6 +1315,7 @@ pub const CHECKS: &[Check] = &[
         "A watch misses the changes that triggers make",
         "create-nested-triggers",
         table_changes::nested_triggers,
+        Never("it is a risk, and may be intended"),
     ),
     check(
         "watch-partitioned",
@@ -1071,6 +1323,7 @@ pub const CHECKS: &[Check] = &[
         "A watched table is partitioned",
         "alter-table-transact-sql",
         table_changes::partitioned,
+        HARMLESS,
     ),
     // The server.
     check(
@@ -1079,5 +1332,6 @@ pub const CHECKS: &[Check] = &[
         "Service Broker's wait statistics are unusual",
         "team blog Service Broker Wait Types",
         waits::trouble,
+        HARMLESS,
     ),
 ];

@@ -406,6 +406,14 @@ impl<'a> Facts<'a> {
             .map_or_else(|| Subject::of_all(format!("queue {name}")), |queue| self.queue(queue))
     }
 
+    /// Whether the login receives from some queues but not from the one with this quoted name, and is no monitor.
+    pub(super) fn is_of_another_team(&self, queue: &str) -> bool {
+        let server = &self.seen.server;
+        let is_of_a_team =
+            !server.is_owner && !server.reads_pump_state && self.queues().any(|it| it.can_receive);
+        is_of_a_team && !self.queue_named(queue).is_some_and(|it| it.can_receive)
+    }
+
     /// The rows in one of ssbroker's tables, as the server counts them.
     pub(super) fn rows_in(&self, table: &str) -> i64 {
         self.seen.kept.iter().find(|it| it.name == table).map_or(0, |it| it.rows)

@@ -66,9 +66,21 @@ pub(crate) fn not_visible(snapshot: &Snapshot) -> Vec<NotVisible> {
     let unread = snapshot.unread.iter();
     hidden.extend(unread.map(|it| NotVisible {
         what: if it.part.contains(' ') { it.part.clone() } else { it.part.replace('_', " ") },
-        right: format!("the server reports: {}", it.reason),
+        right: match role_for(&it.part).filter(|_| it.is_denied) {
+            Some(role) => format!("membership in {role}"),
+            None => format!("the server reports: {}", it.reason),
+        },
     }));
     hidden
+}
+
+/// The role that shows a part. The permission that the server names would show the rows of every team.
+fn role_for(part: &str) -> Option<&'static str> {
+    match part {
+        "pumps" | "outgoing" | "overdue" | "watches" | "targets" | "jobs" => Some("ssbroker_monitor"),
+        "dead_letters" | "due_retries" => Some("ssbroker_consumer"),
+        _ => part.starts_with("failed messages in ").then_some("ssbroker_consumer"),
+    }
 }
 
 fn listed(names: &[String]) -> String {

@@ -24,11 +24,18 @@ pub(super) fn outdated(facts: &Facts<'_>, found: &mut Sightings) {
             names.join(", ")
         ),
         "the version in the definitions of these procedures",
-        fix::command(
-            "ssbroker setup upgrade --yes",
-            &format!("Run it in database {} as a member of db_owner. Writers and consumers can keep running.", facts.here.name),
-        ),
+        upgrade(facts),
     );
+}
+
+pub(super) fn upgrade(facts: &Facts<'_>) -> String {
+    let database = &facts.here.name;
+    fix::command(
+        "ssbroker setup upgrade --yes",
+        &format!(
+            "Run it in database {database} as a member of db_owner. Writers and consumers can keep running."
+        ),
+    )
 }
 
 /// The pump runs as a member of db_owner, and so would a trigger on one of the tables that it writes.

@@ -26,6 +26,7 @@ mod fix;
 mod focus;
 mod held_reasons;
 mod hidden;
+mod indexes;
 mod installation;
 mod jobs;
 mod neighbours;
@@ -60,10 +61,13 @@ pub(crate) use summary::summary;
 pub use waits::{WAIT_TYPES, WaitType};
 
 #[cfg(feature = "cli")]
-pub(crate) use {facts::age, held_reasons::held_reason, jobs::Progress, waits::is_trouble};
+pub(crate) use {
+    checks::InActivator, facts::age, held_reasons::held_reason, indexes::damaged_indexes, jobs::Progress,
+    waits::is_trouble,
+};
 
 #[cfg(all(feature = "cli", feature = "emulator"))]
-pub(crate) use table_changes::STALE_WATCH;
+pub(crate) use checks::finds_stale_watch;
 
 #[cfg(feature = "console")]
 pub(crate) use {hidden::not_visible, jobs::raise_limit};

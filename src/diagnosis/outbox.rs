@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::facts::{Facts, age};
+use super::facts::{EVENT_CONTRACT, Facts, age};
 use super::finding::{Sightings, Subject};
 use super::held_reasons::{Reason, by_id, reason};
 use super::neighbours::USE_CERTIFICATES;
@@ -169,7 +169,9 @@ fn waiting(it: &Held) -> String {
 
 /// Messages that wait for the reason with this id, or for an unknown reason.
 pub(super) fn held_for(id: Option<&str>, facts: &Facts<'_>, found: &mut Sightings) {
-    for it in facts.seen.held.iter().filter(|it| !it.status.trim().is_empty()) {
+    // The activator reports events as `notification-held`.
+    let is_relevant = |it: &&Held| facts.watcher.is_none() || it.contract != EVENT_CONTRACT;
+    for it in facts.seen.held.iter().filter(is_relevant).filter(|it| !it.status.trim().is_empty()) {
         let Explanation { reason, cause, cure } = explain(facts, it.into());
         if reason.map(|reason| reason.id) == id {
             let numbers = reason.map(|reason| format!(" (errors {})", reason.numbers)).unwrap_or_default();

@@ -2,40 +2,104 @@
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
-use super::{fix, table_changes, targets};
+use super::{fix, installation, table_changes, targets};
 use crate::client::counted;
-use crate::client::inspect::snapshot::WatchState;
+use crate::client::inspect::snapshot::read::DELIVERY;
+use crate::client::inspect::snapshot::{HoldCause, Obstacle, Pump, Snapshot, WatchState};
 
 /// The pump is late when a message has waited this long.
 pub(super) const LATE_SECONDS: i64 = 60;
 pub(super) const FIX_OTHERS_FIRST: &str = "Fix the findings about the broker, the pump and the target's queue first; the pump then \
      continues by itself. If there are none, check the server's error log for messages from ssbroker_internal.pump.";
 
-pub(super) fn stopped(facts: &Facts<'_>, found: &mut Sightings) {
-    let (Some(queue), Some(pump)) = (facts.seen.pump_queue(), facts.seen.pumps.first()) else { return };
-    let is_polling = |watch: &WatchState| watch.tracked_version.is_some() || watch.backfilled.is_some();
-    let has_work = pump.has_delayed
-        || !facts.seen.overdue.is_empty()
-        || !facts.seen.outgoing.is_empty()
-        || facts.seen.watches.iter().any(is_polling);
-    // Only db_owner sees the timer's conversation for certain.
-    let is_forgotten = facts.seen.server.is_owner && !pump.has_timer && queue.depth.unwrap_or(0) == 0;
-    let (evidence, fix) = if !queue.is_activation_enabled {
-        ("sys.service_queues.is_activation_enabled = 0", facts.alter_queue(queue, "ACTIVATION (STATUS = ON)"))
-    } else if has_work && is_forgotten && facts.here.is_broker_enabled {
-        ("the pump has work but no timer, as after NEW_BROKER", facts.sql("EXEC ssbroker.wake_pump;"))
-    } else {
-        return;
+/// How long the rows of the log, the delayed messages and the schedules have waited.
+pub(super) fn waiting_seconds(seen: &Snapshot) -> impl Iterator<Item = i64> {
+    let messages = seen.outgoing.iter().chain(&seen.overdue).map(|it| it.seconds);
+    messages.chain(seen.schedules.iter().map(|it| it.seconds))
+}
+
+pub(super) fn lacks_role(facts: &Facts<'_>) -> bool {
+    facts.seen.pumps.iter().any(|pump| pump.obstacle == Some(Obstacle::Role))
+}
+
+/// Why the pump does not run, the evidence, and the fix.
+fn stoppage(facts: &Facts<'_>) -> Option<(&'static str, &'static str, String)> {
+    let pump = facts.seen.pumps.first()?;
+    let alter =
+        |settings: &str| facts.sql(&format!("ALTER QUEUE [ssbroker_internal].[pump_queue] WITH {settings};"));
+    // Before version 5, the pump did not report its obstacle.
+    let is_deactivated = facts.seen.pump_queue().is_some_and(|queue| !queue.is_activation_enabled);
+    Some(match pump.obstacle.or(is_deactivated.then_some(Obstacle::Activation)) {
+        Some(Obstacle::Role) => (
+            "its user ssbroker_pump is not in db_owner, and ssbroker.send fails too",
+            "IS_MEMBER('db_owner') = 0",
+            installation::upgrade(facts),
+        ),
+        Some(Obstacle::Objects | Obstacle::Other) => (
+            "its service, its procedure or its activation was dropped",
+            "sys.services and sys.service_queues",
+            installation::upgrade(facts),
+        ),
+        Some(Obstacle::Queue) => {
+            ("its queue is disabled", "sys.service_queues.is_receive_enabled = 0", alter("STATUS = ON"))
+        }
+        Some(Obstacle::Activation) => (
+            "its activation is disabled",
+            "sys.service_queues.is_activation_enabled = 0, or max_readers = 0",
+            alter("ACTIVATION (STATUS = ON, MAX_QUEUE_READERS = 1)"),
+        ),
+        None if is_forgotten(facts, pump) => (
+            "nothing wakes it",
+            "the pump has work but no timer, as after NEW_BROKER",
+            facts.sql("EXEC ssbroker.wake_pump;"),
+        ),
+        None => return None,
+    })
+}
+
+fn is_forgotten(facts: &Facts<'_>, pump: &Pump) -> bool {
+    let seen = facts.seen;
+    if pump.has_timer || !facts.here.is_broker_enabled {
+        return false;
+    }
+    // Without the depth of the pump's queue, only late work shows that it is not about to start.
+    let Some(queue) = seen.pump_queue().filter(|_| seen.server.is_owner) else {
+        return waiting_seconds(seen).any(|seconds| seconds >= LATE_SECONDS);
     };
-    let seen = "the pump is not running, so table changes, schedules and the keyed or delayed messages of ssbroker.send wait";
-    found.add(facts.database(), seen, evidence, fix);
+    let is_polling = |watch: &WatchState| watch.tracked_version.is_some() || watch.backfilled.is_some();
+    let has_work =
+        pump.has_delayed || waiting_seconds(seen).next().is_some() || seen.watches.iter().any(is_polling);
+    has_work && queue.depth.unwrap_or(0) == 0
+}
+
+pub(super) fn stopped(facts: &Facts<'_>, found: &mut Sightings) {
+    if let Some((cause, evidence, fix)) = stoppage(facts) {
+        let seen = format!(
+            "the pump is not running, so table changes, schedules and the keyed or delayed messages of ssbroker.send \
+             wait: {cause}"
+        );
+        found.add(facts.database(), seen, evidence, fix);
+    }
+}
+
+/// A missing permission is no error here. A lock or a missing table is, and stops the pump too.
+pub(super) fn unseen(facts: &Facts<'_>, found: &mut Sightings) {
+    if let Some(unread) = facts.seen.unread.iter().find(|it| it.part == DELIVERY && !it.is_denied) {
+        found.add(
+            facts.database(),
+            format!("cannot check the pump, the schedules and the delayed messages: {}", unread.reason),
+            "ssbroker_internal.delivery_state",
+            "After a lock timeout, commit or roll back the transaction that has locked ssbroker's tables. For a missing \
+             object, run `ssbroker setup print tables | ssbroker setup run -`.",
+        );
+    }
 }
 
 pub(super) fn late(facts: &Facts<'_>, found: &mut Sightings) {
     for waiting in facts.seen.outgoing.iter().filter(|waiting| waiting.seconds >= LATE_SECONDS) {
         let watch = facts.seen.watches.iter().find(|watch| watch.service() == waiting.service);
         let (reason, fix) = match &waiting.reason {
-            Some(reason) if reason.contains("ssbroker.set_target") => {
+            Some(reason) if matches!(waiting.cause, Some(HoldCause::Receive | HoldCause::Key)) => {
                 (format!(": {reason}"), targets::fix_backlog(facts, &waiting.service))
             }
             Some(reason) => (format!("; its last attempt failed: {reason}"), FIX_OTHERS_FIRST.to_owned()),
@@ -68,7 +132,11 @@ pub(super) fn delayed_overdue(facts: &Facts<'_>, found: &mut Sightings) {
                 age(due.seconds)
             ),
             "rows of ssbroker.delayed_messages or ssbroker_internal.scheduled whose due time has passed",
-            if facts.seen.pumps.is_empty() { install } else { FIX_OTHERS_FIRST.to_owned() },
+            if facts.seen.pumps.is_empty() && !facts.seen.server.has_pump {
+                install
+            } else {
+                FIX_OTHERS_FIRST.to_owned()
+            },
         );
     }
 }

@@ -131,7 +131,8 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn without_service(facts: &Facts<'_>, found: &mut Sightings) {
-    for queue in facts.queues().filter(|_| facts.sees_all()) {
+    let lists_services = facts.sees_all() && facts.seen.unread.iter().all(|it| it.part != "services");
+    for queue in facts.queues().filter(|_| lists_services) {
         if facts.services_on(queue.id).next().is_none() {
             found.add(
                 facts.queue(queue),

@@ -16,8 +16,10 @@ const COUNTED_DEAD_LETTERS: i64 = 1_000;
 const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use ssbroker dlq requeue.";
 
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
-    let at_least = if facts.rows_in("dead_letters") > COUNTED_DEAD_LETTERS { "at least " } else { "" };
-    for it in facts.seen.dead_letters.iter().filter(|it| it.count > 0) {
+    let total: i64 = facts.seen.dead_letters.iter().map(|it| it.count).sum();
+    let at_least = if total >= COUNTED_DEAD_LETTERS { "at least " } else { "" };
+    for it in facts.seen.dead_letters.iter().filter(|it| it.count > 0 && !facts.is_of_another_team(&it.queue))
+    {
         let is_of_watch = it.queue.to_lowercase().starts_with(&quote(WATCH_SCHEMA));
         let advice = if is_of_watch { watch_queues::REQUEUE_EVENTS } else { REQUEUE };
         found.add(
@@ -32,10 +34,10 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
         );
     }
     watch_queues::dead_letters(facts, found);
-    // The row count is visible without SELECT on the table, and is all that older snapshots have.
+    // The row count includes cancelled jobs and the rows of other teams, but it is all that older snapshots have.
     let count = facts.rows_in("dead_letters");
     let of_watches: i64 = facts.seen.watch_queues.iter().map(|it| it.dead_letters).sum();
-    if facts.seen.dead_letters.is_empty() && count > of_watches {
+    if !facts.seen.counts_dead_letters && facts.seen.dead_letters.is_empty() && count > of_watches {
         found.add(
             facts.database(),
             format!("the dead-letter queue holds {}", counted(count, "failed message")),
@@ -116,12 +118,18 @@ pub(super) fn conversation_blocked(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn unsent(facts: &Facts<'_>, found: &mut Sightings) {
-    let count = facts.rows_in("unsent");
+    let (count, evidence) = match &facts.seen.own_unsent {
+        Some(own) => (
+            own.iter().map(|it| it.count).sum(),
+            "the rows of ssbroker.unsent from or to this login's queues",
+        ),
+        None => (facts.rows_in("unsent"), "the row count of ssbroker.unsent"),
+    };
     if count > 0 {
         found.add(
             facts.database(),
             format!("senders have saved {} that could not be delivered", counted(count, "message")),
-            "the row count of ssbroker.unsent",
+            evidence,
             fix::command(
                 "ssbroker unsent list",
                 "This shows why. Fix the cause, then use ssbroker unsent resend.",

@@ -7,15 +7,6 @@ use crate::client::inspect::snapshot::WatchState;
 use crate::client::quote;
 use crate::printable::shell_command;
 
-/// The checks that find a stale watch: a copy that is kept from its events may differ from the table.
-pub(crate) const STALE_WATCH: [&str; 6] = [
-    "watch-incomplete",
-    "watch-trigger-disabled",
-    "watch-tracking-disabled",
-    "watch-stale",
-    "watch-failing",
-    "watch-columns-changed",
-];
 /// A failure of a watch is reported after this long, because a locked row causes brief ones.
 const FAILING_SECONDS: i64 = 10;
 /// A reload is reported for this long.

@@ -74,12 +74,14 @@ pub(super) fn unread_advice(queue: &WatchQueue) -> &'static str {
 }
 
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
-    for it in unreported(facts, found).into_iter().filter(|it| it.dead_letters > 0) {
+    let is_relevant = |it: &&WatchQueue| it.dead_letters > 0 && !facts.is_of_another_team(&full_name(it));
+    // A cancelled event has not failed, but a copy lacks it all the same.
+    for it in unreported(facts, found).into_iter().filter(is_relevant) {
         found.add(
             subject(it),
             format!(
                 "the dead-letter queue holds {} from this queue, the oldest for {}",
-                counted(it.dead_letters, "failed message"),
+                counted(it.dead_letters, "unhandled event"),
                 age(it.dead_seconds)
             ),
             "ssbroker.dead_letters, as ssbroker.watch_states counts it",

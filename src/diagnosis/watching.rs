@@ -1,60 +1,43 @@
 //! Runs the checks for the activator: for its status warnings and for `activator check --live`.
 //!
-//! The activator passes a snapshot of one queue and says what its configuration expects. It reports some checks
-//! under ids of its own, which were released and which alerts match on.
+//! The activator passes a snapshot of one queue and says what its configuration expects. Each check declares
+//! whether the activator runs it, and under which id.
 
+use super::checks::InActivator::{CoveredBy, Never, OfBoth, OfService, Raised, RaisedAs};
 use super::checks::{CHECKS, Check, check};
 use super::facts::Facts;
 use super::finding::{Finding, Severity, Sightings};
 use super::notifications::{ACTIVATION, create, drop_notification, recreate};
-use super::table_changes::STALE_WATCH;
+use super::pump;
 use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::{Notification, Queue};
-
-/// The checks for an application's queue, each with the id under which the activator reports it.
-const OF_APPLICATION: &[(&str, &str)] = &[
-    ("database-offline", "database-offline"),
-    ("broker-disabled", "broker-disabled"),
-    ("queue-off", "queue-disabled"),
-    ("internal-activation", "internal-activation"),
-    ("managed-instance-notifications", "managed-instance-notifications"),
-    ("notification-missing", "notification-missing"),
-    ("notification-broker-unknown", "notification-elsewhere"),
-    ("notification-dead", "notification-dead"),
-    ("notification-held", "notification-held"),
-    ("notification-stray", "notification-stray"),
-    ("notification-silent", "stuck-notified"),
-    ("disabling-unheard", "disabled-unheard"),
-    ("reader-blocked", "reader-blocked"),
-    ("receive-uncommitted", "receive-uncommitted"),
-    ("session-blocked", "session-blocked"),
-    ("objects-outdated", "objects-outdated"),
-];
-
-/// The checks for a notification service and its queue, each with the id under which the activator reports it.
-const OF_NOTIFICATION_SERVICE: &[(&str, &str)] = &[
-    ("database-offline", "database-offline"),
-    ("broker-disabled", "broker-disabled"),
-    ("notification-contract-missing", "contract-missing"),
-    ("queue-off", "notification-queue-disabled"),
-    ("events-untaken", "notifications-wait"),
-];
+use std::time::Duration;
 
 /// The checks that find nothing without a configuration, so `doctor` does not list them.
 const WITH_CONFIGURATION: &[Check] = &[
-    check(
-        "internal-activation",
-        Severity::Error,
-        "The queue has an activation procedure",
-        "errors 9717 and 9718",
-        has_procedure,
-    ),
     check(
         "database-offline",
         Severity::Error,
         "The database is not online",
         "sys-databases-transact-sql",
         super::database::offline,
+        OfBoth("database-offline", "database-offline"),
+    ),
+    check(
+        "internal-activation",
+        Severity::Error,
+        "The queue has an activation procedure",
+        "errors 9717 and 9718",
+        has_procedure,
+        Raised,
+    ),
+    check(
+        "pump-unseen",
+        Severity::Warning,
+        "The state of the pump cannot be read",
+        "sql/15-pump.sql",
+        pump::unseen,
+        Raised,
     ),
     check(
         "notification-missing",
@@ -62,6 +45,7 @@ const WITH_CONFIGURATION: &[Check] = &[
         "No event notification goes to the activator",
         "event-based-activation",
         missing,
+        Raised,
     ),
     check(
         "notification-stray",
@@ -69,6 +53,7 @@ const WITH_CONFIGURATION: &[Check] = &[
         "Another service gets the queue's events too",
         "event-based-activation",
         stray,
+        Raised,
     ),
 ];
 
@@ -90,15 +75,19 @@ pub(crate) struct Watcher<'a> {
 impl Watcher<'_> {
     /// Checks an application's queue.
     pub(crate) fn check_application(&self, snapshot: &Snapshot) -> Vec<Finding> {
-        let mut findings = self.run(OF_APPLICATION, snapshot);
-        // A single warning covers all the reasons why the queue's watch is stale.
-        findings.extend(self.run(&STALE_WATCH.map(|id| (id, "watch-stale")), snapshot).into_iter().take(1));
-        findings
+        self.run(snapshot, |check| match check.in_activator {
+            Raised => Some(check.id),
+            RaisedAs(id) | OfBoth(id, _) => Some(id),
+            OfService(_) | CoveredBy(_) | Never(_) => None,
+        })
     }
 
     /// Checks the notification service and its queue.
     pub(crate) fn check_notification_service(&self, snapshot: &Snapshot) -> Vec<Finding> {
-        self.run(OF_NOTIFICATION_SERVICE, snapshot)
+        self.run(snapshot, |check| match check.in_activator {
+            OfService(id) | OfBoth(_, id) => Some(id),
+            Raised | RaisedAs(_) | CoveredBy(_) | Never(_) => None,
+        })
     }
 
     /// The statements that create the queue's event notification, or create it again. `None` if the queue's
@@ -120,15 +109,20 @@ impl Watcher<'_> {
         facts.sql(&create(&name, queue, ACTIVATION, self.service, &self.broker.to_uppercase()))
     }
 
-    /// A subject has one warning for each id, so only the first finding of each check is kept.
-    fn run(&self, checks: &[(&str, &'static str)], snapshot: &Snapshot) -> Vec<Finding> {
+    /// Runs the checks for which `id_of` gives an id. A subject has one warning for each id, so only the first finding
+    /// is kept.
+    fn run(&self, snapshot: &Snapshot, id_of: fn(&Check) -> Option<&'static str>) -> Vec<Finding> {
         let facts = self.facts(snapshot);
-        let first = |(id, reported_as): &(&str, &'static str)| {
-            let check = CHECKS.iter().chain(WITH_CONFIGURATION).find(|check| check.id == *id)?;
-            let sighting = check.run(&facts).0.into_iter().next()?;
-            Some(Finding { id: reported_as, ..check.finding(sighting) })
-        };
-        checks.iter().filter_map(first).collect()
+        let mut findings: Vec<Finding> = Vec::new();
+        for check in CHECKS.iter().chain(WITH_CONFIGURATION) {
+            if let Some(id) = id_of(check)
+                && findings.iter().all(|known| known.id != id)
+                && let Some(sighting) = check.run(&facts).0.into_iter().next()
+            {
+                findings.push(Finding { id, ..check.finding(sighting) });
+            }
+        }
+        findings
     }
 
     fn facts<'a>(&'a self, snapshot: &'a Snapshot) -> Facts<'a> {
@@ -136,10 +130,11 @@ impl Watcher<'_> {
     }
 }
 
-/// The checks that the activator reports under another id: the check's id, and the activator's.
-#[cfg(feature = "cli")]
-pub(crate) fn other_ids() -> impl Iterator<Item = (&'static str, &'static str)> {
-    OF_APPLICATION.iter().chain(OF_NOTIFICATION_SERVICE).copied().filter(|(id, other)| id != other)
+/// The time until the next message or schedule that waits for the pump would be late.
+pub(crate) fn time_until_late(snapshot: &Snapshot) -> Option<Duration> {
+    let longest =
+        pump::waiting_seconds(snapshot).filter(|seconds| (0..pump::LATE_SECONDS).contains(seconds)).max()?;
+    Some(Duration::from_secs(pump::LATE_SECONDS.abs_diff(longest)))
 }
 
 /// Whether a notification goes to a service that is listened on. Without a configuration, any service counts.
@@ -202,20 +197,4 @@ fn stray(facts: &Facts<'_>, found: &mut Sightings) {
         "rows in sys.event_notifications",
         super::fix::after_note("Only if nothing listens there any more.", &facts.sql(&drops.join(" "))),
     );
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_check_that_the_activator_runs_exists() {
-        for (id, _) in OF_APPLICATION.iter().chain(OF_NOTIFICATION_SERVICE) {
-            assert_eq!(
-                CHECKS.iter().chain(WITH_CONFIGURATION).filter(|check| check.id == *id).count(),
-                1,
-                "{id}"
-            );
-        }
-    }
 }

@@ -164,6 +164,7 @@ const ABSENCES: &[Absence] = &[
             "src/activator/watch/reconcile/findings.rs",
             "src/activator/watch/reconcile/rights.rs",
             "src/activator/watch/reenabling/guard.rs",
+            "src/activator/watch/roster.rs",
             "src/activator/pair/terms.rs",
             "src/activator/scaler/metadata.rs",
             "src/activator/monitoring/metrics.rs",

@@ -13,13 +13,14 @@ pub(super) const RECENT_SUCCESS: Duration = Duration::from_secs(15);
 /// Warnings that an application's handlers do not work on this machine.
 pub(super) const OF_HANDLERS: [&str; 3] = ["cannot-launch", "crash-loop", "given-up"];
 /// Warnings and findings that no message of a queue can be handled.
-const OF_QUEUE: [&str; 10] = [
+const OF_QUEUE: [&str; 11] = [
     "broker-disabled",
     "cannot-receive",
     "consumer-blocked",
     "consumer-failing",
     "consumer-paused",
     "database-offline",
+    "database-read-only",
     "endpoint-gone",
     "queue-disabled",
     "queue-off",

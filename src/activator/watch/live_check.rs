@@ -435,7 +435,12 @@ fn severity(id: &str) -> Severity {
         | "reader-blocked"
         | "receive-uncommitted"
         | "objects-outdated"
+        | "queue-without-service"
         | "session-blocked" => Severity::Warning,
+        // These are about messages and not about the set-up, so they must not stop the deployment that fixes them.
+        "messages-unsent" | "pump-late" | "pump-unseen" | "delayed-overdue" | "schedule-failing"
+        | "schedule-overdue" | "schedule-skipped" => Severity::Warning,
+        held if held.starts_with("held-") => Severity::Warning,
         right if right.starts_with("right-") => Severity::Warning,
         _ => Severity::Fault,
     }

@@ -13,7 +13,7 @@ use crate::client::values::quote;
 ///
 /// Rows in flight are locked and left out. The counts of the jobs follow, with other columns.
 ///
-/// It also [resumes the watches](crate::client::statements::watches::resume) of that database, whose queues would otherwise stay empty.
+/// It also [wakes the pump](crate::client::statements::watches::resume) of that database if that has lost its timer.
 pub(crate) fn summary(database: &str) -> Statement<'static> {
     let table = |name| format!("{}.[ssbroker].[{name}]", quote(database));
     let (dead_letters, retries) = (table("dead_letters"), table("retries"));

@@ -6,8 +6,7 @@ use console::style;
 
 use crate::cli::table::{paragraph, table};
 use crate::client::inspect::Snapshot;
-use crate::diagnosis::watching::other_ids;
-use crate::diagnosis::{Check, Diagnosis, Finding, Severity};
+use crate::diagnosis::{Check, Diagnosis, Finding, InActivator, Severity};
 use crate::printable;
 
 /// The findings, worst first, then the parts that the login could not read, and a summary.
@@ -28,7 +27,7 @@ pub(super) fn diagnosis(snapshot: &Snapshot, diagnosis: &Diagnosis) -> String {
     text
 }
 
-/// The table of checks, and the other ids that the activator uses for some of them.
+/// The table of checks, and then what the activator does about each.
 pub(super) fn checks(checks: &[Check]) -> String {
     let mut rows = vec![["check", "severity", "finds"].map(str::to_owned)];
     rows.extend(
@@ -36,7 +35,21 @@ pub(super) fn checks(checks: &[Check]) -> String {
     );
     let mut others =
         vec![["check", "id in `activator status` and `activator check --live`"].map(str::to_owned)];
-    others.extend(other_ids().map(|(id, other)| [id, other].map(str::to_owned)));
+    for check in checks {
+        let mut add = |text: &str| others.push([check.id, text].map(str::to_owned));
+        match check.in_activator {
+            InActivator::Raised => add(check.id),
+            InActivator::RaisedAs(id) | InActivator::OfService(id) => add(id),
+            InActivator::OfBoth(of_application, of_service) => {
+                add(of_application);
+                if of_service != of_application {
+                    add(of_service);
+                }
+            }
+            InActivator::CoveredBy(id) => add(&format!("(a running activator reports {id})")),
+            InActivator::Never(reason) => add(&format!("(none: {reason})")),
+        }
+    }
     format!("{}\n{}", table(&rows), table(&others))
 }
 

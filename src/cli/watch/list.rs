@@ -9,7 +9,7 @@ use crate::cli::{doctor, inspect, terminal};
 use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::{WatchQueue, WatchState};
 use crate::client::{Broker, WATCH_SCHEMA, WATCH_SERVICES, counted};
-use crate::diagnosis::{Finding, STALE_WATCH, Severity, age, findings_of_orphans, findings_of_watch};
+use crate::diagnosis::{Finding, Severity, age, findings_of_orphans, findings_of_watch, finds_stale_watch};
 
 const HEADING: [&str; 8] = ["name", "table", "capture", "queue", "unread", "waiting", "lag", "state"];
 /// Shown for a number or a state that this login cannot see.
@@ -117,7 +117,7 @@ impl ShownWatch {
             table: typed(&watch.schema, &watch.table),
             capture: watch.capture.clone(),
             backfilled: watch.backfilled,
-            stale: findings.iter().any(|finding| STALE_WATCH.contains(&finding.id)),
+            stale: findings.iter().any(|finding| finds_stale_watch(finding.id)),
             state: state(&findings, watch, &backlogs),
             backlog,
             findings,
@@ -157,7 +157,7 @@ impl ShownWatch {
 /// `findings` has the worst first.
 fn state(findings: &[Finding], watch: &WatchState, backlogs: &[&Backlog]) -> String {
     let retrying: i64 = backlogs.iter().filter_map(|it| it.retrying).sum();
-    if let Some(stale) = findings.iter().find(|finding| STALE_WATCH.contains(&finding.id)) {
+    if let Some(stale) = findings.iter().find(|finding| finds_stale_watch(finding.id)) {
         format!("stale ({})", stale.id)
     } else if let Some(worst) = findings.first().filter(|worst| worst.severity != Severity::Info) {
         worst.id.to_owned()

@@ -6,7 +6,8 @@
 //! body.
 
 use super::guard::IS_USER_MESSAGE;
-use super::{Argument, Statement};
+use super::template::template;
+use super::{Argument, Statement, quoted_text, setup_tables};
 use crate::client::values::{ConversationHandle, quote};
 
 /// The maximum number of conversations that are read.
@@ -28,7 +29,7 @@ pub(crate) const SERVER: &str = "SELECT CAST(SERVERPROPERTY(N'ServerName') AS nv
      HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW SERVER PERFORMANCE STATE') = 1 THEN 1 ELSE 0 END AS bit) AS \
      sees_server_state, CAST(CASE WHEN CAST(DATABASEPROPERTYEX(DB_NAME(), N'Updateability') AS nvarchar(60)) = \
      N'READ_ONLY' THEN 1 ELSE 0 END AS bit) AS is_read_only, \
-     CAST(ISNULL(OBJECT_ID(N'ssbroker_internal.held_lanes', N'U'), 0) AS bit) AS has_pump, \
+     CAST(ISNULL(SCHEMA_ID(N'ssbroker_internal'), 0) AS bit) AS has_pump, \
      CAST(ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.pump_state', N'OBJECT', N'EXECUTE'), 0) AS bit) AS reads_pump_state, \
      CAST(ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.watch_states', N'OBJECT', N'EXECUTE'), 0) AS bit) AS reads_watch_states;";
 
@@ -71,7 +72,8 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
          detects_poison, (SELECT SUM(p.rows) FROM sys.internal_tables AS t WITH (NOLOCK) JOIN sys.partitions \
          AS p WITH (NOLOCK) ON p.object_id = t.object_id WHERE t.parent_object_id = q.object_id AND \
          p.index_id = 1) AS depth, CAST(COALESCE(HAS_PERMS_BY_NAME(QUOTENAME(s.name) + N'.' + \
-         QUOTENAME(q.name), N'OBJECT', N'SELECT'), 0) AS bit) AS can_select FROM sys.service_queues AS q WITH \
+         QUOTENAME(q.name), N'OBJECT', N'SELECT'), 0) AS bit) AS can_select, CAST(COALESCE(HAS_PERMS_BY_NAME( \
+         QUOTENAME(s.name) + N'.' + QUOTENAME(q.name), N'OBJECT', N'RECEIVE'), 0) AS bit) AS can_receive FROM sys.service_queues AS q WITH \
          (NOLOCK) JOIN sys.schemas AS s WITH (NOLOCK) ON s.schema_id = q.schema_id;",
     ),
     (
@@ -302,13 +304,40 @@ pub(crate) fn blockers(id: i32, queue: &str, limit: u32) -> String {
     )
 }
 
-/// The first dead letters, counted for each queue. Requeued ones and cancelled jobs are not counted. A table that holds
-/// only those still gives a row, which shows that it was read.
-pub(crate) const DEAD_LETTERS: &str = "SELECT d.queue_name AS queue, SUM(CASE WHEN d.cause = N'requeued' THEN 0 \
-     ELSE 1 END) AS count, DATEDIFF(second, MIN(CASE WHEN d.cause <> N'requeued' THEN d.parked END), \
-     SYSUTCDATETIME()) AS seconds FROM (SELECT TOP (1000) queue_name, cause, parked FROM \
-     [ssbroker].[dead_letters] WITH (NOLOCK) WHERE cause <> N'cancelled' UNION ALL SELECT TOP (1) queue_name, \
-     N'requeued', parked FROM [ssbroker].[dead_letters] WITH (NOLOCK)) AS d GROUP BY d.queue_name;";
+/// The first dead letters, counted for each queue, without requeued ones and cancelled jobs. A monitor may not read
+/// the table, and gets the same from a procedure.
+pub(crate) const DEAD_LETTERS: &str = "IF HAS_PERMS_BY_NAME(N'ssbroker_internal.dead_letter_state', N'OBJECT', N'EXECUTE') = 1 \
+     EXEC [ssbroker_internal].[dead_letter_state]; ELSE SELECT d.queue_name AS queue, COUNT(*) AS count, \
+     DATEDIFF(second, MIN(d.parked), SYSUTCDATETIME()) AS seconds FROM (SELECT TOP (1000) queue_name, parked FROM \
+     [ssbroker].[dead_letters] WITH (NOLOCK) WHERE cause NOT IN (N'cancelled', N'requeued')) AS d GROUP BY d.queue_name;";
+
+/// The indexes of ssbroker's tables in a database.
+pub(crate) fn indexes(database: &str) -> String {
+    template!("sql/indexes.sql").fill(&[("database", &quote(database))])
+}
+
+/// The parts that the activator reads once for all queues of a database, which need not be the connection's own.
+pub(crate) fn of_database(database: &str) -> [(&'static str, String); 5] {
+    let name = quoted_text(database);
+    let updateability = format!("CAST(DATABASEPROPERTYEX({name}, N'Updateability') AS nvarchar(60))");
+    let server = format!(
+        "SELECT CAST(CASE {updateability} WHEN N'READ_ONLY' THEN 1 ELSE 0 END AS bit) AS is_read_only;"
+    );
+    let mode = format!(
+        "SELECT user_access_desc AS access, is_read_only FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID({name});"
+    );
+    let services = format!(
+        "SELECT service_id AS id, name, service_queue_id AS queue FROM {}.sys.services WITH (NOLOCK);",
+        quote(database)
+    );
+    [
+        ("server", server),
+        ("databases", mode),
+        ("services", services),
+        ("installed", setup_tables::installed_versions(database)),
+        ("indexes", indexes(database)),
+    ]
+}
 
 /// The first retries that are due, counted for each queue. Rows in flight are locked and left out.
 pub(crate) const DUE_RETRIES: &str = "SELECT r.queue_name AS queue, COUNT(*) AS count, DATEDIFF(second, \

@@ -1,15 +1,15 @@
 //! The names of watches, and the queries that show the state of watches and of the pump (`sql/15-pump.sql`,
 //! `sql/17-watches.sql`).
 
-use super::quoted_text;
-use crate::client::values::{QueueName, quote};
+use super::{Argument, Statement, quoted_text};
+use crate::client::values::{QueueName, SqlValue, quote};
 
 /// The schema of the queues of watches. Each queue has the name of its watch.
 pub(crate) const WATCH_SCHEMA: &str = "ssbroker_watch";
 /// The service of a watch is this prefix and the name of the watch.
 pub(crate) const WATCH_SERVICES: &str = "//ssbroker/watch/";
 
-/// Starts the pump again if NEW_BROKER has deleted its timer. It does nothing where there is no watch, or no
+/// Starts the pump again if NEW_BROKER has deleted its timer. It does nothing where there is no pump, or no
 /// permission. Periodic checks append it to their query.
 pub(crate) fn resume(database: Option<&str>) -> String {
     let database = database.map(|name| format!("{}.", quote(name))).unwrap_or_default();
@@ -30,6 +30,22 @@ pub(crate) const PUMP_STATE: (&[&str], &str) =
 /// The parts of a snapshot that `ssbroker.watch_states` returns, in order.
 pub(crate) const WATCH_STATES: (&[&str], &str) =
     (&["watches", "watch_queues"], "EXEC [ssbroker].[watch_states];");
+
+/// The parts of a snapshot that [`delivery_state`] returns, in order.
+pub(crate) const DELIVERY_PARTS: [&str; 6] =
+    ["pumps", "outgoing", "overdue", "own_unsent", "held", "schedules"];
+
+/// What waits on its way to the queue with this `object_id`, or to any from which the login may receive. It returns
+/// nothing without a pump of version 5.
+pub(crate) fn delivery_state(database: &str, queue: Option<i32>) -> Statement<'static> {
+    let procedure = format!("{}.[ssbroker_internal].[delivery_state]", quote(database));
+    let is_permitted = format!("HAS_PERMS_BY_NAME({}, N'OBJECT', N'EXECUTE') = 1", quoted_text(&procedure));
+    Statement::look_in_english(format!("IF {is_permitted} EXEC {procedure} @queue;")).bind(
+        "@queue",
+        "int",
+        Argument::Value(queue.map_or(SqlValue::Null, SqlValue::I32)),
+    )
+}
 
 /// The state of the watch that has this queue, if this login may read it.
 pub(crate) fn state_of_queue(database: &str, queue: &str) -> String {

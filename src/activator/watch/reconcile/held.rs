@@ -53,6 +53,11 @@ impl Held {
         Ok(self.warning(app))
     }
 
+    /// Records that a reader elsewhere works off a backlog. Its locked messages are different ones at each poll.
+    pub(super) fn saw_other_reader(&mut self) {
+        self.suspicion = None;
+    }
+
     /// For how many seconds messages have been held; `None` if that cannot be seen.
     pub(super) fn seconds(&self) -> Option<u64> {
         self.is_known.then(|| self.age().as_secs())
@@ -106,7 +111,7 @@ pub(super) fn handlers_are_idle(board: &Board, app: &Application, state: &QueueS
 }
 
 /// `None` without the permissions, or if the queue is too long to count.
-async fn count_locked(
+pub(super) async fn count_locked(
     broker: &Broker,
     queue: &QueueLocation,
     state: &QueueState,

@@ -98,7 +98,8 @@ impl MissingHandler {
         if due > now {
             return NextStep::LookAgain(due);
         }
-        self.lost |= self.futile == 0 && !look.is_read();
+        // Without the monitor, another activator may have got the notification.
+        self.lost |= self.futile == 0 && look.monitor.is_some() && !look.is_read();
         self.waiting_since = None;
         NextStep::Launch
     }
@@ -106,6 +107,11 @@ impl MissingHandler {
     /// How many handlers in a row exited and left messages, without any RECEIVE that the login could see.
     pub(super) fn futile(&self) -> u32 {
         self.futile
+    }
+
+    /// Records that messages are being received, so those that a handler has left were another reader's or new.
+    pub(super) fn saw_progress(&mut self) {
+        self.futile = 0;
     }
 
     /// Whether messages were found for which no notification came.
@@ -165,6 +171,16 @@ mod tests {
 
     fn handlers(running: u32, launches: u64) -> Handlers {
         Handlers { running, launches, ..Handlers::default() }
+    }
+
+    #[test]
+    fn without_the_monitor_a_handler_starts_but_no_notification_counts_as_lost() {
+        let now = Instant::now();
+        let mut judge = MissingHandler::default();
+        let waits = Look { ready: Some(true), monitor: None };
+        judge.judge(&waits, handlers(0, 0), now);
+        assert_eq!(judge.judge(&waits, handlers(0, 0), now + PATIENCE), NextStep::Launch);
+        assert!(!judge.is_lost());
     }
 
     #[test]

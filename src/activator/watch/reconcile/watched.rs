@@ -2,7 +2,7 @@
 
 use super::findings;
 use super::hanging::{self, Backlog};
-use super::held::{Held, handlers_are_idle};
+use super::held::{Held, count_locked, handlers_are_idle};
 use super::missing_handler::{Look, MissingHandler};
 use super::scaling::Scaling;
 use super::{Parts, RETRY, concerns_only, nothing};
@@ -21,7 +21,7 @@ use crate::client::{
     self, Broker, DatabaseState, Error, EventNotification, QueueDetails, QueueLocation, QueueName,
     QueueState, Visible,
 };
-use crate::diagnosis::watching::Watcher;
+use crate::diagnosis::watching::{Watcher, time_until_late};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -40,6 +40,8 @@ pub(super) struct Watched {
     pub(super) counted_as: Option<i32>,
     backlog: Backlog,
     held: Held,
+    /// The ids of the warnings at the last full poll.
+    warned: Vec<&'static str>,
     can_select: bool,
     /// Whether the login could access the queue's database at the last poll.
     is_accessible: bool,
@@ -63,6 +65,7 @@ impl Watched {
             counted_as: None,
             backlog: Backlog::default(),
             held: Held::default(),
+            warned: Vec::new(),
             can_select: false,
             is_accessible: false,
             monitor: None,
@@ -132,6 +135,7 @@ impl Watched {
             return Ok(None);
         }
         self.learn(&state);
+        let unread_since = self.follow_backlog(broker, &parts.board, &state).await?;
         let to = parts.roster.borrow().addressee(parts.index, &state);
         let watcher = Watcher {
             service: &to.service,
@@ -159,11 +163,37 @@ impl Watched {
         if self.app.kind.feed().is_some() && self.is_accessible && !state.can_receive {
             found.push(super::rights::no_receive(&self.app.on, &state));
         }
-        found.extend(self.attend_to_hanging(parts, &state).await);
+        found.extend(self.attend_to_hanging(parts, unread_since).await);
         found.extend(self.held.poll(broker, &parts.board, &self.app, (&self.location, &state)).await?);
         let status = QueueStatus { held: self.held.seconds(), ..status(&state, &watcher) };
+        // A new warning is checked again before it becomes an alert, because a deployment causes brief ones.
+        let has_news = found.iter().any(|found| !self.warned.contains(&found.id));
+        let pause =
+            if has_news { Some(RETRY) } else { time_until_late(&snapshot).map(|time| time.max(RETRY)) };
+        self.warned = found.iter().map(|found| found.id).collect();
         parts.board.look(parts.index, &self.app.name, self.target.clone(), status, found);
-        Ok(attended.look_at)
+        Ok(attended.look_at.into_iter().chain(pause.map(|pause| Instant::now() + pause)).min())
+    }
+
+    /// Returns since when messages have waited without any being received. The work of another activator must not be
+    /// taken for a failure of this one's handlers, or for a lost session.
+    async fn follow_backlog(
+        &mut self,
+        broker: &Broker,
+        board: &Board,
+        state: &QueueState,
+    ) -> client::Result<Option<Instant>> {
+        let now = Instant::now();
+        let unread_since = self.backlog.see(state, now);
+        let has_moved = unread_since == Some(now);
+        if has_moved && handlers_are_idle(board, &self.app, state) {
+            self.held.saw_other_reader();
+        }
+        let is_guessing = self.monitor.is_none() && self.missing_handler.futile() > 0;
+        if is_guessing && (has_moved || count_locked(broker, &self.location, state).await? > Some(0)) {
+            self.missing_handler.saw_progress();
+        }
+        Ok(unread_since)
     }
 
     /// Reads the state of the queue. Returns `None` if it is not on this server, or if another service polls it.
@@ -201,9 +231,8 @@ impl Watched {
     }
 
     /// Finds hanging processes, and asks the supervisor to stop them if `hang.end` is set.
-    async fn attend_to_hanging(&mut self, parts: &Parts, state: &QueueState) -> Option<Found> {
+    async fn attend_to_hanging(&self, parts: &Parts, unread_since: Option<Instant>) -> Option<Found> {
         let now = Instant::now();
-        let unread_since = self.backlog.see(state, now);
         let processes = parts.board.silences(&self.app.name);
         let hanging = hanging::hanging(self.app.hang, &processes, unread_since, now);
         let found = hanging::found(&self.app.on, self.app.hang, &hanging)?;

@@ -16,7 +16,7 @@ use super::super::{catalog, refresh};
 use super::copy::{Row, Rule, TableCopy, consume, retry, row};
 use crate::cli::exit::CliError;
 use crate::client::{Broker, Table, Topology};
-use crate::diagnosis::{STALE_WATCH, findings_of_watch};
+use crate::diagnosis::{findings_of_watch, finds_stale_watch};
 use crate::testing::TestBroker;
 
 /// The application name of the connections that run `watch` commands.
@@ -369,7 +369,7 @@ impl World {
     }
 
     pub(super) async fn is_stale(&self) -> bool {
-        self.findings().await.iter().any(|id| STALE_WATCH.contains(id))
+        self.findings().await.iter().any(|id| finds_stale_watch(id))
     }
 
     /// Whether the watch is stale only because of a delete after its table was renamed. The writers cause that during

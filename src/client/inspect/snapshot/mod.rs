@@ -19,11 +19,11 @@ pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, QUEUED_MESSA
 pub(crate) use crate::client::statements::stranded::CHECKED_ROWS as STRANDED_ROWS;
 pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
-    Conversations, Database, FailedReturn, Failures, Held, HostedService, Installed, Jobs, Kept, MasterKey,
-    Membership, MessageType, Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal,
-    Priority, Procedure, Pump, PumpDialogs, PumpPair, Queue, QueueSession, Route, ScheduleDialogs, Server,
-    Service, Session, SlotDialogs, Stored, Stranded, Target, Transport, TransportCertificate,
-    TroubledSchedule, Unread, Wait, WatchQueue, WatchState,
+    Conversations, Database, FailedReturn, Failures, Held, HoldCause, HostedService, Index, Installed, Jobs,
+    Kept, MasterKey, Membership, MessageType, Monitor, Notification, Obstacle, Offer, Outgoing, Ownership,
+    Permission, Principal, Priority, Procedure, Pump, PumpDialogs, PumpPair, Queue, QueueSession, Route,
+    ScheduleDialogs, Server, Service, Session, SlotDialogs, Stored, Stranded, Target, Transport,
+    TransportCertificate, TroubledSchedule, Unread, Wait, WatchQueue, WatchState,
 };
 
 /// The format version of a saved snapshot. Adding a field keeps the version. It increases when a field changes its
@@ -69,6 +69,10 @@ pub struct Snapshot {
     pub(crate) held: Vec<Held>,
     pub(crate) kept: Vec<Kept>,
     pub(crate) dead_letters: Vec<Stored>,
+    /// Whether `dead_letters` was asked for. If it is empty all the same, the login has none or cannot see them.
+    pub(crate) counts_dead_letters: bool,
+    /// The unsent messages from and to the login's own queues, if it sees only those.
+    pub(crate) own_unsent: Option<Vec<Outgoing>>,
     pub(crate) due_retries: Vec<Stored>,
     pub(crate) jobs: Vec<Jobs>,
     /// Empty for a login that may only count the jobs.
@@ -85,6 +89,7 @@ pub struct Snapshot {
     pub(crate) watches: Vec<WatchState>,
     pub(crate) watch_queues: Vec<WatchQueue>,
     pub(crate) installed: Vec<Installed>,
+    pub(crate) indexes: Vec<Index>,
     pub(crate) controllers: Vec<Controller>,
     /// `None` if unread messages were not counted, as in snapshots of earlier versions.
     pub(crate) backlogs: Option<Vec<Backlog>>,

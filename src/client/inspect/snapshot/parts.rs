@@ -37,11 +37,47 @@ impl Target {
     }
 }
 
+impl Index {
+    pub(crate) fn is_clustered(&self) -> bool {
+        self.id == 1
+    }
+}
+
+/// What keeps the server from running the pump; see `pump_obstacle` in `sql/15-pump.sql`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Obstacle {
+    Role,
+    Objects,
+    Queue,
+    Activation,
+    /// A code of a later version.
+    #[serde(other)]
+    Other,
+}
+
+/// Why the pump holds a lane; see `held_lanes` in `sql/15-pump.sql`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum HoldCause {
+    Disabled,
+    Receive,
+    Key,
+    Fence,
+    /// A code of a later version.
+    #[serde(other)]
+    Other,
+}
+
 parts! {
+    /// An index of one of ssbroker's tables, or its heap. `table` includes the schema.
+    Index { table: String, name: String, id: i32, is_primary_key: bool, is_disabled: bool, }
+
     /// The pump of `ssbroker.send` and of the watches.
     Pump {
         has_timer: bool,
         has_delayed: bool,
+        obstacle: Option<Obstacle>,
     }
 
     /// A schedule that fails, is overdue or keeps being skipped.
@@ -100,6 +136,7 @@ parts! {
         seconds: i64,
         /// Why the last attempt failed.
         reason: Option<String>,
+        cause: Option<HoldCause>,
     }
 
     /// A watch of `ssbroker watch`.
@@ -154,7 +191,7 @@ parts! {
         sees_server_state: bool,
         /// Whether the database rejects writes here, as a secondary replica does.
         is_read_only: bool,
-        /// Whether the login sees the tables of the pump.
+        /// Whether the database has the pump's schema, which every login sees.
         has_pump: bool,
         reads_pump_state: bool,
         reads_watch_states: bool,
@@ -204,6 +241,7 @@ parts! {
         /// The server's own count of its messages, including retained ones.
         depth: Option<i64>,
         can_select: bool,
+        can_receive: bool,
     }
 
     /// A table of the library (`sql/`) that keeps messages.
@@ -456,7 +494,7 @@ parts! {
     }
 
     /// A part that could not be read, and the server's error.
-    Unread { part: String, reason: String, }
+    Unread { part: String, reason: String, is_denied: bool, }
 }
 
 impl Queue {

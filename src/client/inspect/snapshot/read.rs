@@ -6,7 +6,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{FORM, Snapshot, unreadable};
+use super::{FORM, Queue, Snapshot, unreadable};
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::slots::targets;
@@ -17,6 +17,8 @@ use crate::client::values::{ConversationHandle, ResultSet, Results, SqlValue, qu
 
 /// The contents of at most this many queues and databases are read.
 pub(crate) const AT_MOST: usize = 200;
+/// The name under which an error of `delivery_state` is listed.
+pub(crate) const DELIVERY: &str = "what waits for this login's queues";
 
 /// See [`Broker::snapshot`](crate::Broker::snapshot).
 pub(crate) async fn snapshot(
@@ -33,6 +35,9 @@ pub(crate) async fn snapshot(
     taking.jobs(&seen).await?;
     taking.failures_and_stranded(&seen).await?;
     taking.pump(&seen).await?;
+    if seen.server.has_pump && !seen.server.reads_pump_state {
+        taking.delivery(&seen.server.database, None).await?;
+    }
     taking.targets().await?;
     taking.watches(&seen).await?;
     taking.installed(&seen.server.database).await?;
@@ -77,16 +82,20 @@ pub(crate) async fn server_and_sessions(sessions: &SessionPool) -> Result<Snapsh
     taking.snapshot()
 }
 
-/// The versions of ssbroker's objects in a database, and the watch that has the queue `watch_queue` there.
-pub(crate) async fn own_objects(
-    sessions: &SessionPool,
-    database: &str,
-    watch_queue: Option<&str>,
-) -> Result<Snapshot> {
+/// What all queues of a database depend on: its mode, its services and ssbroker's objects.
+pub(crate) async fn of_database(sessions: &SessionPool, database: &str) -> Result<Snapshot> {
     let mut taking = Taking::new(sessions);
-    taking.installed(database).await?;
-    if let Some(queue) = watch_queue {
-        taking.procedure((watches::WATCH_STATES.0, &watches::state_of_queue(database, queue))).await?;
+    let parts = texts::of_database(database);
+    taking.several(&parts.each_ref().map(|(part, text)| (*part, text.as_str()))).await?;
+    taking.snapshot()
+}
+
+/// The messages that have yet to reach a queue, and its watch if it has one.
+pub(crate) async fn of_queue(sessions: &SessionPool, database: &str, queue: &Queue) -> Result<Snapshot> {
+    let mut taking = Taking::new(sessions);
+    taking.delivery(database, Some(queue.id)).await?;
+    if queue.schema.eq_ignore_ascii_case(watches::WATCH_SCHEMA) {
+        taking.procedure((watches::WATCH_STATES.0, &watches::state_of_queue(database, &queue.name))).await?;
     }
     taking.snapshot()
 }
@@ -148,6 +157,7 @@ impl<'a> Taking<'a> {
             ("retries", ("due_retries", texts::DUE_RETRIES)),
         ];
         let has_rows = |table: &str| seen.kept.iter().any(|it| it.name == table && it.rows > 0);
+        self.document.insert("counts_dead_letters".to_owned(), has_rows("dead_letters").into());
         let parts = tables.into_iter().filter(|(table, _)| has_rows(table)).map(|(_, part)| part);
         self.several(&parts.collect::<Vec<_>>()).await?;
         let may_be_blocked =
@@ -211,13 +221,30 @@ impl<'a> Taking<'a> {
             return self.procedure(watches::WATCH_STATES).await;
         }
         let (part, query) = watches::WATCHES_1;
-        let if_present =
-            format!("IF OBJECT_ID(N'ssbroker_internal.watched_columns', N'U') IS NOT NULL {query}");
+        let if_present = format!("IF SCHEMA_ID(N'ssbroker_watch') IS NOT NULL {query}");
         if seen.server.has_pump { self.several(&[(part, &if_present)]).await } else { Ok(()) }
     }
 
     async fn installed(&mut self, database: &str) -> Result<()> {
-        self.several(&[("installed", &setup_tables::installed_versions(database))]).await
+        let versions = setup_tables::installed_versions(database);
+        self.several(&[("installed", &versions), ("indexes", &texts::indexes(database))]).await
+    }
+
+    /// Reads what waits on its way to one queue, or to all from which the login may receive. A part that already has
+    /// rows stays as it is, because those cover the whole database.
+    async fn delivery(&mut self, database: &str, queue: Option<i32>) -> Result<()> {
+        match self.execute(&watches::delivery_state(database, queue)).await? {
+            Ok(results) => {
+                for (part, set) in watches::DELIVERY_PARTS.iter().zip(results.sets()) {
+                    if self.document.get(*part).and_then(|rows| rows.get(0)).is_none() {
+                        self.append(part, rows(set)?);
+                    }
+                }
+            }
+            Err(error) if is_rejection(&error) => self.note_unread(DELIVERY, &error),
+            Err(error) => return Err(error),
+        }
+        Ok(())
     }
 
     /// Reads parts from the result sets of one call.
@@ -236,7 +263,8 @@ impl<'a> Taking<'a> {
 
     fn note_unread(&mut self, what: &str, error: &Error) {
         let reason = error.server().map(|error| error.message.as_str()).unwrap_or_default();
-        self.unread.push(serde_json::json!({ "part": what, "reason": reason }));
+        let is_denied = error.kind() == ErrorKind::PermissionDenied;
+        self.unread.push(serde_json::json!({ "part": what, "reason": reason, "is_denied": is_denied }));
     }
 
     /// Counts the unread messages, which ending their conversations would delete.

@@ -154,6 +154,8 @@ fn snapshot_texts() -> Vec<String> {
             snapshot::TRANSPORT_CERTIFICATES.to_owned(),
             snapshot::DEAD_LETTERS.to_owned(),
             snapshot::DUE_RETRIES.to_owned(),
+            snapshot::of_database("a ]database").map(|(_, text)| text).join(" "),
+            watches::delivery_state("a ]database", Some(5)).text().to_owned(),
             failures::of_jobs(),
             stranded::rows(|_| true),
             snapshot::services_in(5, "a ]database"),
