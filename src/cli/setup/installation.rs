@@ -6,6 +6,7 @@ use crate::client::{
     Broker, JOB_CONTROL_SCRIPT, MISSING_JOB_CONTROL, OUTDATED_WORK_ITEMS, ROLES_SCRIPT, SCHEMA_VERSION,
     Table, WATCHES_SCRIPT,
 };
+use crate::diagnosis::damaged_indexes;
 
 /// The name prefix of a watch's reader procedure, which carries the watch's version. The watch's name follows it.
 const READER: &str = "ssbroker_internal.read:";
@@ -21,6 +22,12 @@ const LACKS_GRANTS: &str = "SELECT CAST(COUNT(*) AS bit) AS is_present
         (OBJECT_ID(N'ssbroker_internal.target_state'))) AS newest (id)
     WHERE id IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.database_permissions
         WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') AND major_id = newest.id);";
+/// A disabled queue or activation is no damage, because an administrator may have stopped the pump on purpose.
+const HAS_DAMAGED_PUMP: &str = "IF OBJECT_ID(N'ssbroker_internal.pump_obstacle', N'FN') IS NOT NULL
+    EXEC (N'SELECT CAST(1 AS bit) AS is_present WHERE [ssbroker_internal].[pump_obstacle]() IN (N''role'', N''objects'');');";
+/// The server may have stopped activating a pump that could not run (M111), and a dropped service takes the timer along.
+const RESTART_PUMP: &str = "ALTER QUEUE [ssbroker_internal].[pump_queue] WITH ACTIVATION (STATUS = ON);
+EXEC [ssbroker].[wake_pump];";
 
 pub(in crate::cli) struct Installation {
     installed: Vec<Installed>,
@@ -29,6 +36,9 @@ pub(in crate::cli) struct Installation {
     /// Whether the table of work items exists without a column or index of this version.
     has_old_work_items: bool,
     lacks_job_control: bool,
+    has_damaged_pump: bool,
+    /// The statements that create or rebuild damaged indexes.
+    index_repairs: Vec<String>,
 }
 
 impl Installation {
@@ -53,7 +63,9 @@ impl Installation {
             )));
         }
         Ok(Self {
+            index_repairs: damaged_indexes(&seen).into_iter().map(|it| it.repair).collect(),
             installed: seen.installed,
+            has_damaged_pump: is_present(broker, HAS_DAMAGED_PUMP).await?,
             has_roles: is_present(broker, HAS_ROLES).await?,
             lacks_grants: is_present(broker, LACKS_GRANTS).await?,
             has_old_work_items: is_present(broker, OUTDATED_WORK_ITEMS).await?,
@@ -75,11 +87,26 @@ impl Installation {
         }
     }
 
-    /// The name and the script of each shared part that exists and is outdated, in the order in which they must run.
+    /// The name and the script of each shared part that exists and is outdated or damaged, in the order in which they
+    /// must run.
     pub(super) fn upgrades(&self) -> Vec<(&'static str, String)> {
         let is_outdated = |names: &[&str]| self.outdated().any(|name| names.contains(&name));
         let mut parts = Vec::new();
-        if is_outdated(&[PUMP, "ssbroker_internal.pump", "ssbroker.send", SCHEDULES])
+        if !self.index_repairs.is_empty() {
+            parts.push((
+                "the missing or disabled indexes",
+                with_lock_timeout(&self.index_repairs.join("\nGO\n")),
+            ));
+        }
+        if self.has_damaged_pump {
+            // The script also checks that no other user could run code in the role that it grants.
+            parts.push((
+                "the pump and ssbroker.send",
+                Table::SendProcedure.script() + &with_lock_timeout(RESTART_PUMP),
+            ));
+        } else if is_outdated(&[PUMP, "ssbroker_internal.pump", "ssbroker.send", SCHEDULES])
+            // An older script of the watches has replaced resume_watches.
+            || is_outdated(&[WATCHES])
             || self.has(PUMP) && !self.has(SCHEDULES)
         {
             parts.push(("the pump and ssbroker.send", Table::SendProcedure.script()));
@@ -117,6 +144,11 @@ impl Installation {
     fn has(&self, name: &str) -> bool {
         self.installed.iter().any(|it| it.name == name)
     }
+}
+
+/// Other statements queue up behind a change that waits, so it waits as briefly as the scripts do.
+fn with_lock_timeout(statements: &str) -> String {
+    format!("SET LOCK_TIMEOUT 5000;\n{statements}\nGO\nSET LOCK_TIMEOUT -1;\nGO\n")
 }
 
 async fn is_present(broker: &Broker, query: &str) -> Result<bool, CliError> {

@@ -1,4 +1,4 @@
-//! `setup upgrade`: replaces the outdated objects that ssbroker has installed in a database.
+//! `setup upgrade`: replaces the outdated or damaged objects that ssbroker has installed in a database.
 //!
 //! The shared objects come first, because they also work with older watches. Each watch then takes one transaction.
 //! So an upgrade can stop at any point, and run again.
