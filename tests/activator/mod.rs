@@ -60,8 +60,11 @@ mod soak;
 #[cfg(unix)]
 mod standing_warnings;
 #[cfg(unix)]
+mod stopped_delivery;
+#[cfg(unix)]
 mod stopping;
 #[cfg(unix)]
 mod stored_messages;
 #[cfg(unix)]
 mod stuck_log;
+mod tenants;

@@ -4,6 +4,7 @@
 
 mod dialogs;
 pub(crate) mod quiet;
+mod repairs;
 mod restored;
 mod roles;
 mod schedules;

@@ -10,7 +10,7 @@ const PASSWORD: &str = "Just-enough-1";
 
 impl Stage {
     /// Creates a login and its user, and returns its connection string.
-    pub(super) async fn login(&self, name: &str) -> String {
+    pub(crate) async fn login(&self, name: &str) -> String {
         self.sql(&format!("CREATE LOGIN {name} WITH PASSWORD = N'{PASSWORD}'; CREATE USER {name};")).await;
         format!("{};User ID={name};Password={PASSWORD}", self.backend.connection_string())
     }
