@@ -13,8 +13,8 @@ pub(crate) struct Ownership {
     pub(crate) user: String,
     /// A member of db_owner may end every conversation. The other fields are empty then.
     pub(crate) is_db_owner: bool,
-    /// Whether the user is in the role `ssbroker_consumer`.
-    pub(crate) is_consumer: bool,
+    /// Whether the user is in the role `ssbroker_consumer`; `None` if there is no such role.
+    pub(crate) is_consumer: Option<bool>,
     /// Whether the queue's services are hidden from the login. It owns none of them then.
     pub(crate) services_are_hidden: bool,
     /// The services of the queue that another user owns.
@@ -58,7 +58,7 @@ impl Admin<'_> {
         let mut ownership = Ownership {
             user: user.get("user_name")?,
             is_db_owner: is_set(&user, "is_db_owner")?,
-            is_consumer: is_set(&user, "is_consumer")?,
+            is_consumer: user.get::<Option<i32>>("is_consumer")?.map(|is_member| is_member == 1),
             services_are_hidden: false,
             foreign_services: Vec::new(),
             foreign_conversations: 0,

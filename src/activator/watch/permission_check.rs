@@ -56,9 +56,19 @@ pub(super) async fn of_app(
     if app.kind.feed().is_some() && !ownership.is_db_owner {
         let of_jobs = app.kind.feed().and_then(|feed| feed.jobs).map(|_| OF_JOBS);
         let needs: Vec<_> = OF_FEEDS.into_iter().chain(of_jobs).collect();
-        found.extend(missing_on_objects(&broker, &needs).await?.map(|found| (Severity::Fault, found)));
+        if let Some(mut missing) = missing_on_objects(&broker, &needs).await? {
+            // A grant on the tables would show the rows of every team.
+            if ownership.is_consumer == Some(false) {
+                let database = bracketed(&app.on.database);
+                missing.cure = format!(
+                    "USE {database}; ALTER ROLE ssbroker_consumer ADD MEMBER {};",
+                    bracketed(&ownership.user)
+                );
+            }
+            found.push((Severity::Fault, missing));
+        }
         // The role has the procedures wherever they are installed, and `init --minimal` leaves them out on purpose.
-        if !ownership.is_consumer
+        if ownership.is_consumer != Some(true)
             && broker.admin().has_permission("ssbroker.count_pending", "EXECUTE").await?.is_none()
         {
             found.push((Severity::Warning, no_procedures(app, &ownership.user)));

@@ -187,7 +187,7 @@ impl AppBoard {
             id: "jobs-failing",
             text: format!("queue {on} has {} that failed for more than an hour", counted(jobs.failing, "job")),
             cure: format!(
-                "see their last errors with `ssbroker retries` in database {}; by default a job is a dead letter after a \
+                "see their last errors with `ssbroker jobs list` in database {}; by default a job is a dead letter after a \
                  day of failures",
                 on.database
             ),
@@ -196,7 +196,7 @@ impl AppBoard {
             id: "jobs-postponed",
             text: format!("queue {on} has {} without a result after 100 tries", counted(jobs.postponed, "postponed job")),
             cure: format!(
-                "see the handler's reasons with `ssbroker retries` in database {}; a postponed job never becomes a dead \
+                "see the handler's reasons with `ssbroker jobs list` in database {}; a postponed job never becomes a dead \
                  letter by itself",
                 on.database
             ),
