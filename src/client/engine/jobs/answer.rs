@@ -5,6 +5,7 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::board::{Answer, LeasedRow};
+use super::held::Missed;
 use crate::client::error::Result;
 use crate::client::statements::jobs::{JobSchema, missed_changes};
 use crate::client::values::{Message, Results, Row};
@@ -14,7 +15,11 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
     let mut answer = Answer::default();
     for row in results.into_rows() {
         match row.columns().first().map(String::as_str) {
-            Some("missed") => answer.missed.extend(missed_changes(&row.get::<Vec<u8>>("missed")?)),
+            Some("missed") => {
+                for (index, is_locked) in missed_changes(&row.get::<Vec<u8>>("missed")?) {
+                    answer.missed.insert(index, if is_locked { Missed::Locked } else { Missed::Lost });
+                }
+            }
             Some("id") => answer.rows.push(LeasedRow {
                 key: (row.get("id")?, lease),
                 attempts: number(&row, "attempts")?,
@@ -28,7 +33,8 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 message: Message::from_row(row)?,
             }),
             _ => {
-                (answer.has_rows, answer.wait) = (flag(&row, "has_rows")?, span(&row, "wait")?);
+                answer.has_rows = flag(&row, "has_rows")?;
+                answer.wait = span(&row, "wait")?;
                 answer.has_messages = flag(&row, "has_messages")?;
                 answer.meets_requester = flag(&row, "meets_requester")?;
                 answer.limit_wait =

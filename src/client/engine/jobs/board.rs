@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use super::super::batch_size::MAX_BYTES;
-use super::held::{HeldLeases, WHILE_LOCKED};
+use super::held::{HeldLeases, Missed, WHILE_LOCKED};
 use crate::client::error::Error;
 use crate::client::runtime::Instant;
 use crate::client::statements::jobs::{Change, JobSchema, LeaseKey, MAX_TAKEN_BYTES, Release, SUSPECT_AFTER};
@@ -21,9 +21,10 @@ const MAX_TAKEN: usize = 1_000;
 /// How often the queue is polled while it holds replies to a requester, which make waiting for messages impossible.
 const QUEUE_POLL: Duration = Duration::from_millis(100);
 /// The shortest wait for the next start under a rate. A high rate then gives several jobs for each request.
-const SHORTEST_LIMIT_WAIT: Duration = Duration::from_millis(50);
+const MIN_LIMIT_WAIT: Duration = Duration::from_millis(50);
 /// The limits of the pause before the last message of a conversation is checked again.
-const LAST_MESSAGE_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(900));
+const MIN_LAST_MESSAGE_PAUSE: Duration = Duration::from_millis(100);
+const MAX_LAST_MESSAGE_PAUSE: Duration = Duration::from_secs(900);
 
 /// A row that this process has leased.
 #[derive(Debug)]
@@ -85,8 +86,8 @@ pub(super) struct Wanted {
 /// The response to a request.
 #[derive(Debug, Default)]
 pub(super) struct Answer {
-    /// The indexes of the changes that were not made, and whether the row still has our lease.
-    pub(super) missed: BTreeMap<usize, bool>,
+    /// The changes that were not made, by their index.
+    pub(super) missed: BTreeMap<usize, Missed>,
     pub(super) rows: Vec<LeasedRow>,
     /// Whether more rows may be due, and otherwise when the next one is.
     pub(super) has_rows: bool,
@@ -113,11 +114,19 @@ enum Phase {
 #[derive(Debug, Default)]
 struct Errors {
     count: u64,
-    /// The latest error, until a take succeeds.
-    latest: Option<Error>,
-    is_unseen: bool,
-    /// Whether the dispatcher has ended, so that the error is for every reader from now on.
-    is_final: bool,
+    latest: LatestError,
+}
+
+#[derive(Debug, Default)]
+enum LatestError {
+    #[default]
+    None,
+    /// No reader has got it yet. Nothing is taken until then, so that no success can hide it.
+    Unseen(Error),
+    /// It stays for the other readers that were waiting, until a take succeeds.
+    Seen(Error),
+    /// The dispatcher has ended, so it is for every reader from now on.
+    Final(Error),
 }
 
 pub(super) struct Board<N> {
@@ -254,25 +263,32 @@ impl<N> Board<N> {
     /// The error for a reader that began to wait when the error count was `count`. An error that no reader has seen yet
     /// is returned to any reader.
     pub(super) fn error_since(&mut self, count: u64) -> Option<Error> {
-        let errors = &mut self.errors;
-        let is_new = std::mem::take(&mut errors.is_unseen) || errors.count != count || errors.is_final;
-        errors.latest.as_ref().filter(|_| is_new).cloned()
+        match &self.errors.latest {
+            LatestError::None => None,
+            LatestError::Unseen(error) => {
+                let error = error.clone();
+                self.errors.latest = LatestError::Seen(error.clone());
+                Some(error)
+            }
+            LatestError::Seen(error) => (self.errors.count != count).then(|| error.clone()),
+            LatestError::Final(error) => Some(error.clone()),
+        }
     }
 
     /// Records that the dispatcher has ended with this error.
     pub(super) fn note_death(&mut self, error: Error) {
-        self.errors = Errors { latest: Some(error), is_final: true, ..Errors::default() };
+        self.errors.latest = LatestError::Final(error);
     }
 
     pub(super) fn is_dead(&self) -> bool {
-        self.errors.is_final
+        matches!(self.errors.latest, LatestError::Final(_))
     }
 
     /// How many jobs to take now. Returns 0 while enough prefetched jobs remain, unless a request is needed anyway to
     /// end leases.
     pub(super) fn demand(&self, may_prefetch: bool, now: Instant) -> usize {
-        let may_take =
-            self.readers > 0 && self.starved == 0 && now >= self.takes_from && !self.errors.is_unseen;
+        let has_unseen_error = matches!(self.errors.latest, LatestError::Unseen(_));
+        let may_take = self.readers > 0 && self.starved == 0 && now >= self.takes_from && !has_unseen_error;
         // A request that ends leases may as well ask for their places.
         let is_held_back = self.limited_until.is_some_and(|until| until > now) && self.endings.is_empty();
         if !may_take || is_held_back || !self.is_anything_due(now) {
@@ -280,6 +296,7 @@ impl<N> Board<N> {
         }
         let bodies_in = |bytes: u32| bytes as usize / self.largest_body.max(1);
         let recent = self.finished.iter().filter(|at| now - **at < PREFETCH_WINDOW).count();
+        // Under a limit, a prefetched job would use up a start that another replica could make now.
         let may_prefetch = may_prefetch && self.is_readable && self.limited_until.is_none();
         let prefetch = if may_prefetch { recent.min(bodies_in(MAX_BYTES)) } else { 0 };
         let is_worthwhile = self.ready.len() <= self.waiting + prefetch / 2 || !self.endings.is_empty();
@@ -308,20 +325,22 @@ impl<N> Board<N> {
         let mut settled = Vec::new();
         for (index, ((key, change), notice)) in changes.into_iter().zip(notices).enumerate() {
             let missed = answer.missed.get(&index).copied();
-            if missed == Some(true) {
+            if missed == Some(Missed::Locked) {
                 // Another transaction has locked the row for the moment.
                 self.endings.push((key, change, notice));
                 self.paused_until = now + WHILE_LOCKED;
                 continue;
             }
             self.forget(key, now);
-            settled.extend(notice.map(|notice| (notice, missed.is_none())));
+            if let Some(notice) = notice {
+                settled.push((notice, missed.is_none()));
+            }
             if let Change::Release(release) = change {
                 self.expect_rows(now + release.delay.min(self.terms.poll));
             }
         }
         if let Some(wanted) = take {
-            self.note_take(wanted, answer, (begun, now));
+            self.note_take(wanted, answer, begun, now);
         }
         settled
     }
@@ -331,27 +350,32 @@ impl<N> Board<N> {
     /// After a failed take, the leases are ended immediately without a take, because only the queue may be disabled or
     /// locked.
     pub(super) fn fail(&mut self, request: Request<N>, error: Option<Error>, jitter: f64, now: Instant) {
-        (self.phase, self.is_readable) = (Phase::Idle, false);
+        self.phase = Phase::Idle;
+        self.is_readable = false;
         self.takes_from = now + Backoff::reconnect().delay(self.failures, jitter);
         self.failures = self.failures.saturating_add(1);
         if request.take.is_none() {
             self.paused_until = self.takes_from;
         }
+        // Repeating a change is safe, because it applies only while the row has our lease.
         let repeated = request.changes.into_iter().zip(request.notices);
         self.endings.extend(repeated.map(|((key, change), notice)| (key, change, notice)));
         self.expect_rows(now);
-        if error.is_some() {
-            self.errors =
-                Errors { count: self.errors.count + 1, latest: error, is_unseen: true, is_final: false };
+        if let Some(error) = error {
+            self.errors.count += 1;
+            self.errors.latest = LatestError::Unseen(error);
         }
     }
 
     /// When there may be something to do, unless a reader does something earlier.
     pub(super) fn next_check(&self, now: Instant) -> Option<Instant> {
         let unstarted = self.ready.iter().map(|(arrived, _)| *arrived + START_WITHIN).min();
-        let due = [self.rows_due, self.messages_due, Some(self.takes_from), self.limited_until]
-            .map(|at| at.filter(|_| self.waiting > 0));
-        due.into_iter().chain([unstarted, Some(self.paused_until)]).flatten().filter(|at| *at > now).min()
+        let mut times = vec![unstarted, Some(self.paused_until)];
+        // The times for a take matter only while a reader waits. A reader that begins to wait wakes the dispatcher.
+        if self.waiting > 0 {
+            times.extend([self.rows_due, self.messages_due, Some(self.takes_from), self.limited_until]);
+        }
+        times.into_iter().flatten().filter(|at| *at > now).min()
     }
 
     fn is_anything_due(&self, now: Instant) -> bool {
@@ -371,13 +395,18 @@ impl<N> Board<N> {
         }
     }
 
-    fn note_take(&mut self, wanted: Wanted, mut answer: Answer, (begun, now): (Instant, Instant)) {
-        (self.failures, self.is_readable) = (0, true);
-        self.errors.latest.take_if(|_| !self.errors.is_unseen);
-        self.is_turn_of_rows ^= wanted.has_rows && !answer.rows.is_empty();
-        self.limited_until = answer
-            .limit_wait
-            .map(|wait| if wait.is_zero() { now } else { now + wait.max(SHORTEST_LIMIT_WAIT) });
+    fn note_take(&mut self, wanted: Wanted, mut answer: Answer, begun: Instant, now: Instant) {
+        self.failures = 0;
+        self.is_readable = true;
+        if matches!(self.errors.latest, LatestError::Seen(_)) {
+            self.errors.latest = LatestError::None;
+        }
+        // Without turns, a consumer that takes one job at a time would starve its retries or its new messages.
+        if wanted.has_rows && !answer.rows.is_empty() {
+            self.is_turn_of_rows = !self.is_turn_of_rows;
+        }
+        self.limited_until =
+            answer.limit_wait.map(|wait| if wait.is_zero() { now } else { now + wait.max(MIN_LIMIT_WAIT) });
         if answer.has_rows {
             self.expect_rows(now);
         } else if wanted.has_rows {
@@ -385,16 +414,20 @@ impl<N> Board<N> {
             let wait = answer.wait.map(|wait| if wait.is_zero() { WHILE_LOCKED } else { wait });
             self.expect_rows(now + wait.unwrap_or(Duration::MAX).min(self.terms.poll));
         }
-        if answer.has_messages || answer.meets_requester {
-            self.expect_messages(if answer.has_messages { now } else { now + QUEUE_POLL });
+        if answer.has_messages {
+            self.expect_messages(now);
+        } else if answer.meets_requester {
+            self.expect_messages(now + QUEUE_POLL);
         }
         self.largest_body = answer.rows.iter().map(|row| row.bytes).max().unwrap_or(self.largest_body);
         let are_jobs = self.terms.are_jobs;
         answer.rows.sort_by_key(|row| (std::cmp::Reverse(are_jobs.then_some(row.message.priority)), row.key));
-        answer.rows.into_iter().for_each(|row| self.admit(row, (begun, now)));
+        for row in answer.rows {
+            self.admit(row, begun, now);
+        }
     }
 
-    fn admit(&mut self, row: LeasedRow, (begun, now): (Instant, Instant)) {
+    fn admit(&mut self, row: LeasedRow, begun: Instant, now: Instant) {
         let is_suspect = row.lost_leases >= SUSPECT_AFTER;
         let interrupted = if self.terms.are_jobs { row.lost_leases } else { row.attempts };
         self.held.add(row.key, interrupted, is_suspect, begun);
@@ -428,7 +461,7 @@ impl<N> Board<N> {
 impl LeasedRow {
     /// The pause grows with the wait, so a conversation whose jobs wait for hours costs few checks.
     pub(super) fn pause_of_last_message(&self) -> Duration {
-        (self.stored_for / 2).clamp(LAST_MESSAGE_PAUSES.0, LAST_MESSAGE_PAUSES.1)
+        (self.stored_for / 2).clamp(MIN_LAST_MESSAGE_PAUSE, MAX_LAST_MESSAGE_PAUSE)
     }
 
     /// Whether the response had the message's whole body.

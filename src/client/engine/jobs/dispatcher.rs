@@ -107,7 +107,8 @@ impl Task {
     /// cause.
     async fn watch_queue(&self) {
         let Self { engine, leases, sessions, .. } = self;
-        let (mut connection, mut failures) = (None, 0);
+        let mut connection = None;
+        let mut failures = 0;
         loop {
             let answered = leases.answered.notified();
             if !leases.board().awaits_messages() {

@@ -23,7 +23,12 @@ use crate::client::telemetry;
 
 /// A connection is replaced if it is silent for a third of the lease, but at least this long, which exceeds the wait
 /// for a lock.
-const SHORTEST_SILENCE: Duration = Duration::from_secs(5);
+const MIN_SILENCE: Duration = Duration::from_secs(5);
+
+enum Plan {
+    Send(Request<Notice>, ItemOrder),
+    WaitUntil(Instant),
+}
 
 pub(super) struct Exchanges {
     engine: Arc<Engine>,
@@ -40,18 +45,26 @@ pub(super) struct Exchanges {
 
 impl Exchanges {
     pub(super) fn new(engine: &Arc<Engine>, leases: &Arc<Leases>, connection: ReceiverConnection) -> Self {
-        let (engine, terms, leases) = (Arc::clone(engine), leases.board().terms, Arc::clone(leases));
-        Self { engine, leases, connection, terms, rows: None, unanswered: None, avoids_requesters: false }
+        Self {
+            engine: Arc::clone(engine),
+            leases: Arc::clone(leases),
+            connection,
+            terms: leases.board().terms,
+            rows: None,
+            unanswered: None,
+            avoids_requesters: false,
+        }
     }
 
     /// Sends the requests that the board asks for. This never returns.
     pub(super) async fn run(mut self) {
-        let (engine, leases) = (Arc::clone(&self.engine), Arc::clone(&self.leases));
+        let engine = Arc::clone(&self.engine);
+        let leases = Arc::clone(&self.leases);
         loop {
             let changed = engine.changed.notified();
             match self.plan(Instant::now()) {
-                Ok((request, order)) => self.send(request, order).await,
-                Err(next_check) => {
+                Plan::Send(request, order) => self.send(request, order).await,
+                Plan::WaitUntil(next_check) => {
                     tokio::select! {
                         biased;
                         () = leases.has_work.notified() => {}
@@ -65,24 +78,32 @@ impl Exchanges {
         }
     }
 
-    /// Returns the request to send now, or `Err` with the time of the next check.
-    fn plan(&self, now: Instant) -> Result<(Request<Notice>, ItemOrder), Instant> {
-        let (mut state, mut board) = (self.engine.state(), self.leases.board());
+    fn plan(&self, now: Instant) -> Plan {
+        let mut state = self.engine.state();
+        let mut board = self.leases.board();
         if std::mem::take(&mut state.has_new_rows) {
             board.expect_rows(now);
         }
         let mut count = board.demand(self.terms.are_jobs && !state.slowdown.is_active(now), now);
-        let (mut order, mut next_check) = (ItemOrder::Oldest, now + self.terms.span);
+        let mut order = ItemOrder::Oldest;
+        let mut next_check = now + self.terms.span;
         if count > 0 && !self.terms.are_jobs {
             // A paused long worker probes with one item at a time.
-            count = if state.outage.is_paused() { 1 } else { count };
+            if state.outage.is_paused() {
+                count = 1;
+            }
             match state.admit_work_item(now) {
                 Ok(admitted) => order = admitted,
-                Err(until) => (count, next_check) = (0, until),
+                Err(until) => {
+                    count = 0;
+                    next_check = until;
+                }
             }
         }
-        let request = board.begin(count, now).map(|request| (request, order));
-        request.ok_or_else(|| board.next_check(now).map_or(next_check, |due| due.min(next_check)))
+        match board.begin(count, now) {
+            Some(request) => Plan::Send(request, order),
+            None => Plan::WaitUntil(board.next_check(now).map_or(next_check, |due| due.min(next_check))),
+        }
     }
 
     async fn send(&mut self, request: Request<Notice>, order: ItemOrder) {
@@ -99,7 +120,7 @@ impl Exchanges {
     /// Connects if necessary, and frees the rows that an earlier request may have leased.
     async fn prepare(&mut self) -> Result<Rows> {
         let session = self.connection.connected().await?;
-        session.set_silence_timeout((self.terms.span / 3).max(SHORTEST_SILENCE));
+        session.set_silence_timeout((self.terms.span / 3).max(MIN_SILENCE));
         let rows = match self.rows {
             Some(rows) => rows,
             None => {
@@ -115,13 +136,15 @@ impl Exchanges {
         if let Some(lease) = self.unanswered {
             session.execute(&jobs::release_unanswered(&self.engine.settings.queue, lease, rows)).await?;
         }
-        (self.rows, self.unanswered) = (Some(rows), None);
+        self.rows = Some(rows);
+        self.unanswered = None;
         Ok(rows)
     }
 
     async fn exchange(&mut self, request: &Request<Notice>, order: ItemOrder) -> Result<Answer> {
         let rows = self.prepare().await?;
-        let (queue, terms) = (&self.engine.settings.queue, self.terms);
+        let queue = &self.engine.settings.queue;
+        let terms = self.terms;
         let session = self.connection.connected().await?;
         let mut take = None;
         if let Some(Wanted { count, has_rows, is_turn_of_rows, takes_suspect, has_messages }) = request.take {
@@ -130,9 +153,10 @@ impl Exchanges {
                 groups = requesters::other_groups(&self.engine, session, count).await?;
                 self.avoids_requesters = groups.is_some();
             }
-            let claim = match terms.are_jobs {
-                true => Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups },
-                false => Claim::InOrder(order),
+            let claim = if terms.are_jobs {
+                Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups }
+            } else {
+                Claim::InOrder(order)
             };
             let horizon = if has_rows { terms.poll } else { Duration::ZERO };
             take = Some(Take { lease: random_uuid(), count, claim, horizon, process: std::process::id() });
@@ -140,6 +164,7 @@ impl Exchanges {
         let statement = jobs::exchange(queue, (terms.span, rows), &request.changes, take.as_ref());
         let lease = take.map(|take| take.lease);
         let span = lease.map_or_else(tracing::Span::none, |_| telemetry::receive_span(&self.engine.queue));
+        // The server may commit the take although its response never arrives.
         self.unanswered = lease;
         let results = session.execute_directly(&statement).instrument(span.clone()).await?.into_results()?;
         let mut answer = read_answer(results, lease.unwrap_or_default())?;
@@ -167,7 +192,10 @@ impl Exchanges {
         }
         let has_new_leases = !answer.rows.is_empty();
         let notices = self.leases.board().succeed(request, answer, Instant::now());
-        notices.into_iter().for_each(|(notice, is_made)| notice(is_made));
+        // The board is unlocked by now, because a notice calls into the engine.
+        for (notice, is_made) in notices {
+            notice(is_made);
+        }
         if has_new_leases {
             self.leases.needs_renewal.notify_one();
         }

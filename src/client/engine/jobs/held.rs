@@ -28,9 +28,28 @@ pub(super) struct HeldLeases {
 }
 
 /// One request that renews leases.
+#[derive(Debug, PartialEq, Eq)]
 pub(super) struct Renewal {
     pub(super) changes: Vec<(LeaseKey, Change)>,
     begun: Instant,
+}
+
+/// What the renewal has to do next.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Next {
+    Renew(Renewal),
+    At(Instant),
+    /// The process holds no lease.
+    Idle,
+}
+
+/// Why a change to a leased row was not made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Missed {
+    /// The row still has our lease, but another session has locked it.
+    Locked,
+    /// The row is gone, or has another lease.
+    Lost,
 }
 
 impl HeldLeases {
@@ -45,7 +64,8 @@ impl HeldLeases {
 
     /// Adds a lease from a request that was sent at `begun`.
     pub(super) fn add(&mut self, key: LeaseKey, interrupted: u32, is_suspect: bool, begun: Instant) {
-        let (valid_until, renew_at) = (begun + self.span, begun + self.interval());
+        let valid_until = begun + self.span;
+        let renew_at = begun + self.interval();
         self.leases.insert(key, Held { valid_until, renew_at, interrupted, is_suspect, is_stopping: false });
     }
 
@@ -78,35 +98,53 @@ impl HeldLeases {
 
     /// Makes the next renewal, which is due at once, mark the row so that the end of its lease does not count.
     pub(super) fn note_stop(&mut self, key: LeaseKey, now: Instant) {
-        self.leases.entry(key).and_modify(|held| (held.is_stopping, held.renew_at) = (true, now));
+        if let Some(held) = self.leases.get_mut(&key) {
+            held.is_stopping = true;
+            held.renew_at = now;
+        }
     }
 
-    /// Returns the request to send now, or `Err` with the time of the next one. Leases that are nearly due join it, so
-    /// that a process needs about two requests in each interval however many jobs it runs.
-    pub(super) fn begin_renewal(&mut self, now: Instant) -> Result<Renewal, Option<Instant>> {
-        let next = self.leases.values().map(|held| held.renew_at).min();
-        if next.is_none_or(|next| next > now) {
-            return Err(next);
+    /// Leases that are nearly due join a request, so that a process needs about two requests in each interval however
+    /// many jobs it runs.
+    pub(super) fn begin_renewal(&mut self, now: Instant) -> Next {
+        let Some(due) = self.leases.values().map(|held| held.renew_at).min() else { return Next::Idle };
+        if due > now {
+            return Next::At(due);
         }
-        let (interval, mut changes) = (self.interval(), Vec::new());
+        let interval = self.interval();
+        let mut changes = Vec::new();
         for (key, held) in self.leases.iter_mut().filter(|(_, held)| held.renew_at <= now + interval / 2) {
+            // This is set before the response, so that a stop during the request can still bring it forward.
             held.renew_at = now + interval;
             let interrupted =
                 i32::try_from(held.interrupted).unwrap_or(i32::MAX) - i32::from(held.is_stopping);
             changes.push((*key, Change::Renew { interrupted }));
         }
-        Ok(Renewal { changes, begun: now })
+        Next::Renew(Renewal { changes, begun: now })
     }
 
-    /// Records a response. `missed` has the index of each change that was not made, and whether its row was only locked.
+    /// Records a response. `missed` has the index of each change that was not made.
     /// Returns whether a row no longer has its lease.
-    pub(super) fn renewed(&mut self, renewal: Renewal, missed: &BTreeMap<usize, bool>, now: Instant) -> bool {
-        let (valid_until, before) = (renewal.begun + self.span, self.leases.len());
+    pub(super) fn renewed(
+        &mut self,
+        renewal: Renewal,
+        missed: &BTreeMap<usize, Missed>,
+        now: Instant,
+    ) -> bool {
+        let valid_until = renewal.begun + self.span;
+        let before = self.leases.len();
         for (index, (key, _)) in renewal.changes.into_iter().enumerate() {
             match missed.get(&index) {
-                None => _ = self.leases.entry(key).and_modify(|held| held.valid_until = valid_until),
-                Some(true) => self.renew_by(key, now + WHILE_LOCKED),
-                Some(false) => _ = self.remove(key),
+                None => {
+                    // The job may have ended during the request.
+                    if let Some(held) = self.leases.get_mut(&key) {
+                        held.valid_until = valid_until;
+                    }
+                }
+                Some(Missed::Locked) => self.renew_by(key, now + WHILE_LOCKED),
+                Some(Missed::Lost) => {
+                    self.remove(key);
+                }
             }
         }
         self.leases.len() < before
@@ -114,11 +152,15 @@ impl HeldLeases {
 
     /// Records that a request has failed, and is to be repeated at `next`.
     pub(super) fn not_renewed(&mut self, renewal: Renewal, next: Instant) {
-        renewal.changes.into_iter().for_each(|(key, _)| self.renew_by(key, next));
+        for (key, _) in renewal.changes {
+            self.renew_by(key, next);
+        }
     }
 
     fn renew_by(&mut self, key: LeaseKey, time: Instant) {
-        self.leases.entry(key).and_modify(|held| held.renew_at = held.renew_at.min(time));
+        if let Some(held) = self.leases.get_mut(&key) {
+            held.renew_at = held.renew_at.min(time);
+        }
     }
 }
 
@@ -132,31 +174,39 @@ mod tests {
         (id, uuid::Uuid::nil())
     }
 
+    fn renewal_at(held: &mut HeldLeases, now: Instant) -> Renewal {
+        match held.begin_renewal(now) {
+            Next::Renew(renewal) => renewal,
+            other => panic!("no renewal is due: {other:?}"),
+        }
+    }
+
     #[test]
     fn only_a_skipped_row_is_renewed_again_at_once_and_a_missing_one_is_lost() {
-        let (mut held, start) = (HeldLeases::new(30 * SECOND), Instant::now());
-        (0..3).for_each(|id| held.add(key(id), 0, false, start));
+        let mut held = HeldLeases::new(30 * SECOND);
+        let start = Instant::now();
+        for id in 0..3 {
+            held.add(key(id), 0, false, start);
+        }
         let due = start + 10 * SECOND;
-        assert_eq!(held.begin_renewal(start).err(), Some(Some(due)));
-        let renewal = held.begin_renewal(due).ok().unwrap();
-        assert!(held.renewed(renewal, &[(1, true), (2, false)].into(), due));
+        assert_eq!(held.begin_renewal(start), Next::At(due));
+        let renewal = renewal_at(&mut held, due);
+        assert!(held.renewed(renewal, &[(1, Missed::Locked), (2, Missed::Lost)].into(), due));
         let valid = [0, 1, 2].map(|id| held.valid_until(key(id)));
         assert_eq!(valid, [Some(due + 30 * SECOND), Some(start + 30 * SECOND), None]);
-        let again = held.begin_renewal(due + WHILE_LOCKED).ok().unwrap();
+        let again = renewal_at(&mut held, due + WHILE_LOCKED);
         assert_eq!(again.changes, [(key(1), Change::Renew { interrupted: 0 })]);
     }
 
     #[test]
     fn a_stop_during_a_renewal_is_marked_by_the_next() {
-        let (mut held, start) = (HeldLeases::new(30 * SECOND), Instant::now());
+        let mut held = HeldLeases::new(30 * SECOND);
+        let start = Instant::now();
         held.add(key(0), 1, false, start);
         let now = start + 10 * SECOND;
-        let renewal = held.begin_renewal(now).ok().unwrap();
+        let renewal = renewal_at(&mut held, now);
         held.note_stop(key(0), now);
         held.renewed(renewal, &BTreeMap::new(), now);
-        assert_eq!(
-            held.begin_renewal(now).ok().unwrap().changes,
-            [(key(0), Change::Renew { interrupted: 0 })]
-        );
+        assert_eq!(renewal_at(&mut held, now).changes, [(key(0), Change::Renew { interrupted: 0 })]);
     }
 }

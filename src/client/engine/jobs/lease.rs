@@ -116,10 +116,12 @@ impl Lease {
     /// Returns the reason when another process has taken the job over, or may have because no renewal got through in
     /// time. Call this before the handler is first polled.
     pub(crate) fn lost(&self) -> impl Future<Output = String> + Send + '_ {
-        let (mut checked, interval) = (Instant::now(), self.leases.board().held.interval());
+        let mut checked = Instant::now();
+        let interval = self.leases.board().held.interval();
         async move {
             loop {
-                let (lost, now) = (self.leases.lost.notified(), Instant::now());
+                let lost = self.leases.lost.notified();
+                let now = Instant::now();
                 let Some(until) = self.valid_until().filter(|until| *until > now) else {
                     return reason_of_loss(now - checked, interval);
                 };
@@ -139,7 +141,8 @@ impl Lease {
                 let count =
                     if board.terms.are_jobs { &mut release.lost_leases } else { &mut release.attempts };
                 *count = count.saturating_add(1);
-                (release.delay, release.reason) = (delay, Some(truncate_utf16(reason, 2_000).to_owned()));
+                release.delay = delay;
+                release.reason = Some(truncate_utf16(reason, 2_000).to_owned());
             }
             board.end(key, Change::Release(release), None);
         });
@@ -175,12 +178,13 @@ impl Drop for Lease {
 
 /// A lease is checked once in each `interval`. A much longer `gap` between two checks means that no task could run.
 fn reason_of_loss(gap: Duration, interval: Duration) -> String {
-    match gap > interval + interval / 2 {
-        true => format!(
+    if gap > interval + interval / 2 {
+        format!(
             "its lease ran out, because the process was frozen or a handler blocked the async runtime for up to {} s; \
              move blocking work into `tokio::task::spawn_blocking`",
             gap.as_secs().max(1)
-        ),
-        false => "its lease ran out, because its process could not renew it in time".to_owned(),
+        )
+    } else {
+        "its lease ran out, because its process could not renew it in time".to_owned()
     }
 }

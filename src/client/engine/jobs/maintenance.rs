@@ -15,7 +15,7 @@ use crate::client::statements::jobs::{
 };
 
 /// The shortest pause between two rounds.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(10);
+const MIN_PAUSE: Duration = Duration::from_millis(10);
 /// How often a consumer reports that it lives. The server records that at most every ten seconds.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -34,7 +34,7 @@ pub(super) async fn run(engine: &Engine, leases: &Leases, sessions: &SessionPool
         }
         engine.end_due_conversations(sessions).await;
         let next = engine.next_maintenance(&engine.state(), true, now).unwrap_or(now);
-        let _ = tokio::time::timeout_at(next.max(Instant::now() + SHORTEST_PAUSE), changed).await;
+        let _ = tokio::time::timeout_at(next.max(Instant::now() + MIN_PAUSE), changed).await;
     }
 }
 
@@ -69,7 +69,7 @@ pub(super) async fn report(engine: &Engine, leases: &Leases, sessions: &SessionP
                 .execute(&note_consumer(&engine.settings.queue, schema))
                 .await?;
             if results.first_row().map_or(Ok(0), |row| row.get::<i32>("removed"))? == MAX_REMOVED {
-                pause = SHORTEST_PAUSE;
+                pause = MIN_PAUSE;
             }
             Ok(())
         };

@@ -59,9 +59,12 @@ impl JobReader {
 
     async fn take(&mut self, until: Until) -> Result<Option<Job>> {
         let leases = Arc::clone(&self.dispatcher.leases);
-        let (_waiting, errors) = (Counted::new(&leases, Count::Waiting), leases.board().errors());
+        let _waiting = Counted::new(&leases, Count::Waiting);
+        let errors = leases.board().errors();
         loop {
-            let (answered, now) = (leases.answered.notified(), Instant::now());
+            // Subscribing before the board is read ensures that no answer in between is missed.
+            let answered = leases.answered.notified();
+            let now = Instant::now();
             let deadline = {
                 let mut board = leases.board();
                 if let Some(error) = board.error_since(errors) {
@@ -72,7 +75,8 @@ impl JobReader {
                     Until::Readable => None,
                     Until::Idle(deadline) => {
                         if let Some(row) = board.start(now) {
-                            (self.last_start, self.has_finished) = (now, true);
+                            self.last_start = now;
+                            self.has_finished = true;
                             return Ok(Some(Job::new(&leases, board.terms, row)));
                         }
                         if deadline.is_some_and(|at| at <= now) && board.is_exhausted(now) {
@@ -92,7 +96,8 @@ impl JobReader {
     /// While everything fails, waits until a second has passed since this reader's last job began.
     async fn keep_pace(&self) {
         loop {
-            let (changed, now) = (self.engine.changed.notified(), Instant::now());
+            let changed = self.engine.changed.notified();
+            let now = Instant::now();
             if now >= self.last_start + PACE || !self.engine.state().slowdown.is_active(now) {
                 return;
             }
@@ -107,7 +112,8 @@ impl Reading for JobReader {
     async fn open(engine: Arc<Engine>, sessions: SessionPool) -> Result<Self> {
         let dispatcher = Dispatcher::of(&engine, &sessions).await?;
         let open = Counted::new(&dispatcher.leases, Count::Readers);
-        let (last_start, stop) = (Instant::now(), CancellationToken::new());
+        let last_start = Instant::now();
+        let stop = CancellationToken::new();
         Ok(Self { engine, sessions, dispatcher, last_start, has_finished: false, open, stop })
     }
 

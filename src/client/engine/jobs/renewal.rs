@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::super::shared::Engine;
 use super::super::stats::count;
 use super::answer::read_answer;
-use super::held::Renewal;
+use super::held::{Missed, Next, Renewal};
 use super::lease::Leases;
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::Result;
@@ -25,7 +25,8 @@ pub(super) struct Renewer<'a> {
 impl Renewer<'_> {
     /// Renews each lease when it is due. This never returns.
     pub(super) async fn run(mut self) {
-        let (leases, mut failures) = (self.leases, 0);
+        let leases = self.leases;
+        let mut failures = 0;
         loop {
             let renewal = self.next().await;
             match self.renew(&renewal).await {
@@ -55,21 +56,17 @@ impl Renewer<'_> {
         loop {
             let planned = self.leases.board().held.begin_renewal(Instant::now());
             match planned {
-                Ok(renewal) => return renewal,
-                Err(Some(due)) => {
-                    _ = tokio::time::timeout_at(due, self.leases.needs_renewal.notified()).await
-                }
-                Err(None) => self.leases.needs_renewal.notified().await,
+                Next::Renew(renewal) => return renewal,
+                Next::At(due) => _ = tokio::time::timeout_at(due, self.leases.needs_renewal.notified()).await,
+                Next::Idle => self.leases.needs_renewal.notified().await,
             }
         }
     }
 
     /// Returns the changes that were not made.
-    async fn renew(&mut self, renewal: &Renewal) -> Result<BTreeMap<usize, bool>> {
-        let (terms, deadline) = {
-            let board = self.leases.board();
-            (board.terms, board.held.interval())
-        };
+    async fn renew(&mut self, renewal: &Renewal) -> Result<BTreeMap<usize, Missed>> {
+        let terms = self.leases.board().terms;
+        let deadline = self.leases.board().held.interval();
         // A renewal uses nothing that came after version 3.
         let rows = if terms.are_jobs { Rows::Jobs(JobSchema::Version3) } else { Rows::Items };
         let statement =

@@ -18,7 +18,8 @@ pub(super) async fn other_groups(
 ) -> Result<Option<Vec<ConversationGroup>>> {
     let listing =
         consuming::waiting_units(&engine.settings.queue, None, (count as usize + SPARE_GROUPS, false));
-    let (mut groups, mut has_replies) = (Vec::new(), false);
+    let mut groups = Vec::new();
+    let mut has_replies = false;
     for row in session.execute(&listing).await?.into_rows() {
         let group: ConversationGroup = row.get("id")?;
         let is_reply = GroupMark::of(group).is_some_and(GroupMark::is_for_requests);

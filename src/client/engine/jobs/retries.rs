@@ -54,7 +54,8 @@ fn is_excused(
 /// `tries` and `last_good_start` are this process's in-memory records, and `jitter` is a number from 0 to 1.
 pub(super) fn facts(
     rule: &RetryRule,
-    (row, tries): (&LeasedRow, &Tries),
+    row: &LeasedRow,
+    tries: &Tries,
     failure: &FailedAttempt,
     last_good_start: Option<Instant>,
     jitter: f64,

@@ -10,11 +10,15 @@ use crate::client::values::{Body, Message, MessageKind};
 
 /// The first four delays without jitter, each with `*` if it follows no counted attempt, and then the end.
 pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) -> String {
-    let (mut row, mut tries, mut retries, mut trace) = (row(), Tries::default(), 0, String::new());
+    let mut row = row();
+    let mut tries = Tries::default();
+    let mut retries = 0;
+    let mut trace = String::new();
     for call in 1..=20_000 {
-        let facts = match settings.runs_jobs() {
-            true => retries::facts(&settings.retries, (&row, &tries), failure, None, 1.0),
-            false => in_order(settings, (&row, &tries, retries), failure),
+        let facts = if settings.runs_jobs() {
+            retries::facts(&settings.retries, &row, &tries, failure, None, 1.0)
+        } else {
+            in_order(settings, &row, &tries, retries, failure)
         };
         let verdict = settings.retries.decide(facts, 1.0);
         if let Decision::GiveUp(cause) = verdict.decision {
@@ -22,7 +26,8 @@ pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) ->
         } else if call <= 4 {
             trace += &format!("{:?}{} ", verdict.delay, if verdict.is_counted { "" } else { "*" });
         }
-        (row.attempts, retries) = (verdict.attempts, verdict.retries);
+        row.attempts = verdict.attempts;
+        retries = verdict.retries;
         row.failing_for += if row.attempts > 0 { verdict.delay } else { Duration::ZERO };
         tries.transient += u32::from(failure.is_transient);
     }
@@ -32,10 +37,13 @@ pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) ->
 /// The facts about one message among others that succeed.
 fn in_order(
     settings: &EngineSettings,
-    (row, tries, retries): (&LeasedRow, &Tries, u32),
+    row: &LeasedRow,
+    tries: &Tries,
+    retries: u32,
     failure: &FailedAttempt,
 ) -> Facts {
-    let (rule, is_item) = (&settings.retries, settings.stores_messages());
+    let rule = &settings.retries;
+    let is_item = settings.stores_messages();
     Facts {
         kind: failure.kind,
         is_transient: failure.is_transient,
@@ -51,7 +59,8 @@ fn in_order(
 }
 
 fn row() -> LeasedRow {
-    let (id, name) = (uuid::Uuid::nil(), || "DEFAULT".to_owned());
+    let id = uuid::Uuid::nil();
+    let name = || "DEFAULT".to_owned();
     let message = Message {
         kind: MessageKind::User,
         conversation: id.into(),

@@ -31,14 +31,21 @@ use crate::client::telemetry;
 /// How an attempt has ended.
 enum End {
     Handled,
-    /// The job has failed. `is_retried` is false if it is a dead letter.
-    Failed {
+    Retried {
         failure: FailedAttempt,
-        is_retried: bool,
         is_counted: bool,
     },
+    DeadLettered(FailedAttempt),
     /// The job was not tried, another process has it, or the server has not confirmed the outcome.
     Unknown,
+}
+
+/// How the call of a handler has ended.
+enum Handled {
+    Done,
+    Failed(FailedAttempt),
+    /// The handler was cancelled, for this reason.
+    LeaseLost(String),
 }
 
 struct Attempt<'a, C> {
@@ -59,9 +66,11 @@ struct Attempt<'a, C> {
 /// The job cannot be dead-lettered. It is then retried later.
 pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consumer) -> Result<()> {
     if consumer.is_stopping() {
+        // Dropping the lease frees the row without counting an attempt.
         return Ok(());
     }
-    let (Job { row, lease }, engine) = (job, &reader.engine);
+    let Job { row, lease } = job;
+    let engine = &reader.engine;
     let transaction = JobTransaction::new(&reader.dispatcher.connections);
     let effects = Effects::new(consumer.deferred_statements());
     let mut attempt = Attempt {
@@ -91,20 +100,20 @@ impl<C: Consumer> Attempt<'_, C> {
             return Ok(End::Unknown);
         }
         let handled = match retries::kills_its_process(self.row) {
-            Some(failure) => Ok(Err(failure)),
+            Some(failure) => Handled::Failed(failure),
             None => self.call_handler(&lease).await,
         };
         let failure = match handled {
-            Err(reason) => {
+            Handled::LeaseLost(reason) => {
                 self.consumer.cancelled();
                 self.engine.note_lost_lease(self.row.key.0);
                 let earlier = self.row.attempts.saturating_add(self.row.lost_leases);
                 lease.abandon(&reason, self.engine.usual_delay(earlier));
                 return Ok(End::Unknown);
             }
-            Ok(Err(failure)) => failure,
-            Ok(Ok(())) if !self.needs_transaction() => return Ok(self.delete(lease).await),
-            Ok(Ok(())) => match self.commit(true, None).await {
+            Handled::Failed(failure) => failure,
+            Handled::Done if !self.needs_transaction() => return Ok(self.delete(lease).await),
+            Handled::Done => match self.commit(true, None).await {
                 Ok(()) => {
                     self.note_success();
                     self.committed(lease);
@@ -120,9 +129,9 @@ impl<C: Consumer> Attempt<'_, C> {
         self.fail(lease, failure).await
     }
 
-    /// Returns `Err` with the reason if the handler was cancelled because the lease is lost.
-    async fn call_handler(&mut self, lease: &Lease) -> Result<Result<(), FailedAttempt>, String> {
-        let (row, engine) = (self.row, self.engine);
+    async fn call_handler(&mut self, lease: &Lease) -> Handled {
+        let row = self.row;
+        let engine = self.engine;
         let (transaction, requests, open) = Transaction::on_demand();
         let scope = MessageScope {
             transaction,
@@ -144,8 +153,8 @@ impl<C: Consumer> Attempt<'_, C> {
                 biased;
                 handled = self.consumer.handle(&mut delivery) => handled,
                 // Serving continues for as long as `open` exists.
-                () = &mut serving => return Err("its transaction was closed".to_owned()),
-                reason = lease.lost() => return Err(reason),
+                () = &mut serving => return Handled::LeaseLost("its transaction was closed".to_owned()),
+                reason = lease.lost() => return Handled::LeaseLost(reason),
             };
             drop(open);
             // A statement whose call was cancelled runs to its end. After a failure its connection is closed instead.
@@ -155,17 +164,19 @@ impl<C: Consumer> Attempt<'_, C> {
             handled
         };
         self.consumer.after_handlers(&self.effects).await;
-        Ok(match handled {
-            Ok(()) if scope.transaction.is_over() => Err(FailedAttempt {
+        match handled {
+            // The handler has ignored an error that rolled its statements back.
+            Ok(()) if scope.transaction.is_over() => Handled::Failed(FailedAttempt {
                 is_transient: self.effects.ends_with_transient(),
                 ..FailedAttempt::hidden_rollback()
             }),
             // A newer replica may understand the body.
             Err(failure) if failure.is_other_shape => {
-                Err(FailedAttempt { kind: FailureKind::Error, ..failure })
+                Handled::Failed(FailedAttempt { kind: FailureKind::Error, ..failure })
             }
-            handled => handled,
-        })
+            Err(failure) => Handled::Failed(failure),
+            Ok(()) => Handled::Done,
+        }
     }
 
     fn needs_transaction(&self) -> bool {
@@ -185,8 +196,11 @@ impl<C: Consumer> Attempt<'_, C> {
     /// Hands the end of the lease to the dispatcher, which calls `when_made` afterwards. Only a consumer that needs the
     /// outcome waits for that, and learns whether the change was made.
     async fn end_lease(&mut self, lease: Lease, change: Change, when_made: fn(&Engine)) -> bool {
-        let (engine, id, valid_until) = (Arc::clone(self.engine), self.row.key.0, lease.valid_until());
-        let ((answer, is_made), may_be_committed) = (oneshot::channel(), self.may_be_committed);
+        let engine = Arc::clone(self.engine);
+        let id = self.row.key.0;
+        let valid_until = lease.valid_until();
+        let (answer, is_made) = oneshot::channel();
+        let may_be_committed = self.may_be_committed;
         let notice = move |is_made| {
             if is_made {
                 when_made(&engine)
@@ -277,13 +291,18 @@ impl<C: Consumer> Attempt<'_, C> {
 
     /// Gets the verdict on a failure, and remembers what the row does not hold.
     fn decide(&self, failure: &FailedAttempt) -> Verdict {
-        let (engine, row, now) = (self.engine, self.row, Instant::now());
-        let (queue, reason, key) = (&*engine.queue, failure.reason.as_str(), row.message.key());
+        let engine = self.engine;
+        let row = self.row;
+        let now = Instant::now();
+        let queue = &*engine.queue;
+        let reason = failure.reason.as_str();
+        let key = row.message.key();
         let mut state = engine.state();
         let tries = state.failed.get(key).cloned().unwrap_or_default();
         let facts = retries::facts(
             &engine.settings.retries,
-            (row, &tries),
+            row,
+            &tries,
             failure,
             state.last_good_start,
             random_fraction(),
@@ -297,6 +316,7 @@ impl<C: Consumer> Attempt<'_, C> {
             state.failed.entry(key).met_restart = met_restart;
         }
         let is_postponement = retries::is_postponement(failure);
+        // The row has no count for this attempt, so only this process can include it in `attempt()`.
         if !(verdict.is_counted || (is_postponement && row.postponements.is_some())) {
             state.failed.record(key, (&facts, &verdict), reason, false, now);
         }
@@ -324,7 +344,7 @@ impl<C: Consumer> Attempt<'_, C> {
     async fn fail(&mut self, lease: Lease, failure: FailedAttempt) -> Result<End> {
         let Verdict { decision, delay, is_counted, attempts, .. } = self.decide(&failure);
         if let Decision::GiveUp(cause) = decision {
-            return self.dead_letter(lease, failure, (cause, attempts)).await;
+            return self.dead_letter(lease, failure, cause, attempts).await;
         }
         let is_reported = failure.kind != FailureKind::NotNow;
         let reason = is_reported.then(|| failure.reason.clone());
@@ -340,18 +360,15 @@ impl<C: Consumer> Attempt<'_, C> {
             ..lease.untried.clone()
         });
         let is_released = self.end_lease(lease, change, when_made).await;
-        Ok(if is_released && is_reported {
-            End::Failed { failure, is_retried: true, is_counted }
-        } else {
-            End::Unknown
-        })
+        Ok(if is_released && is_reported { End::Retried { failure, is_counted } } else { End::Unknown })
     }
 
     async fn dead_letter(
         &mut self,
         lease: Lease,
         failure: FailedAttempt,
-        (cause, attempts): (DeadLetterCause, u32),
+        cause: DeadLetterCause,
+        attempts: u32,
     ) -> Result<End> {
         let attempts = attempts.saturating_add(self.row.lost_leases);
         let mut keeps_effects = failure.keeps_replies;
@@ -377,26 +394,28 @@ impl<C: Consumer> Attempt<'_, C> {
             }
         }
         self.committed(lease);
-        let (queue, conversation) = (&*self.engine.queue, self.row.message.conversation);
+        let queue = &*self.engine.queue;
+        let conversation = self.row.message.conversation;
         self.engine.counters.dead_lettered(queue, 1);
-        let (reason, cause) = (failure.reason.as_str(), cause.as_str());
+        let reason = failure.reason.as_str();
+        let cause = cause.as_str();
         tracing::error!(queue, %conversation, attempts, reason, cause, "a message was moved to the dead letters");
-        Ok(End::Failed { failure, is_retried: false, is_counted: true })
+        Ok(End::DeadLettered(failure))
     }
 
     async fn report(&mut self, end: &End) {
         let message = &self.row.message;
         let failed = match end {
-            End::Failed { failure, is_retried, is_counted } => Some(Failed {
-                message,
-                reason: &failure.reason,
-                is_retried: *is_retried,
-                is_counted: *is_counted,
-            }),
+            End::Retried { failure, is_counted } => {
+                Some(Failed { message, reason: &failure.reason, is_retried: true, is_counted: *is_counted })
+            }
+            End::DeadLettered(failure) => {
+                Some(Failed { message, reason: &failure.reason, is_retried: false, is_counted: true })
+            }
             End::Handled | End::Unknown => None,
         };
-        let (is_handled, is_dead) =
-            (matches!(end, End::Handled), failed.as_ref().is_some_and(|it| !it.is_retried));
+        let is_handled = matches!(end, End::Handled);
+        let is_dead = matches!(end, End::DeadLettered(_));
         let outcome = Outcome {
             messages: std::slice::from_ref(message),
             committed: usize::from(is_handled || is_dead),

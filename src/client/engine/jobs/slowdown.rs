@@ -55,7 +55,8 @@ mod tests {
 
     #[test]
     fn the_thousandth_failure_in_a_row_slows_down_until_a_success() {
-        let (mut slowdown, now) = (Slowdown::default(), Instant::now());
+        let mut slowdown = Slowdown::default();
+        let now = Instant::now();
         let begins: Vec<u32> = (1..=1_500).filter(|_| slowdown.failed("down", false, now)).collect();
         assert_eq!((begins, slowdown.reason(now)), (vec![1_000], Some("down")));
         assert!(!slowdown.is_active(now + FORGET_AFTER));

@@ -97,7 +97,9 @@ impl Connections {
 
     /// A connection with an empty transaction. This waits for as long as the server may come back.
     async fn begin(&self) -> Result<(PooledSession, OwnedSemaphorePermit)> {
-        let (permit, mut failures, mut starved) = (self.permit().await?, 0, None);
+        let permit = self.permit().await?;
+        let mut failures = 0;
+        let mut starved = None;
         loop {
             let empty = lock(&self.empty).pop();
             if let Some((session, _)) = empty {
