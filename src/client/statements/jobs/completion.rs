@@ -17,9 +17,6 @@ pub(crate) const LEASE_IS_LOST: u32 = 50_901;
 /// error.
 pub(crate) const DIALOG_IS_SHARED: u32 = 50_902;
 
-const KEEPS_HISTORY: &str = "EXISTS (SELECT 1 FROM [ssbroker].[job_queues] WITH (NOLOCK, FORCESEEK) WHERE queue_name = \
-                             @job_queue AND keep_seconds IS NOT NULL)";
-
 /// The steps that complete one job. Each is a statement with its own variables.
 #[derive(Debug)]
 pub(crate) struct Completion {
@@ -98,7 +95,8 @@ impl Completion {
                 .bind("@cause", "nvarchar(32)", Argument::Text(cause))
                 .bind("@reason", "nvarchar(2000)", Argument::Value(reason.as_str().into()));
         } else if let Some(queue) = &self.history_of {
-            copy = format!("IF {KEEPS_HISTORY} {}", record_finished("@lease", false));
+            copy = template!("sql/record_if_kept.sql")
+                .fill(&[("record_finished", &record_finished("@lease", false))]);
             statement = statement.bind("@job_queue", "nvarchar(300)", Argument::Value(queue.as_str().into()));
         }
         let sends = self.sends.as_ref().map(|sends| statement.call(sends, "sends"));

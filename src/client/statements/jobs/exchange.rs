@@ -212,11 +212,15 @@ fn change_leases(rows: Rows) -> String {
             format!("{OF_JOBS}{}", if schema >= JobSchema::Columns { SINCE_VERSION_4 } else { "" }),
         ),
     };
-    let with_history = rows.has(JobSchema::History).then(|| {
-        template!("sql/delete_with_history.sql").fill(&[("record_finished", &record_finished("@held", true))])
-    });
+    let delete_row = template!("sql/delete_row.sql").text();
+    let delete = if rows.has(JobSchema::History) {
+        template!("sql/delete_with_history.sql")
+            .fill(&[("delete_row", delete_row), ("record_finished", &record_finished("@held", true))])
+    } else {
+        delete_row.to_owned()
+    };
     template!("sql/change_leases.sql").fill(&[
-        ("delete_with_history", &with_history.unwrap_or_default()),
+        ("delete", &delete),
         ("when_renewed", renewed),
         ("when_released", &released),
     ])

@@ -14,14 +14,10 @@ BEGIN
     SELECT @id = CAST(SUBSTRING(@data, @at, 8) AS bigint),
         @held = CAST(SUBSTRING(@data, @at + 8, 16) AS uniqueidentifier),
         @kind = CAST(SUBSTRING(@data, @at + 24, 1) AS tinyint);
-    -- delete_with_history.sql or nothing
-    $(delete_with_history)
     IF @kind = 0
     BEGIN
-        DELETE w
-        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
-        WHERE id = @id AND lease = @held;
-        SET @got = @@ROWCOUNT;
+        -- delete_row.sql or delete_with_history.sql
+        $(delete)
     END
     ELSE IF @kind = 1
     BEGIN
