@@ -246,12 +246,11 @@ fn take_jobs(queue: &QueueName, rows: Rows, is_by_name: bool) -> String {
         ("is_for_requester", &GroupMark::is_for_requests_in_sql("conversation_group_id")),
     ]);
     let holder: &[_] = if rows.has(JobSchema::Columns) { &HOLDER } else { &[] };
-    let (columns, assignments): (String, String) =
-        holder.iter().map(|(column, value)| (format!(", {column}"), format!(", {column} = {value}"))).unzip();
+    let assignments =
+        holder.iter().map(|(column, value)| format!(", {column} = {value}")).collect::<Vec<_>>().concat();
     let lease_job = template!("sql/lease_job.sql").fill(&[("set_holder", &assignments)]);
     let suspect_after = SUSPECT_AFTER.to_string();
-    let leasing =
-        [("lease_job", &*lease_job), ("holder_columns", &columns), ("suspect_after", &suspect_after)];
+    let leasing = [("lease_job", &*lease_job), ("suspect_after", &suspect_after)];
     let (apply_limits, spend_tokens) =
         if rows.has(JobSchema::Settings) { limits(queue) } else { Default::default() };
     let parts = [
@@ -287,8 +286,8 @@ fn report_jobs(rows: Rows) -> String {
         waits_for_conversation("w")
     );
     // The index on `due` finds the jobs of this take, so they need no table variable.
-    let leased = "[ssbroker].[work_items] AS w WITH (NOLOCK, FORCESEEK) WHERE w.queue_name = @queue AND w.due = @until \
-                  AND w.lease = @lease";
+    let leased = "[ssbroker].[work_items] AS w WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK) \
+                  WHERE w.queue_name = @queue AND w.due = @until AND w.lease = @lease";
     let schema = if rows.has(JobSchema::History) {
         "CAST(NULL AS int)"
     } else {

@@ -7,7 +7,7 @@ BEGIN
     -- A leased job is due when its lease ends, so the search reads no job that waits for hours.
     IF @paused IS NULL AND @max_running IS NOT NULL
         SELECT @free = @max_running - COUNT(*)
-        FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+        FROM [ssbroker].[work_items] WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK)
         WHERE queue_name = @queue AND due > @now AND due <= DATEADD(millisecond, 2 * @span, @clock) AND lease IS NOT NULL;
     IF @free < @wanted
         SET @wanted = CASE WHEN @free < 0 THEN 0 ELSE @free END;
@@ -31,7 +31,7 @@ BEGIN
         GET CONVERSATION GROUP @handle FROM $(queue);
         SELECT @has_messages = CASE WHEN @handle IS NULL THEN 0 ELSE 1 END,
             @has_rows = CASE WHEN EXISTS (
-                SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK) WHERE queue_name = @queue AND due <= @now
+                SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK) WHERE queue_name = @queue AND due <= @now
             ) THEN 1 ELSE 0 END;
     END;
 END;

@@ -2,7 +2,7 @@
 DECLARE @wait bigint, @latest datetime2(3) = DATEADD(millisecond, @horizon, @now);
 IF @horizon > 0 AND @has_rows = 0
     SELECT TOP (1) @wait = DATEDIFF_BIG(millisecond, @now, due)
-    FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+    FROM [ssbroker].[work_items] WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK)
     WHERE queue_name = @queue AND due <= @latest AND due > @now
     ORDER BY due;
 SELECT @has_rows AS has_rows, @has_messages AS has_messages, @meets_requester AS meets_requester, @wait AS wait,

@@ -5,7 +5,7 @@ BEGIN
     IF @left < @wanted OR @refilled > @clock
     BEGIN
         SELECT @tokens = @tokens - COUNT(*)
-        FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+        FROM [ssbroker].[work_items] WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK)
         WHERE queue_name = @queue AND due = @until AND lease = @lease AND message_type_name NOT IN ($(last_types));
         UPDATE q SET tokens = @tokens, refilled = @clock
         FROM [ssbroker].[job_queues] AS q WITH (ROWLOCK, FORCESEEK)
