@@ -52,7 +52,8 @@ async fn a_paused_consumer_polls_beside_a_backlog_and_is_not_drained() {
 
 #[tokio::test(start_paused = true)]
 async fn three_replicas_reach_their_rate_and_do_not_exceed_it() {
-    for (rate, jobs, expected) in [("50/s", 300, 5.0), ("30/m", 11, 20.0)] {
+    for (rate, jobs, expected, peak) in [("50/s", 300, 5.9, 55), ("10/s", 41, 4.0, 11), ("30/m", 11, 20.0, 1)]
+    {
         let (shop, calls) = (shop().await, Calls::default());
         shop.set(&format!("@rate = N'{rate}'")).await;
         shop.send_jobs("job", jobs).await;
@@ -61,9 +62,15 @@ async fn three_replicas_reach_their_rate_and_do_not_exceed_it() {
             workers.push(spawn(shop.replica().await.worker(QUEUE, with_state(calls.clone(), note)).jobs(32)));
         }
         calls.until(jobs).await;
-        // The burst of one second comes first.
+        // The burst of a tenth of a second comes first.
         let took = (calls.all()[jobs - 1].0 - calls.all()[0].0).as_secs_f64();
         assert!((expected - 0.05..expected * 1.05).contains(&took), "{rate}: {took} s");
+        for starts in calls.all().windows(peak + 1) {
+            assert!(
+                starts[peak].0 - starts[0].0 >= seconds(1),
+                "{rate}: more than {peak} starts in a second"
+            );
+        }
     }
 }
 

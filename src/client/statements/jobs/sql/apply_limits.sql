@@ -12,10 +12,11 @@ BEGIN
     IF @free < @wanted
         SET @wanted = CASE WHEN @free < 0 THEN 0 ELSE @free END;
 
-    -- The rate is a token bucket that holds the starts of one second, and at least one.
+    -- The rate is a token bucket that holds the starts of a tenth of a second, and at least one. A full bucket adds to
+    -- the starts of the first second. A smaller one would overflow between two takes, which are at least 50 ms apart.
     IF @paused IS NULL AND @per_second IS NOT NULL
     BEGIN
-        DECLARE @burst float = CASE WHEN @per_second > 1 THEN @per_second ELSE 1 END;
+        DECLARE @burst float = CASE WHEN @per_second > 10 THEN @per_second / 10 ELSE 1 END;
         IF @clock > @refilled
             SET @tokens += @per_second * DATEDIFF_BIG(millisecond, @refilled, @clock) / 1000;
         IF @tokens IS NULL OR @tokens > @burst
