@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use ssbroker::{Delivery, Handler};
+use ssbroker::{Delivery, Handler, with_state};
 use tokio::time::{Instant, sleep};
 
-use super::{QUEUE, seconds, shop, spawn, store};
+use super::{Calls, JOBS, QUEUE, seconds, shop, spawn, store};
 use crate::support::poll;
 
 /// Returns the requests for each job, the jobs a second, and the connections.
@@ -55,4 +55,38 @@ async fn two_hundred_calls_at_once_need_no_connections_of_their_own() {
     };
     let (_, per_second, connections) = measure(call, (200, 3_000)).await;
     assert!(per_second >= 3_200.0 && connections <= 4, "{per_second} a second on {connections} connections");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_idle_consumer_sends_little_and_starts_a_new_job_after_one_request() {
+    let shop = shop().await;
+    let calls = Calls::default();
+    let (broker, link) = shop.replica_behind_link().await;
+    link.delay(20..=20, 0);
+    let handler = with_state(calls.clone(), async |delivery: Delivery, calls: Calls| {
+        calls.note(&delivery);
+        sleep(seconds(25)).await;
+        Ok(())
+    });
+    let _worker = spawn(broker.worker(QUEUE, handler).jobs(16));
+    let dialog = shop.admin.dialog("web", "orders").begin().await.unwrap();
+    sleep(seconds(5)).await;
+    let connections = shop.count("sys.dm_exec_sessions").await;
+    for job in 0..2 {
+        link.record();
+        sleep(seconds(60)).await;
+        let bytes: usize = link.take_recording().iter().filter(|it| it.is_request).map(|it| it.length).sum();
+        // That is 7 MB for 50 queues.
+        assert!(bytes <= 140_000, "{bytes} bytes in a minute");
+        assert_eq!(shop.count("sys.dm_exec_sessions").await, connections);
+
+        dialog.send("DEFAULT", "job").await.unwrap();
+        let sent = Instant::now();
+        sleep(seconds(15)).await;
+        // A poll may have been in flight.
+        assert!(calls.all()[job].0 - sent <= Duration::from_millis(45));
+        assert_eq!(shop.count("sys.dm_exec_sessions").await, connections + 1, "one renews the lease");
+        shop.expect(JOBS, 0, seconds(15)).await;
+        sleep(seconds(2)).await;
+    }
 }

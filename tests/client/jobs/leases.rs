@@ -144,3 +144,16 @@ async fn no_transaction_stays_open_once_the_jobs_are_done() {
     .await;
     drain(shop.admin.worker(QUEUE, store).jobs(1)).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_long_job_keeps_its_lease_when_no_login_succeeds_any_more() {
+    let shop = shop().await;
+    let calls = Calls::default();
+    let app = shop.log_in("ALTER ROLE db_owner ADD MEMBER app").await;
+    let _worker = spawn(app.worker(QUEUE, taking(100, &calls)).jobs(2));
+    shop.send_jobs("long", 1).await;
+    shop.expect(DONE, 1, seconds(1)).await;
+    shop.run("ALTER LOGIN app WITH PASSWORD = 'Another-5678'").await;
+    shop.expect(JOBS, 0, seconds(101)).await;
+    assert_eq!(calls.attempts(), [1]);
+}

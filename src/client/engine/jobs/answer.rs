@@ -32,6 +32,10 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 bytes: usize::try_from(row.get::<i64>("bytes")?).unwrap_or(usize::MAX),
                 message: Message::from_row(row)?,
             }),
+            Some("has_work") => {
+                answer.has_rows = flag(&row, "has_work")?;
+                answer.schema = read_schema(&row)?;
+            }
             _ => {
                 answer.has_rows = flag(&row, "has_rows")?;
                 answer.wait = span(&row, "wait")?;

@@ -69,8 +69,18 @@ impl Terms {
 pub(super) struct Request<N> {
     pub(super) changes: Vec<(LeaseKey, Change)>,
     notices: Vec<Option<N>>,
-    pub(super) take: Option<Wanted>,
+    pub(super) purpose: Purpose,
     begun: Instant,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// It only ends leases.
+    End,
+    /// It only asks whether a take could find anything, which is far shorter than a take.
+    Poll,
+    /// It ends leases, and takes new ones.
+    Take(Wanted),
 }
 
 /// The new leases that a request asks for.
@@ -107,6 +117,7 @@ enum Phase {
     Idle,
     /// It only ends leases.
     Ending,
+    /// It takes jobs, or polls for them.
     Taking,
 }
 
@@ -146,6 +157,8 @@ pub(super) struct Board<N> {
     /// The earliest times at which the table may have due rows and the queue may have messages.
     rows_due: Option<Instant>,
     messages_due: Option<Instant>,
+    /// When both are checked, although this process knows of nothing there.
+    poll_due: Option<Instant>,
     /// Whether due rows, rather than new messages, get the extra lease if the next request takes an odd number.
     is_turn_of_rows: bool,
     phase: Phase,
@@ -175,6 +188,7 @@ impl<N> Board<N> {
             largest_body: 0,
             rows_due: Some(now),
             messages_due: None,
+            poll_due: None,
             is_turn_of_rows: true,
             phase: Phase::Idle,
             failures: 0,
@@ -311,16 +325,22 @@ impl<N> Board<N> {
         if now < self.paused_until || (count == 0 && self.endings.is_empty()) {
             return None;
         }
+        let purpose = if count == 0 {
+            Purpose::End
+        } else if self.only_polls(now) {
+            Purpose::Poll
+        } else {
+            Purpose::Take(self.want(count, now))
+        };
         let (changes, notices) =
             self.endings.drain(..).map(|(key, change, notice)| ((key, change), notice)).unzip();
-        let take = (count > 0).then(|| self.want(count, now));
-        self.phase = if take.is_some() { Phase::Taking } else { Phase::Ending };
-        Some(Request { changes, notices, take, begun: now })
+        self.phase = if purpose == Purpose::End { Phase::Ending } else { Phase::Taking };
+        Some(Request { changes, notices, purpose, begun: now })
     }
 
     /// Records a response. Returns each notice with whether its change was made.
     pub(super) fn succeed(&mut self, request: Request<N>, answer: Answer, now: Instant) -> Vec<(N, bool)> {
-        let Request { changes, notices, take, begun } = request;
+        let Request { changes, notices, purpose, begun } = request;
         self.phase = Phase::Idle;
         let mut settled = Vec::new();
         for (index, ((key, change), notice)) in changes.into_iter().zip(notices).enumerate() {
@@ -339,8 +359,11 @@ impl<N> Board<N> {
                 self.expect_rows(now + release.delay.min(self.terms.poll));
             }
         }
-        if let Some(wanted) = take {
-            self.note_take(wanted, answer, begun, now);
+        match purpose {
+            Purpose::End => {}
+            Purpose::Poll if answer.has_rows => self.expect_rows(now),
+            Purpose::Poll => self.poll_due = Some(now + self.terms.poll),
+            Purpose::Take(wanted) => self.note_take(wanted, answer, begun, now),
         }
         settled
     }
@@ -354,7 +377,7 @@ impl<N> Board<N> {
         self.is_readable = false;
         self.takes_from = now + Backoff::reconnect().delay(self.failures, jitter);
         self.failures = self.failures.saturating_add(1);
-        if request.take.is_none() {
+        if request.purpose == Purpose::End {
             self.paused_until = self.takes_from;
         }
         // Repeating a change is safe, because it applies only while the row has our lease.
@@ -373,17 +396,34 @@ impl<N> Board<N> {
         let mut times = vec![unstarted, Some(self.paused_until)];
         // The times for a take matter only while a reader waits. A reader that begins to wait wakes the dispatcher.
         if self.waiting > 0 {
-            times.extend([self.rows_due, self.messages_due, Some(self.takes_from), self.limited_until]);
+            times.extend([
+                self.rows_due,
+                self.messages_due,
+                self.poll_due,
+                Some(self.takes_from),
+                self.limited_until,
+            ]);
         }
         times.into_iter().flatten().filter(|at| *at > now).min()
     }
 
     fn is_anything_due(&self, now: Instant) -> bool {
-        [self.rows_due, self.messages_due].into_iter().flatten().any(|due| due <= now)
+        [self.rows_due, self.messages_due, self.poll_due].into_iter().flatten().any(|due| due <= now)
+    }
+
+    /// Whether the time for a poll is the only reason for a request.
+    fn only_polls(&self, now: Instant) -> bool {
+        let expects_jobs = self.messages_due.is_some() || self.rows_due.is_some_and(|due| due <= now);
+        self.terms.are_jobs && self.endings.is_empty() && !expects_jobs
     }
 
     fn want(&mut self, count: usize, now: Instant) -> Wanted {
-        let has_rows = self.rows_due.take_if(|due| *due <= now).is_some();
+        let has_rows = [self.rows_due, self.poll_due].into_iter().flatten().any(|due| due <= now);
+        if has_rows {
+            // The response says when the next row is due.
+            self.rows_due = None;
+            self.poll_due = None;
+        }
         // Each poll of the table checks the queue too, in case the wait for it has missed something.
         let has_messages = self.messages_due.take_if(|due| has_rows || *due <= now).is_some() || has_rows;
         Wanted {
@@ -410,9 +450,11 @@ impl<N> Board<N> {
         if answer.has_rows {
             self.expect_rows(now);
         } else if wanted.has_rows {
-            // A row that is due but was not taken is locked.
-            let wait = answer.wait.map(|wait| if wait.is_zero() { WHILE_LOCKED } else { wait });
-            self.expect_rows(now + wait.unwrap_or(Duration::MAX).min(self.terms.poll));
+            self.poll_due = Some(now + self.terms.poll);
+            if let Some(wait) = answer.wait {
+                // A row that is due but was not taken is locked.
+                self.expect_rows(now + if wait.is_zero() { WHILE_LOCKED } else { wait.min(self.terms.poll) });
+            }
         }
         if answer.has_messages {
             self.expect_messages(now);

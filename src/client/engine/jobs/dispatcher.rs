@@ -1,5 +1,5 @@
-//! The task that manages the leases of one consumer. It has three connections: one takes and ends leases
-//! (`exchanges.rs`), one renews them (`renewal.rs`), and one waits for the queue to have a message.
+//! The task that manages the leases of one consumer. One connection polls, takes and ends leases (`exchanges.rs`), and
+//! one waits for the queue to have a message. A third is open while leases need renewing (`renewal.rs`).
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use super::lease::Leases;
 use super::maintenance;
 use super::renewal::Renewer;
 use super::transaction::Connections;
-use crate::client::connect::{Session, SessionPool};
+use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::{DEFAULT_WAIT, ReceiverConnection};
 use crate::client::runtime::{Instant, random_fraction};
@@ -57,7 +57,6 @@ impl Dispatcher {
             _ => Terms { span: JOB_LEASE, poll: JOB_POLL, are_jobs: true },
         };
         let for_takes = ReceiverConnection::to_queue(sessions, &engine.queue).await?;
-        let for_renewals = sessions.dedicated().await?;
         if terms.are_jobs {
             // The health of a long worker is that of the reader that stores its messages.
             engine.state().connections.add(for_takes.connectivity());
@@ -70,7 +69,7 @@ impl Dispatcher {
             sessions: sessions.clone(),
             connections: Arc::clone(&connections),
         };
-        let task = AbortOnDropHandle::new(tokio::spawn(task.run_guarded(for_takes, for_renewals)));
+        let task = AbortOnDropHandle::new(tokio::spawn(task.run_guarded(for_takes)));
         let dispatcher = Arc::new(Self { leases, connections, _task: task });
         *running = Arc::downgrade(&dispatcher);
         Ok(dispatcher)
@@ -79,16 +78,16 @@ impl Dispatcher {
 
 impl Task {
     /// Only a panic ends the work. The readers then get an error, because they would otherwise wait for ever.
-    async fn run_guarded(self, for_takes: ReceiverConnection, for_renewals: Session) {
-        let _ = AssertUnwindSafe(self.run(for_takes, for_renewals)).catch_unwind().await;
+    async fn run_guarded(self, for_takes: ReceiverConnection) {
+        let _ = AssertUnwindSafe(self.run(for_takes)).catch_unwind().await;
         let text = format!("the task that manages the leases of {} has panicked", self.engine.queue);
         self.leases.board().note_death(Error::new(ErrorKind::Closed, text));
         self.leases.answered.notify_waiters();
     }
 
-    async fn run(&self, for_takes: ReceiverConnection, for_renewals: Session) {
+    async fn run(&self, for_takes: ReceiverConnection) {
         let Self { engine, leases, sessions, connections } = self;
-        let renewer = Renewer { engine, leases, sessions, session: Some(for_renewals) };
+        let renewer = Renewer { engine, leases, sessions, session: None };
         let beside_jobs = async {
             if engine.settings.runs_jobs() {
                 tokio::join!(

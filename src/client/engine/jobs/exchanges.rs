@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::super::shared::Engine;
 use super::super::stats::count;
 use super::answer::{read_answer, read_schema};
-use super::board::{Answer, Request, Terms, Wanted};
+use super::board::{Answer, Purpose, Request, Terms, Wanted};
 use super::lease::{Leases, Notice};
 use super::requesters;
 use crate::client::error::{Error, Result, server_codes};
@@ -146,8 +146,14 @@ impl Exchanges {
         let queue = &self.engine.settings.queue;
         let terms = self.terms;
         let session = self.connection.connected().await?;
+        if request.purpose == Purpose::Poll {
+            let response = session.execute_directly(&jobs::poll(queue, rows, terms.poll)).await?;
+            return read_answer(response.into_results()?, Uuid::nil());
+        }
         let mut take = None;
-        if let Some(Wanted { count, has_rows, is_turn_of_rows, takes_suspect, has_messages }) = request.take {
+        if let Purpose::Take(Wanted { count, has_rows, is_turn_of_rows, takes_suspect, has_messages }) =
+            request.purpose
+        {
             let mut groups = None;
             if self.avoids_requesters && has_messages {
                 groups = requesters::other_groups(&self.engine, session, count).await?;
@@ -184,7 +190,7 @@ impl Exchanges {
         if request.changes.iter().any(|(_, change)| *change == Change::Delete) {
             count(&engine.counters.batches);
         }
-        if request.take.is_some() && self.terms.are_jobs {
+        if request.purpose != Purpose::End && self.terms.are_jobs {
             engine.note_readable();
         }
         if let Some(schema) = answer.schema {

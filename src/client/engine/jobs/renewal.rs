@@ -2,15 +2,18 @@
 //! is slow, silent or blocked.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use super::super::reader::pooled_session;
 use super::super::shared::Engine;
 use super::super::stats::count;
 use super::answer::read_answer;
 use super::held::{Missed, Next, Renewal};
 use super::lease::Leases;
 use crate::client::connect::{Session, SessionPool};
-use crate::client::error::Result;
+use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
+use crate::client::statements::Statement;
 use crate::client::statements::jobs::{self, JobSchema, Rows};
 use crate::client::values::Backoff;
 
@@ -18,7 +21,7 @@ pub(super) struct Renewer<'a> {
     pub(super) engine: &'a Engine,
     pub(super) leases: &'a Leases,
     pub(super) sessions: &'a SessionPool,
-    /// It is opened at the start, so that a running job does not depend on a later login. `None` after it was lost.
+    /// It is open from the first renewal until no lease is left, so neither short jobs nor an idle consumer have it.
     pub(super) session: Option<Session>,
 }
 
@@ -58,7 +61,10 @@ impl Renewer<'_> {
             match planned {
                 Next::Renew(renewal) => return renewal,
                 Next::At(due) => _ = tokio::time::timeout_at(due, self.leases.needs_renewal.notified()).await,
-                Next::Idle => self.leases.needs_renewal.notified().await,
+                Next::Idle => {
+                    self.session = None;
+                    self.leases.needs_renewal.notified().await;
+                }
             }
         }
     }
@@ -73,11 +79,35 @@ impl Renewer<'_> {
             jobs::exchange(&self.engine.settings.queue, (terms.span, rows), &renewal.changes, None);
         let mut session = match self.session.take() {
             Some(session) => session,
-            None => self.sessions.dedicated().await?,
+            None => match within(deadline, self.sessions.dedicated()).await {
+                Ok(session) => session,
+                // A running job must not depend on a login: the password may have changed, or the server may be full.
+                // The periodic checks keep a connection of the pool open.
+                Err(error) => {
+                    let queue = &*self.engine.queue;
+                    tracing::debug!(queue, %error, "cannot connect; renewing leases on a pooled connection");
+                    let mut pooled = pooled_session(self.sessions).await?;
+                    return within(deadline, send(&mut pooled, &statement)).await;
+                }
+            },
         };
         session.set_request_timeout(Some(deadline));
-        let response = session.execute_directly(&statement).await;
+        let missed = send(&mut session, &statement).await;
         self.session = Some(session).filter(Session::is_clean);
-        Ok(read_answer(response?.into_results()?, uuid::Uuid::nil())?.missed)
+        missed
+    }
+}
+
+async fn send(session: &mut Session, statement: &Statement<'_>) -> Result<BTreeMap<usize, Missed>> {
+    let results = session.execute_directly(statement).await?.into_results()?;
+    Ok(read_answer(results, uuid::Uuid::nil())?.missed)
+}
+
+async fn within<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
+    match tokio::time::timeout(limit, work).await {
+        Ok(outcome) => outcome,
+        Err(_elapsed) => {
+            Err(Error::new(ErrorKind::Timeout, format!("the server did not answer within {limit:?}")))
+        }
     }
 }

@@ -134,6 +134,13 @@ pub(crate) fn exchange(
     take.into_iter().fold(statement, bind_take)
 }
 
+/// Asks whether the queue has a message, or a row is due within `horizon`. Returns one row: `has_work` and `job_schema`.
+pub(crate) fn poll(queue: &QueueName, rows: Rows, horizon: Duration) -> Statement<'static> {
+    let text =
+        template!("sql/poll.sql").fill(&[("queue", &queue.quoted()), ("job_schema", check_schema(rows))]);
+    Statement::new(text).bind_queue(queue).bind_millis("@horizon", horizon)
+}
+
 /// Reads the column `missed`: the index of each change that was not made, and whether its row was only locked.
 pub(crate) fn missed_changes(column: &[u8]) -> impl Iterator<Item = (usize, bool)> {
     let entries = column.as_chunks::<5>().0.iter();
@@ -288,13 +295,14 @@ fn report_jobs(rows: Rows) -> String {
     // The index on `due` finds the jobs of this take, so they need no table variable.
     let leased = "[ssbroker].[work_items] AS w WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK) \
                   WHERE w.queue_name = @queue AND w.due = @until AND w.lease = @lease";
-    let schema = if rows.has(JobSchema::History) {
-        "CAST(NULL AS int)"
-    } else {
-        template!("sql/job_schema.sql").text()
-    };
-    let next = template!("sql/next_job.sql").fill(&[("job_schema", schema)]);
+
+    let next = template!("sql/next_job.sql").fill(&[("job_schema", check_schema(rows))]);
     format!("{} {next}", leased_rows(&columns, leased))
+}
+
+/// Lets a running consumer notice an upgrade.
+fn check_schema(rows: Rows) -> &'static str {
+    if rows.has(JobSchema::History) { "CAST(NULL AS int)" } else { template!("sql/job_schema.sql").text() }
 }
 
 fn leased_rows(job_columns: &str, leased: &str) -> String {

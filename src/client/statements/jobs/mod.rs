@@ -27,6 +27,7 @@ pub(crate) use control::note_idle_consumers;
 pub(crate) use control::{JobSchema, MAX_REMOVED, note_consumer};
 pub(crate) use exchange::{
     Change, Claim, ItemOrder, MAX_TAKEN_BYTES, Release, Rows, SUSPECT_AFTER, Take, exchange, missed_changes,
+    poll,
 };
 
 /// A row and the lease on it.

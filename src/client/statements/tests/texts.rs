@@ -508,6 +508,7 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
         Statement::new(jobs::wait_for_messages(&queue, second)),
         jobs::release_unanswered(&queue, key.1, Rows::Items),
         jobs::any_work_item(&queue),
+        jobs::poll(&queue, Rows::Jobs(JobSchema::Version3), second),
         jobs::earlier_job(received.conversation, key.0),
         jobs::lease_conversation(&queue, received.conversation, (key.1, second)),
         jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), true),
