@@ -11,20 +11,44 @@ IF DATABASE_PRINCIPAL_ID(N'ssbroker_consumer') IS NULL CREATE ROLE [ssbroker_con
 IF DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') IS NULL CREATE ROLE [ssbroker_monitor] AUTHORIZATION [dbo];
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 
--- A row in these tables is a message that a worker will handle, or skip. So a member of ssbroker_consumer sees and writes only the
--- rows of its own queues. Row-level security has no effect on any other user.
-IF OBJECT_ID(N'ssbroker.is_own_queue') IS NULL
-    EXEC (N'CREATE FUNCTION [ssbroker].[is_own_queue] (@queue nvarchar(300)) RETURNS TABLE WITH SCHEMABINDING AS RETURN
-        SELECT 1 AS is_allowed
-        WHERE ISNULL(IS_MEMBER(N''ssbroker_consumer''), 0) = 0 OR HAS_PERMS_BY_NAME(@queue, N''OBJECT'', N''RECEIVE'') = 1;');
 -- One transaction, so that a role never has a permission on a table without its policy.
 DECLARE @sql nvarchar(max) = N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;';
+
+-- Before version 5 the predicate had OR instead of CASE. Its policies are bound to it, so they are replaced with it. It stays if
+-- a user has disabled or extended one of them, or uses it in another policy.
+DECLARE @bound TABLE (id int NOT NULL, name sysname NOT NULL, is_original int NOT NULL);
+INSERT INTO @bound
+SELECT y.object_id, y.name, MIN(CASE WHEN y.is_enabled = 1 AND OBJECT_SCHEMA_NAME(p.target_object_id) = N'ssbroker'
+    AND y.object_id = OBJECT_ID(N'ssbroker.' + OBJECT_NAME(p.target_object_id) + N'_by_queue')
+    AND CHARINDEX(N'is_own_queue', p.predicate_definition) > 0 THEN 1 ELSE 0 END)
+FROM sys.security_policies AS y JOIN sys.security_predicates AS p ON p.object_id = y.object_id
+GROUP BY y.object_id, y.name
+HAVING MAX(CHARINDEX(N'is_own_queue', p.predicate_definition)) > 0;
+DECLARE @replaces bit = 0;
+IF NOT EXISTS (SELECT 1 FROM @bound WHERE is_original = 0) AND EXISTS (SELECT 1 FROM sys.sql_modules
+    WHERE object_id = OBJECT_ID(N'ssbroker.is_own_queue') AND CHARINDEX(N'= 0 OR HAS_PERMS_BY_NAME', definition) > 0)
+BEGIN
+    SET @replaces = 1;
+    SELECT @sql += N'DROP SECURITY POLICY [ssbroker].' + QUOTENAME(name) + N';' FROM @bound;
+    SET @sql += N'DROP FUNCTION [ssbroker].[is_own_queue];';
+END;
+
+-- A row in these tables is a message that a worker will handle, or skip. So a member of ssbroker_consumer sees and writes only the
+-- rows of its own queues. Row-level security has no effect on any other user. HAS_PERMS_BY_NAME waits while the queue is being
+-- altered, and only CASE ensures that it is not called for those users.
+DECLARE @predicate nvarchar(max) = N'CREATE FUNCTION [ssbroker].[is_own_queue] (@queue nvarchar(300))
+    RETURNS TABLE WITH SCHEMABINDING AS RETURN
+    SELECT 1 AS is_allowed
+    WHERE CASE WHEN IS_MEMBER(N''ssbroker_consumer'') = 1 THEN HAS_PERMS_BY_NAME(@queue, N''OBJECT'', N''RECEIVE'') ELSE 1 END = 1;';
+IF @replaces = 1 OR OBJECT_ID(N'ssbroker.is_own_queue') IS NULL
+    SET @sql += N'EXEC (N''' + REPLACE(@predicate, N'''', N'''''') + N''');';
 SELECT @sql += CONCAT(N'EXEC (N''CREATE SECURITY POLICY [ssbroker].[', name, N'_by_queue]
     ADD FILTER PREDICATE [ssbroker].[is_own_queue](queue_name) ON [ssbroker].[', name, N'],
     ADD BLOCK PREDICATE [ssbroker].[is_own_queue](queue_name) ON [ssbroker].[', name, N'];'');')
 FROM (VALUES (N'dead_letters'), (N'retries'), (N'work_items'), (N'job_queues'), (N'finished_jobs'), (N'handled_messages')) AS shared (name)
 WHERE OBJECT_ID(N'ssbroker.' + name, N'U') IS NOT NULL
-    AND NOT EXISTS (SELECT 1 FROM sys.security_predicates WHERE target_object_id = OBJECT_ID(N'ssbroker.' + name));
+    AND NOT EXISTS (SELECT 1 FROM sys.security_predicates WHERE target_object_id = OBJECT_ID(N'ssbroker.' + name)
+        AND object_id NOT IN (SELECT id FROM @bound WHERE @replaces = 1));
 
 SELECT @sql += CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N'];') FROM (VALUES
     (N'sender', N'ssbroker.send', N'EXECUTE'),
@@ -84,4 +108,67 @@ SELECT @sql += CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_',
 SELECT @sql += N'GRANT VIEW DEFINITION ON [ssbroker_watch].' + QUOTENAME(name) + N' TO [ssbroker_monitor];'
 FROM sys.service_queues WHERE schema_id = SCHEMA_ID(N'ssbroker_watch');
 EXEC (@sql + N'COMMIT;');
+GO
+-- Members of ssbroker_consumer renew and end their leases through this procedure. It executes as a user outside that role, so the
+-- predicate does not wait for a queue that is being altered. The random lease proves that the row is the caller's.
+--
+-- @kind is 0 to delete the row, 1 to renew its lease until @due, and 2 to release it until @due. @changed becomes 1 if that was
+-- done. Otherwise @is_locked says whether the row still has the lease.
+DECLARE @procedure nvarchar(max) = N'CREATE PROCEDURE [ssbroker].[change_lease] @id bigint, @lease uniqueidentifier, @kind tinyint,
+    @may_record bit, @changed int OUTPUT, @is_locked tinyint = NULL OUTPUT, @is_job bit = 1, @due datetime2(3) = NULL,
+    @interrupted int = NULL, @attempts int = NULL, @lost_leases int = NULL, @postponed int = NULL, @is_excused tinyint = NULL,
+    @reason nvarchar(2000) = NULL
+WITH EXECUTE AS ''ssbroker_leases'' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @queue nvarchar(300), @now datetime2(3) = SYSUTCDATETIME();
+    SELECT @queue = queue_name
+    FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+    WHERE id = @id AND lease = @lease;
+    SET @changed = @@ROWCOUNT;
+    IF @changed = 0
+        SELECT @is_locked = COUNT(*) FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+    ELSE IF @kind = 0
+    BEGIN
+        IF @may_record = 1 AND EXISTS (
+            SELECT 1 FROM [ssbroker].[job_queues] WITH (NOLOCK, FORCESEEK) WHERE queue_name = @queue AND keep_seconds IS NOT NULL)
+            INSERT INTO [ssbroker].[finished_jobs] (id, queue_name, finished, started, stored, message_enqueue_time, attempts, host,
+                process_id, service_name, message_type_name, conversation_handle, message_sequence_number, body_length, message_body)
+            SELECT id, queue_name, @now, started, stored, message_enqueue_time, attempts + 1, host,
+                process_id, service_name, message_type_name, conversation_handle, message_sequence_number,
+                ISNULL(DATALENGTH(message_body), 0), SUBSTRING(message_body, 1, 4000)
+            FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+        DELETE w FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+    END
+    ELSE IF @kind = 1 AND @is_job = 1
+        UPDATE w SET leased_until = @due, due = @due, lost_leases = @interrupted
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+    ELSE IF @kind = 1
+        UPDATE w SET leased_until = @due, attempts = @interrupted
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+    ELSE IF @is_job = 1
+        UPDATE w SET lease = NULL, leased_until = NULL, due = @due, attempts = @attempts, last_reason = ISNULL(@reason, last_reason),
+            lost_leases = @lost_leases, postponements = ISNULL(postponements, 0) + @postponed, started = NULL,
+            first_failed = CASE WHEN @attempts > attempts OR @is_excused = 1 THEN ISNULL(first_failed, @now) ELSE first_failed END,
+            first_reason = CASE WHEN attempts = 0 AND @attempts > 0 THEN @reason ELSE first_reason END
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+    ELSE
+        UPDATE w SET lease = NULL, leased_until = NULL, due = @due, attempts = @attempts, last_reason = ISNULL(@reason, last_reason)
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+END;';
+IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = N'ssbroker_leases' AND (type <> 'S' OR authentication_type <> 0))
+    THROW 50000, N'The name ssbroker_leases belongs to a role, or to a user who can log in. Rename it first.', 1;
+-- Another policy may hide the rows from that user. Without the procedure, consumers change their rows directly.
+IF OBJECT_ID(N'ssbroker.work_items_by_queue') IS NULL OR OBJECT_ID(N'ssbroker.job_queues_by_queue') IS NULL
+    OR OBJECT_ID(N'ssbroker.finished_jobs_by_queue') IS NULL
+    DROP PROCEDURE IF EXISTS [ssbroker].[change_lease];
+ELSE
+    EXEC sp_executesql N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;
+        IF USER_ID(N''ssbroker_leases'') IS NULL CREATE USER [ssbroker_leases] WITHOUT LOGIN;
+        GRANT SELECT, UPDATE, DELETE ON [ssbroker].[work_items] TO [ssbroker_leases];
+        GRANT SELECT ON [ssbroker].[job_queues] TO [ssbroker_leases];
+        GRANT INSERT ON [ssbroker].[finished_jobs] TO [ssbroker_leases];
+        IF OBJECT_ID(N''ssbroker.change_lease'', N''P'') IS NULL EXEC (@procedure);
+        GRANT EXECUTE ON [ssbroker].[change_lease] TO [ssbroker_consumer];
+        COMMIT;', N'@procedure nvarchar(max)', @procedure;
 GO

@@ -75,6 +75,8 @@ DROP SECURITY POLICY IF EXISTS [ssbroker].[job_queues_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[finished_jobs_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[handled_messages_by_queue];
 DROP FUNCTION IF EXISTS [ssbroker].[is_own_queue];
+DROP PROCEDURE IF EXISTS [ssbroker].[change_lease];
+DROP USER IF EXISTS [ssbroker_leases];
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//ssbroker/pump') DROP SERVICE [//ssbroker/pump];
 -- Everything in the pump's schema: its queue first, and the sequence and the type after the objects that use them.
 DECLARE @drop nvarchar(400);

@@ -29,6 +29,13 @@ const HAS_DAMAGED_PUMP: &str = "IF OBJECT_ID(N'ssbroker_internal.pump_obstacle',
 const RESTART_PUMP: &str = "ALTER QUEUE [ssbroker_internal].[pump_queue] WITH ACTIVATION (STATUS = ON);
 EXEC [ssbroker].[wake_pump];";
 
+/// The last step of the roles' script creates this procedure, where the tables of jobs have that script's policies.
+const LACKS_CHANGE_LEASE: &str =
+    "SELECT CAST(CASE WHEN COUNT(*) = 3 AND OBJECT_ID(N'ssbroker.change_lease') IS NULL
+        THEN 1 ELSE 0 END AS bit) AS is_present
+    FROM sys.security_policies WHERE schema_id = SCHEMA_ID(N'ssbroker')
+        AND name IN (N'work_items_by_queue', N'job_queues_by_queue', N'finished_jobs_by_queue');";
+
 pub(in crate::cli) struct Installation {
     installed: Vec<Installed>,
     has_roles: bool,
@@ -67,7 +74,8 @@ impl Installation {
             installed: seen.installed,
             has_damaged_pump: is_present(broker, HAS_DAMAGED_PUMP).await?,
             has_roles: is_present(broker, HAS_ROLES).await?,
-            lacks_grants: is_present(broker, LACKS_GRANTS).await?,
+            lacks_grants: is_present(broker, LACKS_GRANTS).await?
+                || is_present(broker, LACKS_CHANGE_LEASE).await?,
             has_old_work_items: is_present(broker, OUTDATED_WORK_ITEMS).await?,
             lacks_job_control: is_present(broker, MISSING_JOB_CONTROL).await?,
         })

@@ -9,6 +9,7 @@ mod failures;
 mod interruptions;
 mod leases;
 mod retries;
+mod roles;
 mod sessions;
 mod switching;
 

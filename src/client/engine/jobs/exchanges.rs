@@ -39,6 +39,8 @@ pub(super) struct Exchanges {
     rows: Option<Rows>,
     /// The lease of a take whose response was lost.
     unanswered: Option<Uuid>,
+    /// Whether the last error was a lock timeout.
+    was_blocked: bool,
     /// Whether messages are received by the name of their group, because the queue has replies to a requester.
     avoids_requesters: bool,
 }
@@ -52,6 +54,7 @@ impl Exchanges {
             terms: leases.board().terms,
             rows: None,
             unanswered: None,
+            was_blocked: false,
             avoids_requesters: false,
         }
     }
@@ -117,7 +120,7 @@ impl Exchanges {
         self.leases.answered.notify_waiters();
     }
 
-    /// Connects if necessary, and frees the rows that an earlier request may have leased.
+    /// Connects if necessary, and finds out which objects the consumer can use.
     async fn prepare(&mut self) -> Result<Rows> {
         let session = self.connection.connected().await?;
         session.set_silence_timeout((self.terms.span / 3).max(MIN_SILENCE));
@@ -133,11 +136,7 @@ impl Exchanges {
                 }
             }
         };
-        if let Some(lease) = self.unanswered {
-            session.execute(&jobs::release_unanswered(&self.engine.settings.queue, lease, rows)).await?;
-        }
         self.rows = Some(rows);
-        self.unanswered = None;
         Ok(rows)
     }
 
@@ -146,6 +145,13 @@ impl Exchanges {
         let queue = &self.engine.settings.queue;
         let terms = self.terms;
         let session = self.connection.connected().await?;
+        // Freeing the rows of a failed take may wait for the same lock, which must not hold up finished jobs.
+        if let Some(lease) = self.unanswered
+            && !(self.was_blocked && request.purpose == Purpose::End)
+        {
+            session.execute(&jobs::release_unanswered(queue, lease, rows)).await?;
+            self.unanswered = None;
+        }
         if request.purpose == Purpose::Poll {
             let response = session.execute_directly(&jobs::poll(queue, rows, terms.poll)).await?;
             return read_answer(response.into_results()?, Uuid::nil());
@@ -171,11 +177,15 @@ impl Exchanges {
         let lease = take.map(|take| take.lease);
         let span = lease.map_or_else(tracing::Span::none, |_| telemetry::receive_span(&self.engine.queue));
         // The server may commit the take although its response never arrives.
-        self.unanswered = lease;
+        if lease.is_some() {
+            self.unanswered = lease;
+        }
         let results = session.execute_directly(&statement).instrument(span.clone()).await?.into_results()?;
         let mut answer = read_answer(results, lease.unwrap_or_default())?;
         span.record("messages", answer.rows.len());
-        self.unanswered = None;
+        if lease.is_some() {
+            self.unanswered = None;
+        }
         self.avoids_requesters |= answer.meets_requester;
         answer.meets_requester = self.avoids_requesters;
         Ok(answer)
@@ -212,6 +222,7 @@ impl Exchanges {
     /// when the settings or the history can no longer be used.
     async fn recover(&mut self, error: Error) -> Option<Error> {
         let before = self.rows.take();
+        self.was_blocked = error.server_number() == Some(server_codes::LOCK_TIMEOUT);
         let Some(session) = self.connection.session() else { return Some(error) };
         if !session.is_clean() || session.rollback_if_open().await.is_err() {
             self.connection.lose(&error);
@@ -224,7 +235,7 @@ impl Exchanges {
             Some(Rows::Jobs(used)) if used >= JobSchema::Settings && !error.is_retryable() => {
                 matches!(self.prepare().await, Ok(Rows::Jobs(usable)) if usable < used)
             }
-            _ => !self.terms.are_jobs && error.server_number() == Some(server_codes::LOCK_TIMEOUT),
+            _ => !self.terms.are_jobs && self.was_blocked,
         };
         (!is_expected).then(|| error.during(format_args!("receiving from {}", self.engine.queue)))
     }

@@ -6,8 +6,8 @@ use super::super::guard::{EndOptions, EndRule, end_guarded};
 use super::super::packed::{BODY, READ_RUN, SEND_NEXT, VARIABLES};
 use super::super::template::template;
 use super::super::{Argument, Statement};
-use super::LeaseKey;
 use super::control::record_finished;
+use super::{LeaseKey, bit};
 use crate::client::error::server_codes;
 use crate::client::values::{ConversationHandle, Message, OutgoingMessage, QueueName, SqlValue};
 
@@ -87,16 +87,18 @@ impl Completion {
     /// After an error they return a row with `failure` and `error_message`, and end the request. They roll the
     /// transaction back first, so that none of its locks waits for the client, and begin an empty one.
     pub(in super::super) fn add_to(&self, statement: Statement<'static>) -> (Statement<'static>, String) {
-        let (mut statement, mut copy) = (statement.bind_lease(self.key.0, self.key.1), String::new());
+        let mut statement = statement.bind_lease(self.key.0, self.key.1);
+        let mut dead_letter = "";
+        let mut record = None;
         if let Some((cause, reason, attempts)) = &self.dead_letter {
-            copy.push_str(template!("sql/dead_letter_job.sql").text());
+            dead_letter = template!("sql/dead_letter_job.sql").text();
             statement = statement
                 .bind_int("@attempts", i32::try_from(*attempts).unwrap_or(i32::MAX))
                 .bind("@cause", "nvarchar(32)", Argument::Text(cause))
                 .bind("@reason", "nvarchar(2000)", Argument::Value(reason.as_str().into()));
         } else if let Some(queue) = &self.history_of {
-            copy = template!("sql/record_if_kept.sql")
-                .fill(&[("record_finished", &record_finished("@lease", false))]);
+            let copy = record_finished("@lease", false);
+            record = Some(template!("sql/record_if_kept.sql").fill(&[("record_finished", &copy)]));
             statement = statement.bind("@job_queue", "nvarchar(300)", Argument::Value(queue.as_str().into()));
         }
         let sends = self.sends.as_ref().map(|sends| statement.call(sends, "sends"));
@@ -107,7 +109,10 @@ impl Completion {
             ])
         });
         let text = template!("sql/complete_job.sql").fill(&[
-            ("copy", &copy),
+            ("dead_letter", dead_letter),
+            ("uses_procedure", template!("sql/uses_procedure.sql").text()),
+            ("may_record", bit(record.is_some())),
+            ("record", &record.unwrap_or_default()),
             ("lease_is_lost", &LEASE_IS_LOST.to_string()),
             ("sends", &sends.unwrap_or_default()),
             ("end", &end.unwrap_or_default()),

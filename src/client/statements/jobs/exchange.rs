@@ -8,7 +8,7 @@ use super::super::receiving::{HEADER_COLUMNS, RECEIVED_TABLE};
 use super::super::template::template;
 use super::super::{Argument, Statement, packed};
 use super::control::record_finished;
-use super::{HOLDER, JobSchema, LeaseKey, insert_leased, last_types, millis, waits_for_conversation};
+use super::{HOLDER, JobSchema, LeaseKey, bit, insert_leased, last_types, millis, waits_for_conversation};
 use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName, SqlValue};
 
 /// A job that has lost this many leases may be killing its process.
@@ -124,8 +124,14 @@ pub(crate) fn exchange(
         Some(Claim::Jobs { groups, .. }) => (take_jobs(queue, rows, groups.is_some()), report_jobs(rows)),
     };
     let settings = read_settings(rows, take.is_some());
-    let parts =
-        [("settings", &*settings), ("changes", &change_leases(rows)), ("take", &claim), ("report", &report)];
+    let uses_procedure = if take.is_some() { "0" } else { template!("sql/uses_procedure.sql").text() };
+    let parts = [
+        ("uses_procedure", uses_procedure),
+        ("settings", &settings),
+        ("changes", &change_leases(rows)),
+        ("take", &claim),
+        ("report", &report),
+    ];
     let statement = Statement::new(template!("sql/exchange.sql").fill(&parts))
         .bind_queue(queue)
         .bind_millis("@span", span)
@@ -198,12 +204,12 @@ fn pack(changes: &[(LeaseKey, Change)]) -> Vec<u8> {
 /// A take needs the limits, and any other request only needs to know whether the queue keeps a history.
 fn read_settings(rows: Rows, is_take: bool) -> String {
     let read = template!("sql/read_settings.sql").text();
-    match is_take {
-        true if rows.has(JobSchema::Settings) => {
-            format!("{read} {}", template!("sql/lock_limits.sql").text())
-        }
-        false if rows.has(JobSchema::History) => read.to_owned(),
-        _ => String::new(),
+    if is_take && rows.has(JobSchema::Settings) {
+        format!("{read}\n{}", template!("sql/lock_limits.sql").text())
+    } else if rows.has(JobSchema::History) {
+        read.to_owned()
+    } else {
+        String::new()
     }
 }
 
@@ -227,6 +233,8 @@ fn change_leases(rows: Rows) -> String {
         delete_row.to_owned()
     };
     template!("sql/change_leases.sql").fill(&[
+        ("may_record", bit(rows.has(JobSchema::History))),
+        ("is_job", bit(rows != Rows::Items)),
         ("delete", &delete),
         ("when_renewed", renewed),
         ("when_released", &released),

@@ -61,6 +61,10 @@ impl Statement<'_> {
     }
 }
 
+fn bit(is_set: bool) -> &'static str {
+    if is_set { "1" } else { "0" }
+}
+
 fn millis(span: Duration) -> i32 {
     i32::try_from(span.as_millis()).unwrap_or(i32::MAX)
 }

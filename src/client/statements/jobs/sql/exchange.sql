@@ -7,6 +7,8 @@
 SET NOCOUNT ON;
 DECLARE @now datetime2(3) = SYSUTCDATETIME(), @position int = 0, @got int, @missed varbinary(max) = 0x;
 DECLARE @until datetime2(3) = DATEADD(millisecond, @span, @now);
+-- uses_procedure.sql, or 0 in a take, which waits for the queue anyway
+DECLARE @uses_procedure int = $(uses_procedure);
 
 BEGIN TRANSACTION;
 SAVE TRANSACTION ssb_before_changes;
