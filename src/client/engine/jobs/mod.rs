@@ -17,6 +17,8 @@
 
 mod answer;
 mod board;
+#[cfg(test)]
+mod board_model;
 mod commit;
 mod dispatcher;
 mod exchanges;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::super::failure::{Decision, Facts, FailedAttempt, Place, Tries};
 use super::super::settings::EngineSettings;
 use super::board::LeasedRow;
+use super::board_model::row;
 use super::retries;
-use crate::client::values::{Body, Message, MessageKind};
 
 /// The first four delays without jitter, each with `*` if it follows no counted attempt, and then the end.
 pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) -> String {
@@ -55,34 +55,5 @@ fn in_order(
         place: if is_item { Place::Item } else { Place::Queue },
         has_tables: true,
         ..Facts::default()
-    }
-}
-
-fn row() -> LeasedRow {
-    let id = uuid::Uuid::nil();
-    let name = || "DEFAULT".to_owned();
-    let message = Message {
-        kind: MessageKind::User,
-        conversation: id.into(),
-        group: id.into(),
-        sequence_number: 0,
-        service: name(),
-        contract: name(),
-        message_type: name(),
-        enqueued_at: None,
-        priority: 5,
-        body: Body::empty(),
-    };
-    LeasedRow {
-        key: (1, id),
-        message,
-        attempts: 0,
-        last_reason: None,
-        lost_leases: 0,
-        postponements: Default::default(),
-        stored_for: Duration::ZERO,
-        failing_for: Duration::ZERO,
-        waits: false,
-        bytes: 0,
     }
 }
