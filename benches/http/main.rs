@@ -2,8 +2,10 @@
 //! requests for each message, and the activator's memory. `cargo bench --bench http`.
 //!
 //! The emulator and the endpoint run in this process, and the activator in its own. The exit code is 1 if a target
-//! is missed.
+//! is missed. With `-- idle`, it measures the cost of an idle activator instead.
 #![allow(clippy::print_stdout, reason = "printing the numbers is what this program is for")]
+
+mod idle;
 
 use std::process::{ExitCode, Stdio};
 use std::sync::atomic::Ordering;
@@ -43,6 +45,9 @@ fn body() -> String {
 
 #[tokio::main]
 async fn main() -> Result<ExitCode> {
+    if std::env::args().any(|argument| argument == "idle") {
+        return idle::run().await;
+    }
     let (arrived, mut arrivals) = unbounded_channel();
     let url = start_endpoint(arrived.clone()).await?;
     println!("posting {MESSAGES} bodies with a bare client");
@@ -152,6 +157,10 @@ fn start_activator(emulator: &Emulator, url: &str, folder: &TempDir) -> Result<C
         emulator.connection_string("msdb"),
         "A".repeat(32)
     );
+    run_activator(&text, folder)
+}
+
+fn run_activator(text: &str, folder: &TempDir) -> Result<Child> {
     std::fs::write(folder.path().join("activator.toml"), text)?;
     let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
     command.args(["activator", "run", "--config", "activator.toml"]).current_dir(folder.path());
