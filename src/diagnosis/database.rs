@@ -104,7 +104,14 @@ pub(super) fn read_only(facts: &Facts<'_>, found: &mut Sightings) {
             facts.database(),
             "the database is read-only, so no message can be sent, received or delivered",
             "sys.databases.is_read_only = 1",
-            format!("ALTER DATABASE {} SET READ_WRITE;", quote(&facts.here.name)),
+            // Otherwise it would wait for as long as any consumer is connected.
+            fix::with_note(
+                &format!(
+                    "ALTER DATABASE {} SET READ_WRITE WITH ROLLBACK IMMEDIATE;",
+                    quote(&facts.here.name)
+                ),
+                "this ends every other session in it",
+            ),
         );
     }
 }
