@@ -41,3 +41,10 @@ pub(crate) fn record(text: &str) {
         tracing::debug!(%error, "a statement was not recorded");
     }
 }
+
+/// Records that a procedure or trigger runs, as a comment, which a parser accepts.
+pub(crate) fn record_call(name: &str) {
+    if RECORDING.is_some() {
+        record(&format!("-- runs {name:?}"));
+    }
+}

@@ -73,7 +73,7 @@ fn row(object: &Object, (id, kind, description): (i32, u8, &str), key: Option<&K
         bit(key.is_some_and(|key| key.constraint && !key.primary)),
         Value::TinyInt(0),
         bit(false),
-        bit(false),
+        bit(key.is_some_and(|key| key.options.disabled)),
         bit(false),
         bit(true),
         bit(!no_page_locks),

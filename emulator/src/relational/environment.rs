@@ -15,6 +15,7 @@ use crate::relational::errors;
 use crate::relational::tables::variable::TableVariable;
 use crate::relational::xml::Documents;
 use crate::tsql::ast::cursor::CursorName;
+use crate::tsql::ast::query::TableHint;
 use crate::tsql::ast::{Expr, Ident};
 use crate::value::{NamedCollation, SqlType, Timestamp, Value};
 
@@ -210,6 +211,8 @@ pub(crate) struct Context<'c, 't> {
     pub(crate) sequences_bound: usize,
     /// The tables that have been bound, if a caller asked to collect them.
     pub(crate) tables_bound: Option<Vec<TableKey>>,
+    /// The hints on the views whose queries are being bound.
+    pub(crate) view_hints: Vec<TableHint>,
     /// Whether the query of an EXISTS is being bound, whose select list is not read.
     pub(crate) in_exists: bool,
     /// The collation of the current database.
@@ -232,6 +235,7 @@ impl<'c, 't> Context<'c, 't> {
             drawn_by_row: VecDeque::new(),
             sequences_bound: 0,
             tables_bound: None,
+            view_hints: Vec::new(),
             in_exists: false,
             collation,
             name_case,

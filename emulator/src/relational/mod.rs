@@ -53,7 +53,7 @@ pub(crate) use dml::{
     delete, insert, insert_returned, merge, sent_table, store_received, update,
 };
 pub(crate) use environment::{ContextValue, CursorPlace, Environment, SessionContext, SessionFacts};
-pub(crate) use errors::{negative_row_count, table_type_clash};
+pub(crate) use errors::{is_about_indexes, negative_row_count, table_type_clash};
 pub(crate) use expression::{constant, has_aggregate, plain_condition, plain_sum, plain_value};
 pub(crate) use functions::{ApplicationLock, cut, format_message};
 

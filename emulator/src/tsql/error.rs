@@ -181,6 +181,21 @@ impl ParseError {
         ParseError::new(321, 1, line, message)
     }
 
+    /// 1047, 10746, 10747: two table hints that exclude each other. Only 1047 has SQL Server's text.
+    pub(crate) fn conflicting_hints(number: i32, kind: &str, line: u32) -> ParseError {
+        ParseError::new(number, 1, line, format!("Conflicting {kind} hints specified."))
+    }
+
+    /// 1065, 1069, 4102, 10724, 10745: a hint that a statement's target cannot have. The text is our own.
+    pub(crate) fn hint_on_target(number: i32, hint: &str, line: u32) -> ParseError {
+        ParseError::new(
+            number,
+            1,
+            line,
+            format!("The {hint} hint is not allowed on the target of this statement."),
+        )
+    }
+
     /// 1034: a trigger lists the same action twice.
     pub(crate) fn trigger_action_twice(action: &str, line: u32) -> ParseError {
         let message = format!(

@@ -183,16 +183,21 @@ catalogue! {
     DATE_PARTS_INVALID = 289, Statement, FixCall, "the parts make no date";
     ACTION_PERMISSION_DENIED = 297, PermissionDenied, FixGrant, "no permission for this action";
     SERVER_PERMISSION_DENIED = 300, PermissionDenied, FixGrant, "server permission denied";
+    HINTED_INDEX_MISSING = 308, Statement, FixSetup, "a hint names an index that does not exist";
     ESCAPE_INVALID = 310, Statement, FixCall, "the ESCAPE of LIKE is not one character";
     LARGE_COLUMN_IN_TRIGGER = 311, Statement, FixCall, "an AFTER trigger cannot read text, ntext or image columns";
     FUNCTION_ARGUMENTS_MISSING = 313, Statement, FixCall, "a function gets too few arguments";
+    HINTED_INDEX_DISABLED = 315, Statement, FixSetup, "a hint names an index that is disabled";
     NODES_WITHOUT_COLUMN = 318, Statement, FixCall, "the rows of nodes() need a name for their column";
     OUTPUT_INTO_TABLE_WITH_TRIGGERS = 331, Statement, FixCall, "OUTPUT INTO names a table with triggers";
+    OUTPUT_INTO_FOREIGN_KEY = 332, Statement, FixCall, "OUTPUT INTO names a table of a foreign key";
+    OUTPUT_INTO_CHECK = 333, Statement, FixCall, "OUTPUT INTO names a table with a CHECK constraint";
     OUTPUT_OF_TABLE_WITH_TRIGGERS = 334, Statement, FixCall,
         "a change of a table with triggers needs OUTPUT INTO";
     READONLY_UNEXPECTED = 346, Statement, FixCall, "only a table-valued parameter is READONLY";
     TABLE_TYPE_UNEXPECTED = 350, Statement, FixCall, "a column cannot be of a table type";
     READONLY_MISSING = 352, Statement, FixCall, "a table-valued parameter must be READONLY";
+    SEEK_COLUMN_INVALID = 362, Statement, FixCall, "FORCESEEK names a column that is not next in its index";
     TYPES_INCOMPATIBLE = 402, Statement, FixCall, "two types are incompatible in an operator";
     ORDER_BY_CONSTANT = 408, Statement, FixCall, "ORDER BY names a constant";
     QUEUE_NOT_WRITTEN = 416, Statement, FixCall, "a queue is changed by SEND and RECEIVE only";
@@ -389,6 +394,7 @@ catalogue! {
     TILE_COUNT_INVALID = 4116, Statement, FixCall, "NTILE needs a positive whole number";
     FUNCTION_OR_COLUMN_UNKNOWN = 4121, Statement, FixCall, "a qualified function is unknown";
     COALESCE_WITHOUT_TYPE = 4127, Statement, FixCall, "an argument of COALESCE must be other than NULL";
+    HINT_CONFLICTS_WITH_VIEW = 4138, Statement, FixCall, "a locking hint on a view conflicts with one inside it";
     NULLIF_WITHOUT_TYPE = 4151, Statement, FixCall, "the first argument of NULLIF must be other than NULL";
     FRAME_REVERSED = 4193, Statement, FixCall, "a window frame ends before it begins";
     FRAME_RANGE_NUMBER = 4194, Statement, FixCall, "RANGE takes no number of rows";
@@ -602,6 +608,7 @@ catalogue! {
         "the remote message type is not in the local contract";
     BODY_ENCODING_INVALID = 8499, MessageRefused, FixCall,
         "the encoding of the body does not fit its message type";
+    NO_PLAN_FOR_HINTS = 8622, Statement, FixSetup, "no plan satisfies the hints; an index may be missing or disabled";
     QUERY_TOO_COMPLEX = 8623, Statement, FixCall, "the query is too large or too complex to compile";
     MEMORY_GRANT_TIMEOUT = 8645, Transient, Retry, "no memory for the query in time";
     LOW_MEMORY = 8651, Transient, Retry, "not enough memory for the query";

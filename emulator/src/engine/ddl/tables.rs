@@ -7,6 +7,7 @@ use crate::engine::errors;
 use crate::engine::instance::core::Core;
 use crate::engine::instance::locks::{LockDuration, LockMode};
 use crate::engine::instance::tx::{Op, Tx};
+use crate::engine::security::permission_rule::can_see;
 use crate::engine::state::definitions::{Object, ObjectKind, Permission, Securable, TableColumn, TableDef};
 use crate::engine::state::ids::{DatabaseId, ObjectId, ObjectKey, SessionId, TableKey};
 use crate::engine::state::{Row, TableData};
@@ -215,6 +216,14 @@ impl Tx<'_> {
             return Ok(());
         }
         self.require(permission, Securable::Object(table.database, table.object))
+    }
+
+    /// An object, if the principal may see its metadata. Ownership chains do not apply to metadata (documented).
+    pub(crate) fn visible_object(&self, key: ObjectKey) -> Option<&Arc<Object>> {
+        let object = self.state().object(key)?;
+        let is_visible = (key.database == TEMPDB && self.is_own_temporary(key))
+            || can_see(self.state(), self.principal(), Securable::Object(key.database, key.object));
+        is_visible.then_some(object)
     }
 
     /// Name of a table for messages: `schema.table`.

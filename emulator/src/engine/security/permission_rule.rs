@@ -38,14 +38,22 @@ pub(in crate::engine) fn has_permission(
             let wanted = implied_by(state, permission, securable);
             let grants = Grants { state, identities: &identities };
             !grants.any(&denied_by(permission, &wanted), true)
-                && (grants.any(&wanted, false) || fixed_role_allows(&identities, permission, securable))
+                && (grants.any(&wanted, false)
+                    || fixed_role_allows(&identities, permission, securable)
+                    || (permission == Permission::ViewDefinition
+                        && has_server_permission(
+                            state,
+                            principal,
+                            Permission::ViewAnyDefinition,
+                            Securable::Server,
+                        )))
         }
     }
 }
 
 /// Whether the principal may see that the securable exists: it owns it or has some permission that covers it.
 pub fn can_see(state: &State, principal: &Principal, securable: Securable) -> bool {
-    const TELLING: [Permission; 10] = [
+    const TELLING: [Permission; 12] = [
         Permission::ViewDefinition,
         Permission::Alter,
         Permission::Receive,
@@ -56,6 +64,8 @@ pub fn can_see(state: &State, principal: &Principal, securable: Securable) -> bo
         Permission::Insert,
         Permission::Update,
         Permission::Delete,
+        Permission::TakeOwnership,
+        Permission::ViewChangeTracking,
     ];
     let tells = |on| TELLING.into_iter().any(|permission| has_permission(state, principal, permission, on));
     tells(securable) || table_of_trigger(state, securable).is_some_and(tells)

@@ -96,8 +96,8 @@ impl TableData {
     /// An empty table of that shape.
     pub fn new(def: &TableDef) -> TableData {
         let indexes = def.keys.iter().filter(|key| key.unique).map(|key| (key.clone(), HashMap::new()));
-        let unfiltered = def.keys.iter().filter(|key| key.options.filter.is_none());
-        let ordered = unfiltered.filter(|key| !key.unique || key.columns.len() > 1);
+        let complete = def.keys.iter().filter(|key| key.covers_all_rows());
+        let ordered = complete.filter(|key| !key.unique || key.columns.len() > 1);
         let ordered = ordered.map(|key| (key.clone(), BTreeSet::new())).collect();
         let simple_keys = def.keys.iter().filter(|key| key.unique && key.columns.len() == 1);
         let rising = simple_keys.map(|key| key.columns[0]).collect();

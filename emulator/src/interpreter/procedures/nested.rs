@@ -77,6 +77,7 @@ impl Execution<'_> {
         frame: &mut Frame,
         (principal, fixed): (Principal, bool),
     ) -> Result<Option<SqlError>, Stop> {
+        crate::recording::record_call(&frame.procedure);
         let session = self.state.id;
         let own = self.state.instance.look(|core| core.principal(session));
         if fixed {

@@ -136,7 +136,9 @@ pub(in crate::interpreter) fn compile_body(
     body: &mut Frame,
     name: &Ident,
 ) -> Result<Vec<SqlError>, Stop> {
-    let Findings { errors, unsupported } = execution.findings(body);
+    let Findings { mut errors, unsupported } = execution.findings(body);
+    // A module gets its plans when it first runs, so its indexes may be created later.
+    errors.retain(|error| !crate::relational::is_about_indexes(error.number));
     match errors.is_empty() {
         true => Ok(unsupported),
         false => Err(refuse_nested(errors, name.as_str())),

@@ -16,7 +16,7 @@ use crate::interpreter::run::execution::{Execution, Stop};
 use crate::interpreter::run::frame::Frame;
 use crate::interpreter::run::scope::Scope;
 use crate::interpreter::statements;
-use crate::relational::check_condition;
+use crate::relational::{check_condition, is_about_indexes};
 use crate::tsql::ast::StatementKind;
 use crate::tsql::ast::security::SecurityStatement;
 
@@ -137,7 +137,7 @@ fn look_through(program: &Program, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Fi
             let error = error.at_line(step.line);
             if error.is_unsupported() {
                 findings.unsupported.push(error);
-            } else if complete && is_found_early(error.number) {
+            } else if complete && (is_found_early(error.number) || is_about_indexes(error.number)) {
                 findings.errors.push(error);
             }
         }
@@ -190,8 +190,7 @@ fn is_found_early(number: i32) -> bool {
             | 258
             | 264
             | 271 | 272 | 311 | 318
-            | 331
-            | 334
+            | 331..=334
             | 402
             | 408
             | 460..=467
@@ -208,6 +207,7 @@ fn is_found_early(number: i32) -> bool {
             | 2715
             | 4104
             | 4127
+            | 4138
             | 4151
             | 5324
             | 6314 | 8101

@@ -109,6 +109,8 @@ fn reach_of(error: &SqlError) -> Reach {
         // Errors of compiling one statement when it first runs: missing objects and columns, bad types,
         // unknown variables.
         137 | 206 | 207 | 208 | 209 | 243 | 257 | 1087 | 2715 | 4104 | 4413 => Reach::Scope,
+        // Hints that no plan satisfies are found at the same time.
+        308 | 315 | 362 | 4138 | 8622 => Reach::Scope,
         // Conversions of values.
         241 | 242 | 244 | 245 | 248 | 295 | 8114 | 8169 => Reach::Batch,
         // Date parts that do not form a valid date, and overflow of an identity column.

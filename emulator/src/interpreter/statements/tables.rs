@@ -157,7 +157,7 @@ pub(super) async fn create_index(
     Ok(Done::PLAIN)
 }
 
-/// `ALTER INDEX name ON table SET (..)`
+/// `ALTER INDEX name ON table ..`
 pub(super) async fn alter_index(
     execution: &mut Execution<'_>,
     frame: &mut Frame,

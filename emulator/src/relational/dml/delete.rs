@@ -80,7 +80,7 @@ pub(crate) fn check_delete(statement: &Delete, env: &mut dyn Environment, tx: &m
         }
         found => found?,
     };
-    matching.bind_filter(&found.columns, &mut ctx)?;
+    matching.bind_filter(&found, &mut ctx)?;
     Outputs::bind(&statement.output, target(&found), &shown_columns(&found), &mut ctx)?.check(&ctx)
 }
 

@@ -53,9 +53,6 @@ fn follow_hints(target: &DmlTarget, shape: &Shape, ctx: &mut Context<'_, '_>) ->
     let (DmlTarget::Table { hints, .. }, RowStore::Table(key)) = (target, &shape.place) else {
         return Ok(());
     };
-    if hints.contains(&TableHint::NoLock) {
-        return Err(errors::no_lock_on_target().into());
-    }
     if hints.contains(&TableHint::NoWait) {
         ctx.tx.refuse_to_wait();
     }

@@ -10,7 +10,8 @@ use crate::relational::environment::Context;
 use crate::relational::expression::scope::{Frame, Qualifier, Scope, ScopeColumn};
 use crate::relational::expression::{Binder, Predicate, holds};
 use crate::relational::query::{
-    BoundSource, CommonTables, FromBinder, Source, Target, TargetMatch, TargetRows, rows_of, scan,
+    BoundSource, CommonTables, ForcedSeeks, FromBinder, Source, Target, TargetMatch, TargetRows, rows_of,
+    scan,
 };
 use crate::relational::{errors, trigger_columns};
 use crate::tsql::ast::dml::{DmlFilter, DmlTarget};
@@ -42,13 +43,21 @@ pub(super) struct Found {
     /// The columns of the rows.
     pub(super) columns: Vec<ScopeColumn>,
     source: BoundSource,
+    /// The forced seeks that WHERE must allow.
+    seeks: ForcedSeeks,
 }
 
 impl Found {
     /// A copy to bind expressions over.
     pub(super) fn without_source(&self) -> Found {
         let source = BoundSource { source: Source::Nothing, columns: Vec::new() };
-        Found { shape: self.shape.clone(), rows: self.rows.clone(), columns: self.columns.clone(), source }
+        Found {
+            shape: self.shape.clone(),
+            rows: self.rows.clone(),
+            columns: self.columns.clone(),
+            source,
+            seeks: ForcedSeeks::default(),
+        }
     }
 
     /// Splits the sources of a statement that has exactly two, with the target first.
@@ -88,7 +97,7 @@ impl Matching<'_> {
             let all: Vec<TableSource> = own.iter().chain(self.from).cloned().collect();
             bound = self.bind_sources(&all, TargetMatch::Alias, ctx)?;
         }
-        let (source, rows) = bound;
+        let (source, rows, seeks) = bound;
         let rows = rows.ok_or_else(|| errors::not_updatable(&self.name()))?;
         let shape = match rows.table {
             Some(key) if rows.is_chained => Shape {
@@ -98,7 +107,7 @@ impl Matching<'_> {
             Some(key) => Shape::of_table(key, self.permission, ctx)?,
             None => Shape::of_variable(&self.variable(), ctx)?,
         };
-        Ok(Found { shape, rows, columns: source.columns.clone(), source })
+        Ok(Found { shape, rows, columns: source.columns.clone(), source, seeks })
     }
 
     /// The rows that match, each target row once.
@@ -106,8 +115,8 @@ impl Matching<'_> {
     /// # Errors
     /// Errors from the condition. Blocks on locked rows.
     pub(super) fn rows(&self, found: Found, ctx: &mut Context<'_, '_>) -> Op<(Found, Vec<Vec<Value>>)> {
-        let Found { shape, rows: target, columns, source } = found;
-        let filter = self.bind_filter(&columns, ctx)?;
+        let filter = self.bind_filter(&found, ctx)?;
+        let Found { shape, rows: target, columns, source, seeks } = found;
         let mut source = BoundSource { source: source.source, columns: Vec::new() };
         lock_for_change(&mut source.source);
         let early = match self.top {
@@ -129,7 +138,7 @@ impl Matching<'_> {
         if let Some(limit) = limit(self.top, kept.len(), ctx)? {
             kept.truncate(limit);
         }
-        Ok((Found { shape, rows: target, columns, source }, kept))
+        Ok((Found { shape, rows: target, columns, source, seeks }, kept))
     }
 
     /// Returns the current row of the cursor in WHERE CURRENT OF.
@@ -165,12 +174,18 @@ impl Matching<'_> {
     /// Binds WHERE over the columns of the statement's rows.
     ///
     /// # Errors
-    /// Errors from conditions.
-    pub(super) fn bind_filter(
-        &self,
-        columns: &[ScopeColumn],
-        ctx: &mut Context<'_, '_>,
-    ) -> Op<Option<Predicate>> {
+    /// Errors from conditions; 8622 if the condition does not allow a forced seek.
+    pub(super) fn bind_filter(&self, found: &Found, ctx: &mut Context<'_, '_>) -> Op<Option<Predicate>> {
+        let filter = self.bind_condition(&found.columns, ctx)?;
+        let mut seeks = found.seeks.clone();
+        if let Some(filter) = &filter {
+            seeks.allow_by(filter, 0);
+        }
+        seeks.finish()?;
+        Ok(filter)
+    }
+
+    fn bind_condition(&self, columns: &[ScopeColumn], ctx: &mut Context<'_, '_>) -> Op<Option<Predicate>> {
         let scope = Scope::new(columns, None);
         match self.filter {
             None => Ok(None),
@@ -190,7 +205,7 @@ impl Matching<'_> {
         if !ctx.env.may_come_later() {
             return Err(missing);
         }
-        self.bind_filter(&[ScopeColumn::any(Qualifier::default())], ctx).map(drop)
+        self.bind_condition(&[ScopeColumn::any(Qualifier::default())], ctx).map(drop)
     }
 
     fn bind_sources(
@@ -198,11 +213,11 @@ impl Matching<'_> {
         sources: &[TableSource],
         by: TargetMatch,
         ctx: &mut Context<'_, '_>,
-    ) -> Op<(BoundSource, Option<TargetRows>)> {
+    ) -> Op<(BoundSource, Option<TargetRows>, ForcedSeeks)> {
         let target = Some(Target { name: self.target, by, permission: Some(self.permission), found: None });
         let mut binder = FromBinder::new(None, self.ctes, ctx, target);
         let bound = binder.from(sources)?;
-        Ok((bound, binder.target.and_then(|target| target.found)))
+        Ok((bound, binder.target.and_then(|target| target.found), binder.seeks))
     }
 
     fn own_source(&self) -> TableSource {

@@ -4,10 +4,12 @@ use super::DmlOutcome;
 use super::insert::store;
 use super::insert_columns::Columns;
 use super::new_row::RowMaker;
-use super::shape::Shape;
-use super::triggers::{check_output, check_output_target};
+use super::shape::{RowStore, Shape};
+use super::triggers::check_output;
 use crate::engine::{Op, Permission, RowAction, RowFailure};
+use crate::error::SqlError;
 use crate::relational::environment::Context;
+use crate::relational::errors;
 use crate::relational::expression::scope::{Frame, Scope, ScopeColumn};
 use crate::relational::query::{CommonTables, Projection};
 use crate::tsql::ast::dml::OutputClause;
@@ -102,6 +104,24 @@ impl<'s> Outputs<'s> {
             }
         }
         Ok(outcome)
+    }
+}
+
+/// Rejects OUTPUT INTO a table with an enabled trigger (331), foreign key (332) or CHECK constraint (333).
+fn check_output_target(shape: &Shape, ctx: &Context<'_, '_>) -> Result<(), SqlError> {
+    if let RowStore::Table(table) = shape.place {
+        if RowAction::ALL.iter().any(|action| ctx.tx.has_triggers(table, *action)) {
+            return Err(errors::output_into_triggers(&shape.name));
+        }
+        let incoming = ctx.tx.references_to(table);
+        let outgoing = ctx.tx.table_def(table).into_iter().flat_map(|def| &def.foreign_keys);
+        if let Some(key) = outgoing.chain(incoming.iter().map(|(_, key)| key)).find(|key| !key.disabled) {
+            return Err(errors::output_into_foreign_key(&shape.name, &key.name));
+        }
+    }
+    match shape.checks.first() {
+        Some(check) => Err(errors::output_into_check(&shape.name, &check.name)),
+        None => Ok(()),
     }
 }
 

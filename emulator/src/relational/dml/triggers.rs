@@ -3,7 +3,7 @@
 //! A statement looks up its target's triggers once. If there are none, it keeps no rows for them.
 
 use super::shape::{RowStore, Shape};
-use crate::engine::{FiredTriggers, ObjectKey, RowAction, TableColumn, TableKey};
+use crate::engine::{FiredTriggers, ObjectKey, RowAction, TableColumn};
 use crate::error::SqlError;
 use crate::relational::environment::Context;
 use crate::relational::errors;
@@ -127,16 +127,4 @@ pub(super) fn check_output(
         return Err(errors::output_beside_triggers(&shape.name));
     }
     Ok(())
-}
-
-/// Rejects OUTPUT INTO a table that has triggers of any kind.
-///
-/// # Errors
-/// 331
-pub(super) fn check_output_target(shape: &Shape, ctx: &Context<'_, '_>) -> Result<(), SqlError> {
-    let has_any = |key: TableKey| RowAction::ALL.iter().any(|action| ctx.tx.has_triggers(key, *action));
-    match &shape.place {
-        RowStore::Table(key) if has_any(*key) => Err(errors::output_into_triggers(&shape.name)),
-        _ => Ok(()),
-    }
 }

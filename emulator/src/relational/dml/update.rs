@@ -91,7 +91,7 @@ pub(crate) fn check_update(statement: &Update, env: &mut dyn Environment, tx: &m
         found => found?,
     };
     bind_sets(&statement.assignments, &found, matching.ctes, &mut ctx)?;
-    matching.bind_filter(&found.columns, &mut ctx)?;
+    matching.bind_filter(&found, &mut ctx)?;
     Outputs::bind(&statement.output, target(&found), &shown_columns(&found), &mut ctx)?.check(&ctx)
 }
 

@@ -210,7 +210,18 @@ pub(crate) fn merge_action_twice(action: &str) -> SqlError {
     SqlError::with_severity(10714, 15, text)
 }
 
-/// 1065: NOLOCK on the table that a statement changes.
-pub(crate) fn no_lock_on_target() -> SqlError {
-    SqlError::with_severity(1065, 15, "NOLOCK and READUNCOMMITTED are not allowed on the target of a change")
+/// 332
+pub(crate) fn output_into_foreign_key(table: &str, key: &str) -> SqlError {
+    SqlError::new(
+        332,
+        format!("the table '{table}' is part of the foreign key '{key}', so OUTPUT cannot go INTO it"),
+    )
+}
+
+/// 333
+pub(crate) fn output_into_check(table: &str, check: &str) -> SqlError {
+    SqlError::new(
+        333,
+        format!("the table '{table}' has the CHECK constraint '{check}', so OUTPUT cannot go INTO it"),
+    )
 }

@@ -6,6 +6,7 @@
 mod change_tracking;
 mod changes;
 mod functions;
+mod hints;
 mod json;
 mod messages;
 mod names;
@@ -21,6 +22,7 @@ mod xml;
 pub(crate) use change_tracking::*;
 pub(crate) use changes::*;
 pub(crate) use functions::*;
+pub(crate) use hints::*;
 pub(crate) use json::*;
 pub(crate) use messages::*;
 pub(crate) use names::*;

@@ -238,7 +238,10 @@ fn fit(bound: Bound, parameter: Parameter, index: usize, function: &str) -> Resu
         },
         Parameter::Unicode => SqlType::NVarChar(Length::Max),
         Parameter::Int => SqlType::Int,
-        Parameter::BigInt => SqlType::BigInt,
+        Parameter::Count if ty.is_text() => {
+            return Err(errors::invalid_argument_type(type_name(ty), index + 1, function));
+        }
+        Parameter::Count => SqlType::BigInt,
         Parameter::Float => SqlType::Float,
         Parameter::Number if is_number(ty) => return Ok(bound),
         Parameter::Number => SqlType::Float,

@@ -23,7 +23,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     of_session("SYSDATETIME", &[], |_| SqlType::DateTime2(7), precise_local_now),
     of_session("SYSUTCDATETIME", &[], |_| SqlType::DateTime2(7), precise_now),
     of_session("SYSDATETIMEOFFSET", &[], |_| SqlType::DateTimeOffset(7), now_with_offset),
-    pure("DATEADD", &[Parameter::DatePart, Parameter::BigInt, Parameter::Moment], third, date_add),
+    pure("DATEADD", &[Parameter::DatePart, Parameter::Count, Parameter::Moment], third, date_add),
     pure("DATEDIFF", PART_AND_MOMENTS, int, date_diff),
     pure("DATEDIFF_BIG", PART_AND_MOMENTS, bigint, date_diff),
     pure_session("DATEPART", &[Parameter::DatePart, Parameter::Moment], int, date_part),

@@ -18,7 +18,7 @@ pub(super) const FUNCTIONS: &[Function] = &[of_session(
 .requiring(3)];
 
 fn index_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
-    let object = ctx.tx.state().object(ObjectKey::new(ctx.tx.database(), ObjectId(call.int(0))));
+    let object = ctx.tx.visible_object(ObjectKey::new(ctx.tx.database(), ObjectId(call.int(0))));
     let Some(ObjectKind::Table(table)) = object.map(|object| &object.kind) else { return Ok(Value::Null) };
     let wanted = call.string(1);
     let found = table.numbered_keys().find(|(_, key)| same_name(&key.name, &wanted));
@@ -33,10 +33,10 @@ fn property(name: &str, id: i32, key: &KeyDef) -> Option<i32> {
         "indexid" => id,
         "isunique" => i32::from(key.unique),
         "isclustered" => i32::from(key.options.clustered),
+        "isdisabled" => i32::from(key.options.disabled),
         "indexfillfactor"
         | "isautostatistics"
         | "iscolumnstore"
-        | "isdisabled"
         | "isfulltextkey"
         | "ishypothetical"
         | "isoptimizedforsequentialkey"

@@ -93,10 +93,10 @@ fn database_name(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     Ok(text_or_null(ctx.tx.state().database(id).map(|database| &*database.def.name)))
 }
 
-/// An object by the text of its name; `None` for names that do not resolve.
+/// An object by the text of its name; `None` for names that do not resolve, and for objects that the caller cannot see.
 fn find_object(ctx: &Context<'_, '_>, name: &str) -> Option<(ObjectKey, Arc<Object>)> {
     let name = object_name_of(name)?;
-    ctx.tx.find_object(&name).ok().flatten()
+    ctx.tx.find_object(&name).ok().flatten().filter(|(key, _)| ctx.tx.visible_object(*key).is_some())
 }
 
 fn object_name_of(name: &str) -> Option<ObjectName> {
@@ -156,7 +156,7 @@ fn object_by_id<'c>(call: &Call<'_>, ctx: &'c Context<'_, '_>) -> Option<(Databa
         Some(Value::Int(database)) => DatabaseId(*database),
         Some(_) => return None,
     };
-    if let Some(object) = ctx.tx.state().object(ObjectKey::new(database, ObjectId(*id))) {
+    if let Some(object) = ctx.tx.visible_object(ObjectKey::new(database, ObjectId(*id))) {
         return Some((database, object.schema, &object.name));
     }
     let found =
@@ -242,7 +242,7 @@ fn last_identity(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
 
 fn column_name(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let (table, column) = (call.int(0), call.int(1));
-    let object = ctx.tx.state().object(ObjectKey::new(ctx.tx.database(), ObjectId(table)));
+    let object = ctx.tx.visible_object(ObjectKey::new(ctx.tx.database(), ObjectId(table)));
     let columns =
         object.and_then(|object| table_of(object)).map(|table| table.columns.as_slice()).unwrap_or_default();
     let column = columns.iter().find(|known| i32::from(known.id) == column);
@@ -260,7 +260,7 @@ fn column_length(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
 }
 
 fn column_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
-    let object = ctx.tx.state().object(ObjectKey::new(ctx.tx.database(), ObjectId(call.int(0))));
+    let object = ctx.tx.visible_object(ObjectKey::new(ctx.tx.database(), ObjectId(call.int(0))));
     let Some(table) = object.and_then(|object| table_of(object)) else { return Ok(Value::Null) };
     let Some(index) = table.column_index(&call.string(1)) else { return Ok(Value::Null) };
     let column = &table.columns[index];
@@ -346,7 +346,7 @@ fn securable(ctx: &Context<'_, '_>, name: Option<&str>, class: Option<&str>) -> 
             Some(name) => Securable::Database(ctx.tx.state().database_by_name(name)?.def.id),
         },
         "OBJECT" => {
-            let (key, _) = find_object(ctx, name?)?;
+            let (key, _) = ctx.tx.find_object(&object_name_of(name?)?).ok()??;
             Securable::Object(key.database, key.object)
         }
         "SCHEMA" => Securable::Schema(id, database.schemas.find(&FoldedName::new(single?))?.id),

@@ -75,8 +75,8 @@ pub(crate) enum Parameter {
     Unicode,
     /// `int`
     Int,
-    /// `bigint`
-    BigInt,
+    /// `bigint`, but not converted from text.
+    Count,
     /// `float`
     Float,
     /// Any number; other types become `float`.

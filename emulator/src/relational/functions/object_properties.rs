@@ -22,7 +22,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 
 fn object_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let (database, id, name) = (ctx.tx.database(), call.int(0), call.string(1).to_lowercase());
-    let answer = match ctx.tx.state().object(ObjectKey::new(database, ObjectId(id))) {
+    let answer = match ctx.tx.visible_object(ObjectKey::new(database, ObjectId(id))) {
         Some(object) => {
             of_place(&name, object, ctx.tx).or_else(|| of_object(&name, object, ctx.tx).map(i32::from))
         }
@@ -40,7 +40,7 @@ fn object_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
 /// OBJECTPROPERTYEX: the properties of OBJECTPROPERTY, plus a few that are not `int` values.
 fn extended_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let key = ObjectKey::new(ctx.tx.database(), ObjectId(call.int(0)));
-    let object = ctx.tx.state().object(key);
+    let object = ctx.tx.visible_object(key);
     Ok(match (call.string(1).to_lowercase().as_str(), object) {
         ("basetype", Some(object)) => Value::varchar(&format!("{:<2}", object.kind.type_code())),
         ("cardinality", Some(_)) => {

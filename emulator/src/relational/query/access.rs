@@ -157,7 +157,7 @@ impl<'t, 'r> Seek<'t, 'r> {
             let fits = |it: &&Restriction<'_>| it.fits_index(&table.columns[*column]);
             restrictions.iter().filter(|it| it.column == *column).find(fits).copied()
         };
-        let keys = table.keys.iter().filter(|key| key.options.filter.is_none());
+        let keys = table.keys.iter().filter(|key| key.covers_all_rows());
         let seeks = keys.map(|key| {
             let prefix: Vec<_> = key.columns.iter().map_while(on_column).collect();
             let limits_next = |it: &&Restriction<'_>| {

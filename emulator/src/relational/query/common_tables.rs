@@ -23,6 +23,8 @@ pub(crate) struct CommonTables<'q> {
     max_recursion: u32,
     /// The view whose query is being bound.
     view: Option<InView>,
+    /// Whether the query of a derived table is being bound.
+    is_derived: bool,
 }
 
 /// The view that encloses a query.
@@ -50,6 +52,7 @@ impl<'q> CommonTables<'q> {
         recursion: None,
         max_recursion: MAX_RECURSION,
         view: None,
+        is_derived: false,
     };
 
     /// All CTEs of a WITH clause.
@@ -87,6 +90,16 @@ impl<'q> CommonTables<'q> {
     /// Returns the scope for a subquery, where recursive references are not allowed.
     pub(super) fn in_subquery(self) -> CommonTables<'q> {
         CommonTables { recursion: None, ..self }
+    }
+
+    /// Returns the scope for the query of a derived table, or of a view or function that stands for one.
+    pub(crate) fn in_derived_table(self) -> CommonTables<'q> {
+        CommonTables { is_derived: true, ..self }
+    }
+
+    /// Whether another query reads the one that is being bound, as a derived table, a CTE or a view.
+    pub(super) fn is_in_source(&self) -> bool {
+        self.is_derived || self.current.is_some() || self.view.is_some()
     }
 
     /// Returns the CTE whose recursive part is being bound, if `name` refers to it.

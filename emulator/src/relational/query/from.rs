@@ -5,7 +5,8 @@
 
 use super::access::equal_columns;
 use super::change_table::{Changes, TrackedTable};
-use super::hints::{read_options, table_lock};
+use super::forced_seeks::{ForcedSeeks, HintedTable};
+use super::hints::{check_view_hints, read_options, table_lock};
 use super::open_json::OpenJson;
 use super::pivot;
 use super::plan::bind_query;
@@ -49,6 +50,8 @@ pub(crate) struct FromBinder<'b, 'c, 't> {
     pub(crate) target: Option<Target<'b>>,
     /// How many levels up anything in FROM refers to an enclosing query.
     pub(crate) reach: usize,
+    /// The seeks that hints force, and that no join condition allows.
+    pub(crate) seeks: ForcedSeeks,
     /// The exposed names of the sources bound so far.
     names: Vec<Qualifier>,
 }
@@ -61,7 +64,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         ctx: &'b mut Context<'c, 't>,
         target: Option<Target<'b>>,
     ) -> FromBinder<'b, 'c, 't> {
-        FromBinder { parent, ctes, ctx, target, reach: 0, names: Vec::new() }
+        FromBinder { parent, ctes, ctx, target, reach: 0, seeks: ForcedSeeks::default(), names: Vec::new() }
     }
 
     /// Binds the comma-separated sources of FROM.
@@ -100,7 +103,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
             TableSource::Variable { name, alias } => self.variable(name.as_str(), alias.as_ref(), offset),
             TableSource::Derived { query, alias } => {
                 let before = self.ctx.sequences_bound;
-                let plan = bind_query(query, self.parent, self.ctes, self.ctx)?;
+                let plan = bind_query(query, self.parent, self.ctes.in_derived_table(), self.ctx)?;
                 self.ctx.no_sequence_since(before, errors::sequence_in_subquery)?;
                 self.reach = self.reach.max(plan.reach);
                 derived(plan, alias)
@@ -156,6 +159,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         {
             return self.common_table(table, inside, &qualifier, is_target.then_some(offset));
         }
+        check_view_hints(&self.ctx.view_hints, hints, own_name)?;
         let engine_name = engine_name(name)?;
         self.ctx.env.note_table();
         if let Some(view) = catalog::find(engine_name.schema.as_deref(), &engine_name.name) {
@@ -181,6 +185,8 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         let options = read_options(self.ctx.tx, key.database, hints)?;
         match &object.kind {
             ObjectKind::Table(table) => {
+                let hinted = HintedTable { name: own_name, def: table, case: self.ctx.name_case, offset };
+                self.seeks.add(&hinted, hints)?;
                 let (columns, width) = (of_table(&qualifier, &table.columns), table.columns.len());
                 if is_target {
                     self.found(TargetRows {
@@ -205,7 +211,11 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
                 Ok(BoundSource { source: Source::Queue { key, hint: options.hint }, columns })
             }
             ObjectKind::Procedure(module) if module.kind == ModuleKind::View => {
-                self.view(key, module, &qualifier, is_target.then_some(offset))
+                let enclosing = self.ctx.view_hints.len();
+                self.ctx.view_hints.extend_from_slice(hints);
+                let bound = self.view(key, module, &qualifier, is_target.then_some(offset));
+                self.ctx.view_hints.truncate(enclosing);
+                bound
             }
             ObjectKind::Procedure(_)
             | ObjectKind::Trigger(_)
@@ -228,6 +238,10 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
             self.ctx.tx.state().database(database).map(|it| it.def.name_collation()).unwrap_or_default();
         if names.is_case_sensitive() && !view.is_spelled(engine_name.schema.as_deref(), &engine_name.name) {
             return Err(crate::engine::errors::invalid_object(&name.to_string()).into());
+        }
+        if view.name == "transmission_queue" {
+            // Its published definition reads the endpoints with NOLOCK.
+            check_view_hints(hints, &[TableHint::NoLock], "sys.sysdesend")?;
         }
         let mut columns = qualified(qualifier, view.columns());
         for scoped in &mut columns {
@@ -437,6 +451,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
                 let scope = Scope::new(&columns, self.parent);
                 let on = Binder::new(&scope, self.ctes, self.ctx).condition(on)?;
                 self.reach = self.reach.max(scope.reach());
+                self.seeks.allow_by(&on, offset);
                 let pairs = equal_columns(&on, left_width);
                 (Some(on), pairs)
             }

@@ -2,6 +2,7 @@
 
 use crate::engine::{DatabaseId, LockDuration, LockMode, ReadHint, ReadOptions, Tx, errors};
 use crate::error::SqlError;
+use crate::relational::errors::hint_conflicts_with_view;
 use crate::request::IsolationLevel;
 use crate::tsql::ast::query::TableHint;
 
@@ -50,7 +51,10 @@ pub(super) fn read_options(
         options.hint = ReadHint::Wait;
     }
     if hints.contains(&TableHint::ReadPast) {
-        if !matches!(isolation, IsolationLevel::ReadCommitted | IsolationLevel::RepeatableRead) {
+        let hints_other_level = hints.contains(&TableHint::NoLock) || hints.contains(&TableHint::HoldLock);
+        if hints_other_level
+            || !matches!(isolation, IsolationLevel::ReadCommitted | IsolationLevel::RepeatableRead)
+        {
             return Err(errors::read_past_not_allowed());
         }
         if options.hint != ReadHint::Version {
@@ -58,6 +62,18 @@ pub(super) fn read_options(
         }
     }
     Ok(options)
+}
+
+/// Fails with 4138 if a hint on a view conflicts with one that the view has for `table`.
+pub(super) fn check_view_hints(
+    on_view: &[TableHint],
+    inside: &[TableHint],
+    table: &str,
+) -> Result<(), SqlError> {
+    if on_view.iter().any(|outer| inside.iter().any(|inner| outer.conflicts_with(inner))) {
+        return Err(hint_conflicts_with_view(table));
+    }
+    Ok(())
 }
 
 /// The lock that TABLOCK or TABLOCKX takes on the whole table, which is read with these options.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `common_tables` | the common table expressions in scope |
 //! | `from`, `hints`, `named_queries`, `target` | binding of FROM |
+//! | `forced_seeks` | whether the indexes can serve INDEX and FORCESEEK |
 //! | `cursor` | rows through which a cursor changes a table |
 //! | `select` | binding of one SELECT |
 //! | `order` | binding of ORDER BY |
@@ -31,6 +32,7 @@ mod change_table;
 mod common_tables;
 mod cursor;
 mod first_rows;
+mod forced_seeks;
 mod from;
 mod group;
 mod hashed;
@@ -62,6 +64,7 @@ mod written;
 
 pub(crate) use common_tables::CommonTables;
 pub(crate) use cursor::{JoinedTables, TableRowsShown, changeable_rows};
+pub(crate) use forced_seeks::ForcedSeeks;
 pub(crate) use from::FromBinder;
 pub(crate) use hints::table_lock;
 pub(crate) use order::{SortKey, bind_sort_keys, order_of};

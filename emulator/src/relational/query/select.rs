@@ -95,6 +95,7 @@ impl SelectBinder<'_, '_, '_> {
             self.updatable.map(|name| Target { name, by: TargetMatch::Alias, permission: None, found: None });
         let mut from = FromBinder::new(self.parent, self.ctes, self.ctx, target);
         let bound = from.from(&select.from)?;
+        let mut seeks = from.seeks;
         let (reach, target) = (from.reach, from.target.and_then(|target| target.found));
         let scope = Scope::new(&bound.columns, self.parent);
         scope.note_reach(reach);
@@ -124,6 +125,15 @@ impl SelectBinder<'_, '_, '_> {
         if !order_by.is_empty() {
             self.ctx.no_sequence_since(before, errors::sequence_with_order)?;
         }
+        if let Some(filter) = &filter {
+            seeks.allow_by(filter, 0);
+        }
+        // The optimizer can move HAVING, or a condition of an enclosing query, down to the table, but not past TOP.
+        let is_nested = self.ctes.is_in_source() || (self.parent.is_some() && !self.ctx.in_exists);
+        if select.having.is_some() || (is_nested && select.top.is_none()) {
+            seeks.allow_on(if grouped { &keys } else { &listed.items });
+        }
+        seeks.finish()?;
         let aggregates = std::mem::take(&mut listed.aggregates);
         let group = grouped.then(|| GroupPlan { keys, sets, aggregates, having: listed.having.take() });
         let (windows, items) = (listed.windows, listed.items);

@@ -40,8 +40,8 @@ pub(crate) fn view_columns(
     env: &mut dyn Environment,
     tx: &mut Tx<'_>,
 ) -> Op<Vec<Arc<str>>> {
-    let plan =
-        bind_query(&definition.query, None, CommonTables::of(&definition.with), &mut Context::new(env, tx))?;
+    let inside = CommonTables::of(&definition.with).in_derived_table();
+    let plan = bind_query(&definition.query, None, inside, &mut Context::new(env, tx))?;
     let view = definition.name.name().as_str();
     let written = &definition.columns;
     if !written.is_empty() && written.len() != plan.columns.len() {

@@ -23,7 +23,7 @@ use crate::relational::types::declared::{DatabaseTypes, Types};
 use crate::tsql::ast::ObjectName;
 use crate::tsql::ast::ddl::{
     AlterIndex, AlterTable, AlterTableAction, AlterTableDrop, ColumnContent, ColumnDefinition,
-    ConstraintKind, CreateIndex, TableConstraint, TableElement,
+    ConstraintKind, CreateIndex, IndexAction, TableConstraint, TableElement,
 };
 use crate::tsql::ast::name::{Ident, eq_ignore_case};
 use crate::value::{SqlType, Value};
@@ -110,36 +110,53 @@ pub(crate) fn create_index(statement: &CreateIndex, tx: &mut Tx<'_>) -> Op<()> {
     }
     let key = index_of(&statement.index, &def, &name)?;
     def.keys.push(KeyDef { ignore_duplicates: statement.ignore_duplicates, ..key });
-    let altered = tx.alter_table(table, def, |row| Ok(row.to_vec()));
-    altered.map_err(|interrupt| match interrupt {
-        Interrupt::Error(error) if error.number == 2601 => errors::index_has_duplicates(index, &name).into(),
-        other => other,
-    })
+    build_indexes((table, &name), def, index, tx)
 }
 
 /// Runs an ALTER INDEX. ALL includes the heap.
 ///
 /// # Errors
-/// 229, 1088 for an unknown table, 2727 for an unknown index.
+/// 229, 1088 for an unknown table, 2727 for an unknown index, 1505 if a unique index cannot be enabled.
 pub(crate) fn alter_index(statement: &AlterIndex, tx: &mut Tx<'_>) -> Op<()> {
     if tx.find_meant(&engine_name(&statement.table)?)?.is_none() {
         return Err(crate::engine::errors::not_found_or_not_allowed(&statement.table.to_string()).into());
     }
     let (table, name) = resolved(&statement.table, tx)?;
     let mut def = tx.table_def(table).cloned().unwrap_or_default();
-    match &statement.index {
-        Some(index) => {
-            let case = NameCase::of(tx.state().database(table.database).map(|it| &*it.def));
-            let key = def.keys.iter_mut().find(|key| case.same(&key.name, index.as_str()));
-            let key = key.ok_or_else(|| errors::no_index_to_alter(index.as_str(), &name))?;
-            key.options.no_page_locks = statement.no_page_locks;
+    let case = NameCase::of(tx.state().database(table.database).map(|it| &*it.def));
+    let index = statement.index.as_ref().map(Ident::as_str);
+    let is_named = |key: &KeyDef| index.is_none_or(|index| case.same(&key.name, index));
+    match (index, statement.action) {
+        (Some(index), _) if !def.keys.iter().any(is_named) => {
+            return Err(errors::no_index_to_alter(index, &name).into());
         }
-        None => {
-            def.heap_without_page_locks = statement.no_page_locks;
-            def.keys.iter_mut().for_each(|key| key.options.no_page_locks = statement.no_page_locks);
+        (None, IndexAction::AllowPageLocks(allowed)) => def.heap_without_page_locks = !allowed,
+        _ => {}
+    }
+    let is_referenced = !tx.references_to(table).is_empty();
+    for key in def.keys.iter_mut().filter(|key| is_named(key)) {
+        match statement.action {
+            IndexAction::AllowPageLocks(allowed) => key.options.no_page_locks = !allowed,
+            // SQL Server would also take the table offline, or disable the foreign keys.
+            IndexAction::Disable if key.options.clustered || (key.unique && is_referenced) => {
+                let construct = "disabling a clustered index, or a unique index of a referenced table";
+                return Err(SqlError::unsupported(construct).into());
+            }
+            IndexAction::Disable => key.options.disabled = true,
+            IndexAction::Rebuild => key.options.disabled = false,
         }
     }
-    tx.alter_table(table, def, |row| Ok(row.to_vec()))
+    build_indexes((table, &name), def, index.unwrap_or("ALL"), tx)
+}
+
+/// Gives a table a definition that differs only in `index`.
+fn build_indexes((table, name): (TableKey, &str), def: TableDef, index: &str, tx: &mut Tx<'_>) -> Op<()> {
+    tx.alter_table(table, def, |row| Ok(row.to_vec())).map_err(|interrupt| match interrupt {
+        Interrupt::Error(error) if matches!(error.number, 2601 | 2627) => {
+            errors::index_has_duplicates(index, name).into()
+        }
+        other => other,
+    })
 }
 
 /// Drops an index.

@@ -32,6 +32,7 @@ pub(super) fn index_of(index: &IndexDefinition, def: &TableDef, table: &str) -> 
         included: index.included.iter().map(position).collect::<Result<_, _>>()?,
         filter: index.filter.as_ref().map(|filter| builder.filter(filter)).transpose()?,
         no_page_locks: index.no_page_locks,
+        disabled: false,
         added: None,
     };
     Ok(KeyDef {

@@ -43,7 +43,7 @@ pub(crate) fn check_function(
         FunctionResult::Value(data_type) => drop(types.declared(data_type)?.scalar()?),
         FunctionResult::Query { with, query } => {
             let mut ctx = Context::new(&mut locals, tx);
-            let plan = bind_query(query, None, CommonTables::of(with), &mut ctx)?;
+            let plan = bind_query(query, None, CommonTables::of(with).in_derived_table(), &mut ctx)?;
             columns = plan.columns.iter().map(|column| Arc::from(column.name.as_str())).collect();
             return Ok((columns, Vec::new()));
         }

@@ -203,7 +203,7 @@ impl FunctionRows {
             function.within(unknown, binder.ctx, |locals, tx| match &function.definition.result {
                 FunctionResult::Query { with, query } => {
                     let mut ctx = Context::new(locals, tx);
-                    Ok(bind_query(query, None, CommonTables::of(with), &mut ctx)?.columns)
+                    Ok(bind_query(query, None, CommonTables::of(with).in_derived_table(), &mut ctx)?.columns)
                 }
                 FunctionResult::Rows { variable, .. } => {
                     let table = locals.table(variable.as_str());
@@ -235,7 +235,8 @@ impl FunctionRows {
         self.function.within(arguments, ctx, |locals, tx| match &definition.result {
             FunctionResult::Query { with, query } => {
                 let mut ctx = Context::new(locals, tx);
-                bind_query(query, None, CommonTables::of(with), &mut ctx)?.run(None, None, &mut ctx)
+                bind_query(query, None, CommonTables::of(with).in_derived_table(), &mut ctx)?
+                    .run(None, None, &mut ctx)
             }
             FunctionResult::Rows { variable, .. } => {
                 body::run(&definition.body, locals, tx)?;

@@ -17,7 +17,7 @@ pub(crate) enum DdlStatement {
     AlterTable(AlterTable),
     /// `CREATE INDEX`
     CreateIndex(Box<CreateIndex>),
-    /// `ALTER INDEX {name | ALL} ON table SET (ALLOW_PAGE_LOCKS = ..)`
+    /// `ALTER INDEX {name | ALL} ON table ..`
     AlterIndex(AlterIndex),
     /// `DROP INDEX [IF EXISTS] name ON table`, one entry per index
     DropIndex {
@@ -284,15 +284,26 @@ pub(crate) struct IndexDefinition {
     pub(crate) no_page_locks: bool,
 }
 
-/// ALTER INDEX .. SET.
+/// ALTER INDEX.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct AlterIndex {
     /// The index; `None` for ALL.
     pub(crate) index: Option<Ident>,
     /// The table.
     pub(crate) table: ObjectName,
-    /// ALLOW_PAGE_LOCKS = OFF.
-    pub(crate) no_page_locks: bool,
+    /// What changes.
+    pub(crate) action: IndexAction,
+}
+
+/// What ALTER INDEX does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum IndexAction {
+    /// `SET (ALLOW_PAGE_LOCKS = ..)`
+    AllowPageLocks(bool),
+    /// DISABLE.
+    Disable,
+    /// REBUILD, which enables the index.
+    Rebuild,
 }
 
 /// CREATE INDEX.

@@ -370,8 +370,64 @@ pub(crate) enum TableHint {
     TabLockX,
     /// NOWAIT.
     NoWait,
-    /// A hint about plans or loading, without effect on results: INDEX(..), FORCESEEK, KEEPIDENTITY, ..
+    /// `INDEX (a, ..)`
+    Index(Vec<HintedIndex>),
+    /// FORCESEEK on any index.
+    ForceSeek,
+    /// `FORCESEEK (index (column, ..))`
+    ForceSeekOn {
+        /// The index.
+        index: HintedIndex,
+        /// The first columns of its key.
+        columns: Vec<Ident>,
+    },
+    /// FORCESCAN.
+    ForceScan,
+    /// Another hint about plans or loading, without effect on results: NOEXPAND, KEEPIDENTITY, ..
     Other(String),
+}
+
+impl TableHint {
+    /// Whether two hints ask for locks that exclude each other.
+    pub(crate) fn conflicts_with(&self, other: &TableHint) -> bool {
+        match (self.lock_aspect(), other.lock_aspect()) {
+            (Some(first), Some(second)) if self != other => {
+                first == second || *self == TableHint::NoLock || *other == TableHint::NoLock
+            }
+            _ => false,
+        }
+    }
+
+    fn lock_aspect(&self) -> Option<LockAspect> {
+        match self {
+            Self::NoLock
+            | Self::ReadCommitted
+            | Self::ReadCommittedLock
+            | Self::RepeatableRead
+            | Self::HoldLock
+            | Self::Snapshot => Some(LockAspect::Isolation),
+            Self::RowLock | Self::PagLock | Self::TabLock | Self::TabLockX => Some(LockAspect::Granularity),
+            Self::UpdLock | Self::XLock => Some(LockAspect::Mode),
+            _ => None,
+        }
+    }
+}
+
+/// What a locking hint decides.
+#[derive(PartialEq, Eq)]
+enum LockAspect {
+    Isolation,
+    Granularity,
+    Mode,
+}
+
+/// How a hint refers to an index.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum HintedIndex {
+    /// By its name.
+    Name(Ident),
+    /// By its `index_id`.
+    Id(u32),
 }
 
 /// One entry of `OPTION (..)`.

@@ -22,7 +22,7 @@ impl Parser<'_> {
         }
         let top = self.optional_dml_top()?;
         self.take_keyword(Keyword::Into);
-        let target = self.dml_target()?;
+        let target = self.dml_target(Keyword::Insert)?;
         let columns = if self.query_in_parentheses_follows() { Vec::new() } else { self.insert_columns()? };
         let output = self.output_clauses()?;
         let source = self.insert_source()?;
@@ -64,7 +64,7 @@ impl Parser<'_> {
     pub(super) fn update(&mut self, with: With) -> Parsed<Update> {
         self.expect_keyword(Keyword::Update)?;
         let top = self.optional_dml_top()?;
-        let target = self.dml_target()?;
+        let target = self.dml_target(Keyword::Update)?;
         self.expect_keyword(Keyword::Set)?;
         let assignments = self.comma_separated(Self::update_assignment)?;
         let output = self.output_clauses()?;
@@ -131,7 +131,7 @@ impl Parser<'_> {
         self.expect_keyword(Keyword::Delete)?;
         let top = self.optional_dml_top()?;
         self.take_keyword(Keyword::From);
-        let target = self.dml_target()?;
+        let target = self.dml_target(Keyword::Delete)?;
         let output = self.output_clauses()?;
         let from = self.optional_from()?;
         let filter = self.dml_filter()?;
@@ -140,7 +140,7 @@ impl Parser<'_> {
     }
 
     /// A table with hints, or a table variable.
-    pub(super) fn dml_target(&mut self) -> Parsed<DmlTarget> {
+    pub(super) fn dml_target(&mut self, verb: Keyword) -> Parsed<DmlTarget> {
         if self.at(TokenKind::Variable) {
             return Ok(DmlTarget::Variable(self.variable_as(VariableRole::Table)?));
         }
@@ -150,7 +150,7 @@ impl Parser<'_> {
             }
         }
         let name = self.object_name()?;
-        let hints = if self.at_keyword(Keyword::With) { self.optional_table_hints()? } else { Vec::new() };
+        let hints = self.target_hints(verb)?;
         Ok(DmlTarget::Table { name, hints })
     }
 
@@ -192,7 +192,7 @@ impl Parser<'_> {
     }
 
     fn output_into(&mut self) -> Parsed<OutputInto> {
-        let target = self.dml_target()?;
+        let target = self.dml_target(Keyword::Insert)?;
         let columns = if self.query_in_parentheses_follows() { Vec::new() } else { self.insert_columns()? };
         Ok(OutputInto { target, columns })
     }

@@ -1,15 +1,13 @@
 //! Table hints and `OPTION (..)`.
 
 use super::stream::{Parsed, Parser, fail};
-use crate::tsql::ast::query::{QueryOption, TableHint};
+use crate::tsql::ast::query::{HintedIndex, QueryOption, TableHint};
 use crate::tsql::error::ParseError;
 use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
 /// Hints that change nothing but plans or loading.
-const OTHER_HINTS: [&str; 9] = [
-    "FORCESEEK",
-    "FORCESCAN",
+const OTHER_HINTS: [&str; 7] = [
     "NOEXPAND",
     "KEEPIDENTITY",
     "KEEPDEFAULTS",
@@ -58,6 +56,7 @@ impl Parser<'_> {
             self.take(TokenKind::Comma);
             hints.push(self.table_hint()?);
         }
+        check_combination(&hints, self.previous_token().line)?;
         Ok(hints)
     }
 
@@ -66,8 +65,7 @@ impl Parser<'_> {
             return Ok(TableHint::HoldLock);
         }
         if self.take_keyword(Keyword::Index) {
-            self.index_hint()?;
-            return Ok(TableHint::Other("INDEX".to_owned()));
+            return self.index_hint().map(TableHint::Index);
         }
         if !self.at(TokenKind::Word) {
             return self.unexpected();
@@ -80,6 +78,12 @@ impl Parser<'_> {
         if is_for_bulk || hint == TableHint::Snapshot {
             return self.unsupported("table hints for bulk loads and memory-optimized tables");
         }
+        if hint == TableHint::ForceSeek && self.take(TokenKind::OpenParen) {
+            let index = self.hinted_index()?;
+            let columns = self.ident_list()?;
+            self.expect(TokenKind::CloseParen)?;
+            return Ok(TableHint::ForceSeekOn { index, columns });
+        }
         if self.take(TokenKind::Equal) {
             self.unsigned()?;
         } else if self.at(TokenKind::OpenParen) {
@@ -89,15 +93,44 @@ impl Parser<'_> {
     }
 
     /// `INDEX (a, 1)`, `INDEX = a`, `INDEX = (a)`
-    fn index_hint(&mut self) -> Parsed<()> {
+    fn index_hint(&mut self) -> Parsed<Vec<HintedIndex>> {
         let equal = self.take(TokenKind::Equal);
         if self.at(TokenKind::OpenParen) {
-            return self.skip_parentheses();
+            return self.parenthesised(Self::hinted_index);
         }
         if !equal {
             return self.unexpected();
         }
-        if self.at(TokenKind::Integer) { self.unsigned().map(drop) } else { self.ident().map(drop) }
+        Ok(vec![self.hinted_index()?])
+    }
+
+    fn hinted_index(&mut self) -> Parsed<HintedIndex> {
+        if self.at(TokenKind::Integer) {
+            self.unsigned().map(HintedIndex::Id)
+        } else {
+            self.ident().map(HintedIndex::Name)
+        }
+    }
+
+    /// `WITH (hint, ..)` after the target of a statement that begins with `verb`.
+    pub(super) fn target_hints(&mut self, verb: Keyword) -> Parsed<Vec<TableHint>> {
+        if !self.at_keyword(Keyword::With) {
+            return Ok(Vec::new());
+        }
+        let hints = self.optional_table_hints()?;
+        for hint in &hints {
+            let (number, name) = match hint {
+                TableHint::NoLock => (1065, "NOLOCK or READUNCOMMITTED"),
+                _ if verb == Keyword::Merge => continue,
+                TableHint::Index(_) => (1069, "INDEX"),
+                TableHint::ReadPast if verb == Keyword::Insert => (4102, "READPAST"),
+                TableHint::ForceSeek | TableHint::ForceSeekOn { .. } => (10724, "FORCESEEK"),
+                TableHint::ForceScan => (10745, "FORCESCAN"),
+                _ => continue,
+            };
+            return fail(ParseError::hint_on_target(number, name, self.previous_token().line));
+        }
+        Ok(hints)
     }
 
     /// `OPTION (..)`; empty when there is none.
@@ -137,6 +170,24 @@ impl Parser<'_> {
     }
 }
 
+/// Rejects a list with two hints that exclude each other.
+fn check_combination(hints: &[TableHint], line: u32) -> Parsed<()> {
+    for first in hints {
+        for second in hints {
+            let (number, kind) = match (first, second) {
+                _ if first.conflicts_with(second) => (1047, "locking"),
+                (TableHint::ForceSeek | TableHint::ForceSeekOn { .. }, TableHint::ForceScan) => {
+                    (10746, "FORCESEEK and FORCESCAN")
+                }
+                (TableHint::ForceSeekOn { .. }, TableHint::Index(_)) => (10747, "FORCESEEK and INDEX"),
+                _ => continue,
+            };
+            return fail(ParseError::conflicting_hints(number, kind, line));
+        }
+    }
+    Ok(())
+}
+
 fn table_hint(word: &str) -> Option<TableHint> {
     let word = word.to_ascii_uppercase();
     Some(match word.as_str() {
@@ -154,6 +205,8 @@ fn table_hint(word: &str) -> Option<TableHint> {
         "TABLOCK" => TableHint::TabLock,
         "TABLOCKX" => TableHint::TabLockX,
         "NOWAIT" => TableHint::NoWait,
+        "FORCESEEK" => TableHint::ForceSeek,
+        "FORCESCAN" => TableHint::ForceScan,
         _ if OTHER_HINTS.contains(&word.as_str()) => TableHint::Other(word),
         _ => return None,
     })

@@ -2,7 +2,7 @@
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser};
-use crate::tsql::ast::ddl::{AlterIndex, CreateIndex, DdlStatement, IndexDefinition};
+use crate::tsql::ast::ddl::{AlterIndex, CreateIndex, DdlStatement, IndexAction, IndexDefinition};
 use crate::tsql::ast::{Ident, ObjectName, StatementKind};
 use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
@@ -43,18 +43,31 @@ impl Parser<'_> {
             && (2..self.after_closing(1)).any(is_off)
     }
 
-    /// ALTER INDEX, at INDEX. Only `SET (ALLOW_PAGE_LOCKS = ON | OFF)` is supported.
+    /// ALTER INDEX, at INDEX. Only DISABLE, REBUILD and `SET (ALLOW_PAGE_LOCKS = ON | OFF)` are supported.
     pub(super) fn alter_index(&mut self, start: usize) -> Parsed<StatementKind> {
-        const OTHER_OPTIONS: &str = "ALTER INDEX .. SET of other options than ALLOW_PAGE_LOCKS";
         let kind = self.position();
         self.advance();
         let index = if self.take_keyword(Keyword::All) { None } else { Some(self.ident()?) };
         self.expect_keyword(Keyword::On)?;
         let table = self.object_name_of(3)?;
-        if !self.take_keyword(Keyword::Set) {
+        let action = if self.take_keyword(Keyword::Set) {
+            self.page_locks_option()?
+        } else if self.take_word("DISABLE") {
+            IndexAction::Disable
+        } else if self.take_word("REBUILD") {
+            if self.at_keyword(Keyword::With) || self.at_word("PARTITION") {
+                return self.unsupported("ALTER INDEX .. REBUILD with options");
+            }
+            IndexAction::Rebuild
+        } else {
             self.rewind(kind);
             return self.known_definition(start, "ALTER");
-        }
+        };
+        Ok(ddl(DdlStatement::AlterIndex(AlterIndex { index, table, action })))
+    }
+
+    fn page_locks_option(&mut self) -> Parsed<IndexAction> {
+        const OTHER_OPTIONS: &str = "ALTER INDEX .. SET of other options than ALLOW_PAGE_LOCKS";
         self.expect(TokenKind::OpenParen)?;
         if !self.take_word("ALLOW_PAGE_LOCKS") {
             return self.unsupported(OTHER_OPTIONS);
@@ -68,7 +81,7 @@ impl Parser<'_> {
             return self.unsupported(OTHER_OPTIONS);
         }
         self.expect(TokenKind::CloseParen)?;
-        Ok(ddl(DdlStatement::AlterIndex(AlterIndex { index, table, no_page_locks })))
+        Ok(IndexAction::AllowPageLocks(!no_page_locks))
     }
 
     /// `DROP INDEX [IF EXISTS] name ON table, ..`, also `table.name`, if that comes next.

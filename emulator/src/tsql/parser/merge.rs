@@ -15,7 +15,7 @@ impl Parser<'_> {
         self.expect_keyword(Keyword::Merge)?;
         let top = self.optional_dml_top()?;
         self.take_keyword(Keyword::Into);
-        let target = self.dml_target()?;
+        let target = self.dml_target(Keyword::Merge)?;
         let alias = self.merge_alias()?;
         self.expect_word("USING")?;
         let source = self.table_source()?;

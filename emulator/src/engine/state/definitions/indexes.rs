@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::KeyDef;
 use crate::value::{Timestamp, Value};
 
-/// The options of an index. Only the filter changes which rows a table may have.
+/// The options of an index.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct IndexOptions {
     pub(crate) clustered: bool,
@@ -17,6 +17,8 @@ pub struct IndexOptions {
     pub(crate) filter: Option<IndexFilter>,
     /// ALLOW_PAGE_LOCKS = OFF. The emulator has no pages, so this only shows in the catalog.
     pub(crate) no_page_locks: bool,
+    /// After ALTER INDEX .. DISABLE, the index contains no rows.
+    pub(crate) disabled: bool,
     /// When ALTER TABLE added it. `None` if it is as old as its table.
     pub(crate) added: Option<Timestamp>,
 }
@@ -50,12 +52,18 @@ impl fmt::Debug for IndexFilter {
 impl KeyDef {
     /// Whether the index contains this row.
     pub(crate) fn covers(&self, row: &[Value]) -> bool {
-        self.options.filter.iter().flat_map(|it| &it.tests).all(|(column, test)| test(&row[*column]))
+        !self.options.disabled
+            && self.options.filter.iter().flat_map(|it| &it.tests).all(|(column, test)| test(&row[*column]))
     }
 
     /// Whether its columns uniquely identify every row of the table.
     pub(crate) fn identifies_rows(&self) -> bool {
-        self.unique && self.options.filter.is_none()
+        self.unique && self.covers_all_rows()
+    }
+
+    /// Whether the index contains every row of the table.
+    pub(crate) fn covers_all_rows(&self) -> bool {
+        !self.options.disabled && self.options.filter.is_none()
     }
 
     /// Whether its filter tests this column.
