@@ -17,7 +17,7 @@ use crate::value::Value;
 /// Position of `conversation_handle` in `sys.conversation_endpoints` and `sys.transmission_queue`.
 pub(super) const VIEW_HANDLE: usize = 0;
 /// Position of `conversation_id` in `sys.conversation_endpoints`.
-const ENDPOINT_CONVERSATION: usize = 1;
+pub(super) const ENDPOINT_CONVERSATION: usize = 1;
 /// Position of `conversation_group_id` in `sys.conversation_groups`.
 const GROUP_ID: usize = 0;
 /// Position of `conversation_handle` in a queue.

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::access::{Restriction, Seek, as_key, restrictions};
-use super::broker_rows::{QUEUE_HANDLE, VIEW_HANDLE, queue_rows, view_rows};
+use super::broker_rows::{ENDPOINT_CONVERSATION, QUEUE_HANDLE, VIEW_HANDLE, queue_rows, view_rows};
 use super::join::join_rows;
 use super::source::Source;
 use crate::engine::{Access, Op, ReadHint, ReadOptions, RowId, RowRead, TableKey};
@@ -154,6 +154,10 @@ pub(super) fn can_seek(source: &Source, equalities: &[Restriction<'_>], ctx: &Co
             seek.is_some_and(|seek| seek.is_unique() || seek.prefix.len() == equalities.len())
         }
         Source::Queue { .. } => fixes(QUEUE_HANDLE) && ctx.tx.reads_broker_directly(),
+        // Such a read reapplies only the effects on one conversation, so it is cheap in any transaction.
+        Source::View { view, hint: ReadHint::NoLock, .. } if view.name == "conversation_endpoints" => {
+            fixes(VIEW_HANDLE) || fixes(ENDPOINT_CONVERSATION)
+        }
         Source::View { view, .. } if view.has_handles() => {
             fixes(VIEW_HANDLE) && ctx.tx.reads_broker_directly()
         }
