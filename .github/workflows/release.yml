@@ -1,5 +1,6 @@
-# For a version that is tagged: packages and an image for amd64 and arm64, and the Kubernetes manifests that name this image. The
-# oldest system that is built on decides where the .deb and .rpm can be installed, see packaging/README.md.
+# For a version tag: the packages for Linux, Windows, macOS and .NET, an image, and the Kubernetes manifests that name it. The release
+# is created only if all of them were built. The oldest system that is built on decides where the .deb and .rpm can be installed, see
+# packaging/README.md.
 name: release
 
 on:
@@ -51,6 +52,28 @@ jobs:
           name: packages-${{ matrix.architecture }}
           path: target/packages/ssbroker*
 
+  windows-and-macos:
+    needs: names
+    uses: ./.github/workflows/systems.yml
+
+  dotnet:
+    needs: names
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: The SDK that the gate tests with
+        run: .ci/install dotnet
+      - name: Package
+        run: source .ci/dotnet-env.sh && packaging/build nuget
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages-dotnet
+          path: target/packages/*.nupkg
+
   images:
     needs: names
     strategy:
@@ -81,7 +104,7 @@ jobs:
           docker push "$NAME"
 
   publish:
-    needs: [names, packages, images]
+    needs: [names, packages, windows-and-macos, dotnet, images]
     runs-on: ubuntu-22.04
     timeout-minutes: 15
     permissions:
@@ -97,6 +120,14 @@ jobs:
           pattern: packages-*
           merge-multiple: true
           path: release
+      - name: No download is missing
+        working-directory: release
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          ls ssbroker_"$version"_{amd64,arm64}.deb ssbroker-"$version"*.{x86_64,aarch64}.rpm \
+            ssbroker-"$version"-{linux-x86_64,linux-aarch64,macos-x86_64,macos-arm64}.tar.gz \
+            ssbroker-"$version"-windows-{x86_64.zip,arm64.zip,x86_64.msi} \
+            SsBroker."$version".nupkg ssbroker.rb ssbroker.ssbroker{,.installer,.locale.en-US}.yaml
       - name: One image name for both architectures
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"

@@ -1,14 +1,14 @@
 # Windows and macOS as their users have them: the library, the embedded broker and the program are built there, tests run, the demo is
 # verified, and on Windows the service is installed, started, stopped and removed. The packages for both are made of the same
-# programs, kept with the run, and attached to the release of a version that is tagged.
+# programs and kept with the run. release.yml calls this workflow for a tag.
 name: windows and macos
 
 on:
   push:
     branches: [main]
-    tags: ["v*"]
   pull_request:
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read
@@ -46,7 +46,9 @@ jobs:
       - name: Service of Windows
         if: startsWith(matrix.name, 'windows')
         run: packaging/test/windows target/dist/ssbroker.exe
+      # As on Linux, the tests run when a commit is pushed, and not again for its tag.
       - name: Tests
+        if: github.ref_type != 'tag'
         run: cargo test --workspace --locked
       - uses: actions/upload-artifact@v4
         with:
@@ -59,8 +61,6 @@ jobs:
     needs: system
     runs-on: ubuntu-latest
     timeout-minutes: 60
-    permissions:
-      contents: write
     steps:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
@@ -73,14 +73,9 @@ jobs:
         run: |
           for program in programs/program-*; do mv "$program" "${program/program-/}"; done
           packaging/elsewhere programs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME" packages
+          # A release has no folders.
+          mv packages/winget/* packages
       - uses: actions/upload-artifact@v4
         with:
-          name: packages
+          name: packages-windows-macos
           path: packages
-      - name: Attach them to the release, once the other packages have made it
-        if: startsWith(github.ref, 'refs/tags/v')
-        env:
-          GH_TOKEN: ${{ github.token }}
-        run: |
-          for _ in $(seq 60); do gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1 && break; sleep 30; done
-          gh release upload "$GITHUB_REF_NAME" packages/*.zip packages/*.msi packages/*.tar.gz packages/ssbroker.rb packages/winget/*
