@@ -65,7 +65,7 @@ pub(super) async fn verify(sessions: &SessionPool) -> Result<()> {
         if results.first_row().is_none_or(|row| !matches!(row.get::<Option<i32>>(table), Ok(Some(_)))) {
             let text = format!(
                 "the table ssbroker.{table} is missing: run sql/09-waiters.sql or {CREATE_TABLES}, or do not \
-                 remember requests"
+                 remember requests; if it exists, this login has no permission on it"
             );
             return Err(Error::new(ErrorKind::ObjectMissing, text));
         }

@@ -53,7 +53,7 @@ pub(super) fn missing_table(table: &str) -> Error {
     };
     let text = format!(
         "the table ssbroker.{table} is missing: call broker.ensure_tables(&[Table::{wanted:?}]), or run \
-         sql/{script} or {CREATE_TABLES}"
+         sql/{script} or {CREATE_TABLES}; if it exists, this login has no permission on it"
     );
     Error::new(ErrorKind::ObjectMissing, text)
 }

@@ -2,6 +2,18 @@
 --
 -- $(row): id = @id. The console adds that the row has not been requeued already.
 
+-- OBJECT_ID is also NULL for a table on which this login has no permission. A running consumer that uses the retry table
+-- would not find a marked row, so such a login must get an error. Error 208 proves that the table is missing.
+IF OBJECT_ID(N'ssbroker.retries', N'U') IS NULL AND IS_MEMBER(N'db_owner') = 0
+BEGIN
+    BEGIN TRY
+        EXEC (N'INSERT INTO [ssbroker].[retries] (attempts) SELECT 0 WHERE 1 = 0;');
+    END TRY
+    BEGIN CATCH
+        IF ERROR_NUMBER() <> 208 THROW;
+    END CATCH;
+END;
+
 -- Without the retry table, the row stays and is marked. Its column parked then holds the time at which it is due.
 IF OBJECT_ID(N'ssbroker.retries', N'U') IS NULL
     UPDATE [ssbroker].[dead_letters]
