@@ -8,8 +8,9 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
 use super::at_server::{AtServer, Ended, without_server};
-use super::jobs::{add_jobs, start_with_jobs};
+use super::jobs::add_jobs;
 use super::messages::SHOP;
+use super::stored::start_with_tables;
 
 const SENDS: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; GRANT SEND ON SERVICE::[//shop/orders] TO u; \
                      GRANT REFERENCES ON CONTRACT::[//shop/order] TO u;";
@@ -126,7 +127,8 @@ const KEPT: &str = "INSERT INTO ssbroker.dead_letters (parked, queue_name, servi
 #[tokio::test]
 #[ignore = "slow"]
 async fn every_example_runs_with_the_rights_of_its_role() {
-    let server = start_with_jobs().await;
+    let server = start_with_tables().await;
+    server.owner.ensure_tables(&[ssbroker::client::Table::WorkItems]).await.unwrap().into_result().unwrap();
     server.batch(KEPT).await;
     add_jobs(&server, "VALUES (N'mail', N'timeout')").await;
     server

@@ -4,10 +4,10 @@ use serde_json::Value;
 use ssbroker::client::{Body, Envelope, Table};
 
 use super::at_server::{AtServer, Ended};
-use super::stored::start_with_tables;
+use super::stored::tables_on_any_server;
 use crate::conformance::session::Session;
 use crate::conformance::sql::Sql;
-use crate::support::{run_script, until_number};
+use crate::support::{Backend, run_script, until_number};
 
 const MESSAGE: &str = "queue_name, service_name, message_type_name, conversation_handle, message_sequence_number, attempts, \
                        message_body";
@@ -16,7 +16,7 @@ const PASSWORD: &str = "Just-enough-1";
 
 /// A database with all tables, in which each place but the queue holds a message for Ann.
 pub(super) async fn start_with_messages() -> AtServer {
-    let server = start_with_tables().await;
+    let server = tables_on_any_server().await;
     server
         .owner
         .ensure_tables(&[Table::WorkItems, Table::SendProcedure])
@@ -76,12 +76,12 @@ fn matches(ended: &Ended) -> Vec<String> {
 
 async fn run_as(server: &AtServer, role: &str, arguments: &[&str]) -> Ended {
     run_script(&server.owner, include_str!("../../sql/18-roles.sql")).await;
+    let user = server.backend.create_user(role, PASSWORD);
     let create = format!(
-        "IF USER_ID(N'{role}') IS NULL BEGIN CREATE LOGIN {role} WITH PASSWORD = N'{PASSWORD}'; CREATE USER {role}; \
-         ALTER ROLE ssbroker_{role} ADD MEMBER {role}; END"
+        "IF USER_ID(N'{role}') IS NULL BEGIN {user} ALTER ROLE ssbroker_{role} ADD MEMBER {role}; END"
     );
     server.batch(&create).await;
-    server.sqlcmd_style(arguments, role, PASSWORD).output().await.unwrap().into()
+    server.run_as(arguments, role, PASSWORD).await
 }
 
 #[tokio::test]
@@ -89,7 +89,7 @@ async fn a_text_is_found_in_every_place_and_encoding_beside_an_open_transaction(
     let server = start_with_messages().await;
     let wrapped = Envelope::new(Body::utf8("ann: größe 5%")).header("to", "carol").unwrap();
     send(&server, [wrapped.into(), Body::utf16("bob: größe 5x")]).await;
-    let open = Session::open(&server.emulator().connection_string("Sales"), None, "").await;
+    let open = Session::open(&server.backend.connection_string(), None, "").await;
     let lock = "UPDATE ssbroker.work_items SET attempts = 2; UPDATE ssbroker.dead_letters SET attempts = 2;";
     open.begin_transaction().await;
     open.run(lock, &[]).await;
@@ -157,7 +157,7 @@ async fn what_was_not_searched_or_shown_is_reported() {
 
 #[tokio::test]
 async fn a_database_without_our_tables_is_searched_completely() {
-    let server = AtServer::start(super::messages::SHOP).await;
+    let server = AtServer::on_any_server(super::messages::SHOP).await;
     send(&server, [Body::utf16("ann")]).await;
     let ended = server.run(&["find", "ann", "--json"]).await;
     assert_eq!((matches(&ended), &*ended.err), (vec!["queue ann".to_owned()], ""));

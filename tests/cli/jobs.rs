@@ -9,8 +9,8 @@ use ssbroker::{Delivery, HandlerResult};
 use tokio::sync::oneshot;
 
 use super::at_server::{AtServer, Ended};
-use super::stored::start_with_tables;
-use crate::support::{run_script, until, until_number};
+use super::stored::tables_on_any_server;
+use crate::support::{Backend, run_script, until, until_number};
 
 const QUEUE: &str = "dbo.OrderQueue";
 const JOBS: &str = "SELECT COUNT(*) FROM ssbroker.work_items WITH (NOLOCK)";
@@ -21,7 +21,7 @@ const PAUSED: &str = "INSERT INTO ssbroker.job_queues (queue_name, paused, consu
                       VALUES (N'[dbo].[OrderQueue]', SYSUTCDATETIME(), SYSUTCDATETIME());";
 
 pub(super) async fn start_with_jobs() -> AtServer {
-    let server = start_with_tables().await;
+    let server = tables_on_any_server().await;
     server.owner.ensure_tables(&[Table::WorkItems]).await.unwrap().into_result().unwrap();
     server
 }
@@ -319,7 +319,7 @@ async fn a_missing_permission_is_named() {
     let server = start_with_jobs().await;
     run_script(&server.owner, include_str!("../../sql/18-roles.sql")).await;
     add_jobs(&server, "VALUES (N'ann', N'no')").await;
-    server.batch("CREATE LOGIN pager WITH PASSWORD = N'Just-enough-1'; CREATE USER pager;").await;
+    server.batch(&server.backend.create_user("pager", "Just-enough-1")).await;
     for (grant, words, permission) in [
         ("", "list", "SELECT"),
         ("", "pause dbo.OrderQueue", "SELECT"),
@@ -330,8 +330,7 @@ async fn a_missing_permission_is_named() {
     ] {
         server.batch(&format!("{grant} SELECT 1;")).await;
         let words: Vec<&str> = ["jobs"].into_iter().chain(words.split(' ')).collect();
-        let ended =
-            Ended::from(server.sqlcmd_style(&words, "pager", "Just-enough-1").output().await.unwrap());
+        let ended = server.run_as(&words, "pager", "Just-enough-1").await;
         assert!(ended.code == Some(4) && ended.err.contains(permission), "{words:?}: {ended:?}");
     }
     assert_eq!((number(&server, JOBS).await, number(&server, CANCELLED).await), (1, 0));

@@ -24,6 +24,10 @@ pub(super) async fn start_with_tables() -> AtServer {
     AtServer::start(&TABLES.join("\nGO\n")).await
 }
 
+pub(super) async fn tables_on_any_server() -> AtServer {
+    AtServer::on_any_server(&TABLES.join("\nGO\n")).await
+}
+
 /// Runs a worker that rejects every message in the order queue, until there are `count` dead letters.
 async fn refuse_until(server: &AtServer, count: usize) {
     let refuse = |_: Delivery| async { Err::<(), _>(HandlerError::refuse("no such order")) };

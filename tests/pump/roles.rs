@@ -11,8 +11,8 @@ const PASSWORD: &str = "Just-enough-1";
 impl Stage {
     /// Creates a login and its user, and returns its connection string.
     pub(crate) async fn login(&self, name: &str) -> String {
-        self.sql(&format!("CREATE LOGIN {name} WITH PASSWORD = N'{PASSWORD}'; CREATE USER {name};")).await;
-        format!("{};User ID={name};Password={PASSWORD}", self.backend.connection_string())
+        self.sql(&self.backend.create_user(name, PASSWORD)).await;
+        self.backend.connection_of(name, PASSWORD)
     }
 
     /// Runs the statements that a page of the manual prints for this user.

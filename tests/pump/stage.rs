@@ -10,7 +10,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 use tokio::time::Instant;
 
-use crate::support::{Backend, Embedded, InDatabase, eventually, in_real_time, run_script};
+use crate::support::{AnyServer, Backend, Embedded, InDatabase, eventually, in_real_time, run_script};
 
 const OBJECTS: &str = "CREATE QUEUE dbo.Replies; CREATE SERVICE [web] ON QUEUE dbo.Replies;
     CREATE QUEUE dbo.Inbox; CREATE SERVICE [orders] ON QUEUE dbo.Inbox ([DEFAULT]);";
@@ -28,10 +28,11 @@ impl Stage {
 
     /// On the server that `SSBROKER_TEST_SERVER` names, or else on the emulator.
     pub(crate) async fn on_any_server() -> Self {
-        match crate::support::NamedServer::from_environment() {
-            Some(_) => Self::on(crate::support::start().await).await,
-            None => Self::start().await,
-        }
+        Self::on(Arc::new(AnyServer::start("Shop").await)).await
+    }
+
+    pub(crate) async fn empty_on_any_server() -> Self {
+        Self::empty(Arc::new(AnyServer::start("Shop").await)).await
     }
 
     pub(crate) async fn on(backend: Arc<dyn Backend>) -> Self {

@@ -6,6 +6,7 @@
 
 #![allow(dead_code, unused_imports, reason = "each of the two test programs uses a part")]
 
+mod any_server;
 mod link;
 mod log;
 mod named_server;
@@ -30,6 +31,7 @@ use ssbroker_emulator::{
     Clock, Emulator, EmulatorBuilder, Fault, Faults, ManualClock, PlannedFault, Trigger,
 };
 
+pub(crate) use any_server::AnyServer;
 pub(crate) use link::{Link, Loss, Transfer};
 pub(crate) use log::Log;
 pub(crate) use named_server::{NamedServer, OwnDatabase};
@@ -49,6 +51,22 @@ pub(crate) trait Backend: Send + Sync {
 
     /// A description of the server for test output.
     fn describe(&self) -> String;
+
+    /// The name for the login of a user. Tests that share a server need different ones.
+    fn login_of(&self, user: &str) -> String {
+        user.to_owned()
+    }
+
+    /// The statements that create a user with its login.
+    fn create_user(&self, user: &str, password: &str) -> String {
+        let login = self.login_of(user);
+        format!("CREATE LOGIN {login} WITH PASSWORD = N'{password}'; CREATE USER {user} FOR LOGIN {login};")
+    }
+
+    /// The connection string of such a user.
+    fn connection_of(&self, user: &str, password: &str) -> String {
+        format!("{};User ID={};Password={password}", self.connection_string(), self.login_of(user))
+    }
 }
 
 /// The emulator, in this process.

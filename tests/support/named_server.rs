@@ -1,9 +1,9 @@
 //! The server of `SSBROKER_TEST_SERVER`, and databases of the tests' own on it.
 //!
-//! The variable holds a connection string of a login that may create databases and broker objects.
+//! The variable holds a connection string of a login that may create databases, logins and broker objects.
 
 use std::future::Future;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ssbroker::client::{Broker, BrokerOptions};
 use ssbroker_emulator::ManualClock;
@@ -13,6 +13,9 @@ use super::Backend;
 
 /// How long to wait for the connections to a database to close before it is dropped.
 const DEADLINE: Duration = Duration::from_secs(10);
+
+/// `.ci/real-server` counts the tests that print this line.
+const REACHED: &str = "this test uses the named server";
 
 /// The server that `SSBROKER_TEST_SERVER` names, with the database of its connection string.
 #[derive(Clone)]
@@ -46,20 +49,26 @@ impl NamedServer {
         Broker::with_options(options.with_command_timeout(None)).await.unwrap()
     }
 
-    /// Drops a database as soon as the connections to it are gone.
+    /// Drops a test's database, and the logins that are named after it.
     async fn drop_database(&self, name: &str) {
-        let (master, deadline) = (self.master().await, Instant::now() + DEADLINE);
-        while let Err(error) = master.batch(&format!("DROP DATABASE [{name}]")).await {
-            if error.server_number() != Some(3702) || Instant::now() > deadline {
-                return println!("database {name} stays behind: {error}");
-            }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+        // The test's runtime waits for this thread, so its tasks cannot close their connections.
+        let drop = format!(
+            "IF DB_ID(N'{name}') IS NOT NULL
+                 EXEC (N'ALTER DATABASE [{name}] SET SINGLE_USER WITH ROLLBACK IMMEDIATE; DROP DATABASE [{name}];');
+             DECLARE @sql nvarchar(max) = N'';
+             SELECT @sql += N'DROP LOGIN ' + QUOTENAME(name) + N';' FROM sys.server_principals WHERE name LIKE N'{name}%';
+             EXEC (@sql);"
+        );
+        let master = self.master().await;
+        if let Err(error) = super::poll(DEADLINE, || master.batch(&drop)).await {
+            println!("database {name} or its logins stay behind: {error}");
         }
     }
 }
 
 impl Backend for NamedServer {
     fn connection_string(&self) -> String {
+        println!("{REACHED}");
         self.connection_string.clone()
     }
 
@@ -82,6 +91,7 @@ impl OwnDatabase {
     pub(crate) async fn create(server: NamedServer) -> Self {
         let name = format!("ssbroker_test_{}", Uuid::new_v4().simple());
         server.master().await.batch(&format!("CREATE DATABASE [{name}]")).await.unwrap();
+        println!("{REACHED}");
         Self { server, name }
     }
 
@@ -103,6 +113,10 @@ impl Backend for OwnDatabase {
 
     fn describe(&self) -> String {
         format!("database {} on the {}", self.name, self.server.describe())
+    }
+
+    fn login_of(&self, user: &str) -> String {
+        format!("{}_{user}", self.name)
     }
 }
 

@@ -3,13 +3,14 @@
 use ssbroker::client::Table;
 use ssbroker::{Delivery, HandlerResult};
 
-use super::{Console, field, number, start_with_tables};
+use super::{Console, field, number};
+use crate::cli::stored::tables_on_any_server;
 
 const CHANGE: &str = "/schedules/change";
 
 #[tokio::test]
 async fn schedules_and_delayed_messages_are_shown_run_paused_and_removed() {
-    let server = start_with_tables().await;
+    let server = tables_on_any_server().await;
     server.owner.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
     let orders = server.owner.sender("//shop/web", "//shop/orders").contract("//shop/order");
     let leap = orders.schedule("<b>leap\n&day").cron("0 0 29 2 *");
@@ -51,7 +52,7 @@ async fn a_schedule_links_to_the_job_that_is_in_its_way() {
     async fn fail(_: Delivery) -> HandlerResult {
         Err("<b>no paper".into())
     }
-    let server = start_with_tables().await;
+    let server = tables_on_any_server().await;
     server
         .owner
         .ensure_tables(&[Table::SendProcedure, Table::WorkItems])

@@ -8,12 +8,14 @@ use ssbroker::client::{ErrorKind, PoolOptions, Table, UnknownType};
 use ssbroker::{Broker, Delivery, HandlerError, with_state};
 use tokio::time::sleep;
 
-use super::{Calls, DEAD, DONE, HOUR, JOBS, QUEUE, Shop, drain, seconds, shop, spawn, store, text};
+use super::{
+    Calls, DEAD, DONE, HOUR, JOBS, QUEUE, Shop, drain, seconds, shop, shop_on_any_server, spawn, store, text,
+};
 
 #[tokio::test(start_paused = true)]
 async fn jobs_that_fail_wait_or_hang_hold_up_no_other() {
     for (trouble, count) in [("fails", 200), ("waits", 32), ("hangs", 4)] {
-        let shop = shop().await;
+        let shop = shop_on_any_server().await;
         let handler = async |delivery: Delivery| match text(&delivery).split(' ').next() {
             Some("fails") => Err("it is bad".into()),
             Some("waits") => Err(HandlerError::retry_after(HOUR, "later")),
@@ -120,7 +122,7 @@ async fn routes_pauses_health_and_statistics_work_as_for_an_ordered_worker() {
 
 #[tokio::test(start_paused = true)]
 async fn a_missing_table_and_contradicting_settings_are_errors_at_the_start() {
-    let shop = Shop::start(&[Table::DeadLetters]).await;
+    let shop = Shop::on_any_server(&[Table::DeadLetters]).await;
     let worker = || shop.admin.worker(QUEUE, store).jobs(4);
     let error = worker().run_forever().await.unwrap_err();
     assert!(
@@ -139,7 +141,8 @@ async fn a_missing_table_and_contradicting_settings_are_errors_at_the_start() {
 #[tokio::test(start_paused = true)]
 async fn the_consumer_role_is_enough() {
     let shop =
-        Shop::start(&[Table::WorkItems, Table::DeadLetters, Table::Retries, Table::SendProcedure]).await;
+        Shop::on_any_server(&[Table::WorkItems, Table::DeadLetters, Table::Retries, Table::SendProcedure])
+            .await;
     shop.create_roles().await;
     let grants = "ALTER ROLE ssbroker_consumer ADD MEMBER app; GRANT RECEIVE ON Orders TO app; GRANT INSERT ON Done TO app;
         ALTER AUTHORIZATION ON SERVICE::orders TO app";
@@ -153,5 +156,5 @@ async fn the_consumer_role_is_enough() {
     let _worker = spawn(app.worker(QUEUE, handler).jobs(4));
     shop.expect(DONE, 1, seconds(5)).await;
     shop.expect(DEAD, 1, seconds(5)).await;
-    assert_eq!(shop.count(JOBS).await, 0);
+    shop.expect(JOBS, 0, seconds(1)).await;
 }

@@ -4,7 +4,7 @@ use ssbroker::client::Table;
 use ssbroker::{Delivery, HandlerResult, with_state};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Calls, HOUR, JOBS, QUEUE, Shop, drain, seconds, shop, spawn, store, text};
+use super::{Calls, HOUR, JOBS, QUEUE, Shop, drain, seconds, shop, shop_on_any_server, spawn, store, text};
 use crate::support::Log;
 
 const FINISHED: &str = "ssbroker.finished_jobs WITH (NOLOCK)";
@@ -92,7 +92,7 @@ async fn retries_count_towards_a_rate_and_take_turns_with_new_jobs() {
 
 #[tokio::test(start_paused = true)]
 async fn a_finished_job_passes_its_place_on_at_once() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     shop.set("@max_running = 1").await;
     shop.send_jobs("job", 50).await;
     let _worker = spawn(shop.replica().await.worker(QUEUE, store).jobs(8));
@@ -161,6 +161,20 @@ async fn the_pump_removes_the_history_of_a_queue_without_a_consumer() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_role_member_that_sets_the_history_wakes_the_pump_if_there_is_one() {
+    for (table, dialogs) in [(Table::SendProcedure, 1), (Table::DeadLetters, 0)] {
+        let shop = Shop::on_any_server(&[Table::WorkItems, table]).await;
+        shop.create_roles().await;
+        let app =
+            shop.log_in("ALTER ROLE ssbroker_consumer ADD MEMBER app; GRANT RECEIVE ON Orders TO app").await;
+        let to_pump = "(SELECT DISTINCT far_service FROM sys.conversation_endpoints) AS e WHERE far_service = N'//ssbroker/pump'";
+        assert_eq!(shop.count(to_pump).await, 0);
+        app.batch("EXEC ssbroker.set_jobs N'Orders', @keep_seconds = 60").await.unwrap();
+        assert_eq!(shop.count(to_pump).await, dialogs);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_consumer_of_jobs_is_seen_until_an_ordered_one_replaces_it() {
     let shop = shop().await;
     let jobs = spawn(shop.replica().await.worker(QUEUE, store).jobs(2));
@@ -203,7 +217,7 @@ async fn a_consumer_without_permissions_on_the_history_warns_and_finishes_its_jo
 
 #[tokio::test(start_paused = true)]
 async fn an_upgrade_copies_grants_and_denials_and_secures_the_new_tables() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     shop.run("DROP PROCEDURE ssbroker.set_jobs; DROP VIEW ssbroker.job_counts; DROP TABLE ssbroker.job_queues, ssbroker.finished_jobs")
         .await;
     shop.create_roles().await;
@@ -237,7 +251,7 @@ async fn an_upgrade_copies_grants_and_denials_and_secures_the_new_tables() {
 
 #[tokio::test(start_paused = true)]
 async fn a_setting_stays_until_it_is_removed_and_a_wrong_one_changes_nothing() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     let settings = "SELECT CONCAT(SIGN(paused_seconds + 1), '|', pause_reason, '|', max_running, '|', rate_count, '/', rate_seconds, '|',
         keep_seconds) FROM ssbroker.job_counts";
     for (change, expected) in [

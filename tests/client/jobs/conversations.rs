@@ -7,11 +7,13 @@ use ssbroker::{Delivery, Handler, HandlerError, Sender, with_state};
 use tokio::time::sleep;
 
 use super::super::shared_dialogs::FINISHED;
-use super::{DEAD, DONE, JOBS, QUEUE, STORE, Shop, drain, seconds, shop, spawn, store, text};
+use super::{
+    DEAD, DONE, JOBS, QUEUE, STORE, Shop, drain, seconds, shop, shop_on_any_server, spawn, store, text,
+};
 
 #[tokio::test(start_paused = true)]
 async fn statements_replies_and_sends_take_effect_once_and_lock_no_dialog_meanwhile() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     let handler =
         with_state(shop.admin.sender("web", "shipping"), async |delivery: Delivery, shipping: Sender| {
             let body = text(&delivery);
@@ -30,7 +32,7 @@ async fn statements_replies_and_sends_take_effect_once_and_lock_no_dialog_meanwh
         sender.send("DEFAULT", body).await.unwrap();
     }
     let _worker = spawn(shop.replica().await.worker(QUEUE, handler).jobs(4));
-    sleep(seconds(5)).await;
+    shop.expect("Shipping", 3, seconds(5)).await;
     for queue in ["Web", "Shipping"] {
         let mut queued = shop.queued(queue).await;
         queued.sort();
@@ -41,21 +43,22 @@ async fn statements_replies_and_sends_take_effect_once_and_lock_no_dialog_meanwh
 
 #[tokio::test(start_paused = true)]
 async fn a_rejected_reply_fails_only_its_own_job() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     shop.send_jobs("job", 10).await;
     let handler = async |delivery: Delivery| {
         delivery.reply(if text(&delivery) == "job 3" { "unknown" } else { "DEFAULT" }, "done").await?;
         store(delivery).await
     };
     let _worker = spawn(shop.admin.worker(QUEUE, handler).jobs(10));
-    sleep(seconds(10)).await;
-    let failed = shop.count(&format!("{JOBS} WHERE attempts > 1 AND last_reason LIKE N'%unknown%'")).await;
-    assert_eq!((failed, shop.count("Done").await, shop.queued("Web").await.len()), (1, 9, 9));
+    shop.expect(&format!("{JOBS} WHERE attempts > 1 AND last_reason LIKE N'%unknown%'"), 1, seconds(10))
+        .await;
+    shop.expect(JOBS, 1, seconds(1)).await;
+    assert_eq!((shop.count("Done").await, shop.queued("Web").await.len()), (9, 9));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_conversation_ends_after_its_jobs_so_that_they_can_still_reply() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     let dialog = shop.admin.dialog("web", "orders").begin().await.unwrap();
     for body in ["slow", "last"] {
         dialog.send("DEFAULT", body).await.unwrap();
@@ -90,7 +93,7 @@ impl Handler for WithHook {
 
 #[tokio::test(start_paused = true)]
 async fn the_end_dialog_message_waits_for_the_jobs_and_a_late_reply_is_kept() {
-    let shop = Shop::start(&Table::ALL).await;
+    let shop = Shop::on_any_server(&Table::ALL).await;
     shop.run("DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;
         SEND ON CONVERSATION @h (0x01); SEND ON CONVERSATION @h (0x02); END CONVERSATION @h").await;
     drain(shop.admin.worker(QUEUE, WithHook).jobs(4)).await;
@@ -104,7 +107,7 @@ async fn the_end_dialog_message_waits_for_the_jobs_and_a_late_reply_is_kept() {
 #[tokio::test(start_paused = true)]
 async fn each_late_reply_of_a_job_is_kept_with_its_own_body() {
     const REPLIES: [&str; 3] = ["first", "", "the third"];
-    let shop = Shop::start(&Table::ALL).await;
+    let shop = Shop::on_any_server(&Table::ALL).await;
     shop.run("DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;
         SEND ON CONVERSATION @h (0x01); END CONVERSATION @h").await;
     let answer = async |delivery: Delivery| {
@@ -150,7 +153,7 @@ async fn a_late_reply_is_resent_to_the_database_that_asked() {
 
 #[tokio::test(start_paused = true)]
 async fn an_end_with_an_error_reaches_its_own_sender_and_spares_a_shared_dialog() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     shop.send_jobs("shared", 1).await;
     for body in ["own", "replies"] {
         shop.admin.dialog("web", "orders").begin().await.unwrap().send("DEFAULT", body).await.unwrap();

@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{Backoff, PoisonAction, PoisonPolicy, RetrySchedule, Table};
+use ssbroker::client::{Backoff, ErrorKind, PoisonAction, PoisonPolicy, RetrySchedule, Table};
 use ssbroker::{Delivery, HandlerError, HandlerResult, with_state};
 use tokio::time::{Instant, sleep};
 
-use super::{Calls, DEAD, DONE, HOUR, JOBS, QUEUE, STORE, Shop, drain, seconds, shop, spawn, store, text};
+use super::{
+    Calls, DEAD, DONE, HOUR, JOBS, QUEUE, STORE, Shop, drain, seconds, shop, shop_on_any_server, spawn,
+    store, text,
+};
 
 async fn fail(delivery: Delivery, calls: Calls) -> HandlerResult {
     calls.note(&delivery);
@@ -41,7 +44,7 @@ async fn the_delay_doubles_up_to_15_minutes_and_a_day_of_failures_makes_a_dead_l
 
 #[tokio::test(start_paused = true)]
 async fn only_a_refusal_and_an_unreadable_body_make_a_dead_letter_at_once() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     for name in ["refuse", "json", "panic", "slow", "doom"] {
         shop.send_jobs(name, 1).await;
     }
@@ -112,7 +115,7 @@ async fn a_job_can_name_the_time_of_its_next_attempt() {
 #[tokio::test(start_paused = true)]
 async fn a_requeued_dead_letter_becomes_a_job_again() {
     for tables in [&[Table::WorkItems, Table::DeadLetters][..], &Table::ALL] {
-        let shop = Shop::start(tables).await;
+        let shop = Shop::on_any_server(tables).await;
         shop.send_jobs("job", 1).await;
         drain(shop.admin.worker(QUEUE, async |_: Delivery| Err(HandlerError::refuse("a bug"))).jobs(2)).await;
         let _worker = spawn(shop.admin.worker(QUEUE, store).jobs(2));
@@ -120,8 +123,24 @@ async fn a_requeued_dead_letter_becomes_a_job_again() {
         let letters = shop.admin.dead_letters();
         letters.hand_back(letters.list(None, 0, 1).await.unwrap()[0].id).await.unwrap();
         shop.expect(DONE, 1, seconds(7)).await;
-        assert_eq!((shop.count(JOBS).await, shop.count(DEAD).await), (0, 0));
+        shop.expect(JOBS, 0, seconds(1)).await;
+        assert_eq!(shop.count(DEAD).await, 0);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_login_that_cannot_see_the_retry_table_does_not_requeue_as_if_there_were_none() {
+    let shop = Shop::on_any_server(&Table::ALL).await;
+    shop.send_jobs("job", 1).await;
+    drain(shop.admin.worker(QUEUE, async |_: Delivery| Err(HandlerError::refuse("a bug"))).jobs(2)).await;
+    let operator = shop.log_in("GRANT SELECT, UPDATE, DELETE ON ssbroker.dead_letters TO app").await;
+    let error = operator.dead_letters().hand_back(1).await.unwrap_err();
+    assert!(error.kind() == ErrorKind::PermissionDenied && error.to_string().contains("retries"), "{error}");
+    assert_eq!(shop.letters().await[0].0, "refused");
+
+    shop.run("DROP TABLE ssbroker.retries").await;
+    operator.dead_letters().hand_back(1).await.unwrap();
+    assert_eq!(shop.letters().await[0].0, "requeued");
 }
 
 /// Every job fails until the outage is over.

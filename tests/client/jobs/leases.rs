@@ -5,7 +5,9 @@ use ssbroker::{Delivery, Handler, with_state};
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-use super::{Calls, DEAD, DONE, HOUR, JOBS, QUEUE, STORE, drain, seconds, shop, spawn, store, text};
+use super::{
+    Calls, DEAD, DONE, HOUR, JOBS, QUEUE, STORE, drain, seconds, shop, shop_on_any_server, spawn, store, text,
+};
 use crate::support::Loss;
 
 /// Stores its job, and then takes so many seconds.
@@ -35,7 +37,7 @@ async fn the_heartbeat_keeps_a_long_job_even_while_its_queue_is_disabled() {
 #[tokio::test(start_paused = true)]
 async fn a_shutdown_finishes_what_it_can_and_frees_the_rest_without_an_attempt() {
     for (time, done, left) in [(5, 3, 0), (600, 0, 3)] {
-        let (shop, calls) = (shop().await, Calls::default());
+        let (shop, calls) = (shop_on_any_server().await, Calls::default());
         shop.send_jobs("job", 5).await;
         let worker = shop.admin.worker(QUEUE, taking(time, &calls)).jobs(3);
         assert_eq!(worker.run(calls.until(3)).await.unwrap(), StopReason::Shutdown);

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::shared_dialogs::{STORE, Shop};
-use crate::support::poll;
+use crate::support::{DEADLINE, is_paused, poll};
 
 const QUEUE: &str = "dbo.Orders";
 const JOBS: &str = "ssbroker.work_items WITH (NOLOCK)";
@@ -34,8 +34,13 @@ fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
+/// For a test that needs virtual time or injects faults.
 async fn shop() -> Shop {
     Shop::start(&[Table::WorkItems, Table::DeadLetters]).await
+}
+
+async fn shop_on_any_server() -> Shop {
+    Shop::on_any_server(&[Table::WorkItems, Table::DeadLetters]).await
 }
 
 fn text(delivery: &Delivery) -> String {
@@ -87,8 +92,9 @@ impl Shop {
         }
     }
 
-    /// Waits until a table or view has `expected` rows.
+    /// Waits until a table or view has `expected` rows. A short `limit` applies only on virtual time.
     async fn expect(&self, rows: &str, expected: i32, limit: Duration) {
+        let limit = if is_paused() { limit } else { limit.max(DEADLINE) };
         let check = || async {
             let found = self.count(rows).await;
             if found == expected { Ok(()) } else { Err(found) }

@@ -8,7 +8,9 @@ use ssbroker::testing::{Decision, TestBroker};
 use ssbroker::{Delivery, HandlerError, HandlerResult, try_handler, with_json, with_state};
 use tokio::time::{Instant, sleep};
 
-use super::{Calls, DEAD, DONE, HOUR, JOBS, QUEUE, Shop, drain, seconds, shop, spawn, store, text};
+use super::{
+    Calls, DEAD, DONE, HOUR, JOBS, QUEUE, Shop, drain, seconds, shop, shop_on_any_server, spawn, store, text,
+};
 use crate::support::Log;
 
 const MOMENT: Duration = Duration::from_millis(20);
@@ -46,7 +48,7 @@ async fn a_job_that_postpones_itself_1_000_times_and_then_fails_runs_again_withi
 
 #[tokio::test(start_paused = true)]
 async fn postponements_are_counted_across_restarts_and_do_not_start_the_day() {
-    let (shop, calls) = (shop().await, Calls::default());
+    let (shop, calls) = (shop_on_any_server().await, Calls::default());
     shop.send_jobs("job", 1).await;
     for restart in 1..=3 {
         let worker = shop.replica().await.worker(QUEUE, with_state(calls.clone(), postpone)).jobs(2);
@@ -72,7 +74,7 @@ async fn postponements_do_not_open_the_circuit_breaker() {
 
 #[tokio::test(start_paused = true)]
 async fn a_table_of_version_3_works_and_a_running_worker_notices_its_upgrade() {
-    let (shop, calls) = (shop().await, Calls::default());
+    let (shop, calls) = (shop_on_any_server().await, Calls::default());
     shop.run(
         "DROP PROCEDURE ssbroker.set_jobs; DROP VIEW ssbroker.job_counts; DROP TABLE ssbroker.job_queues, ssbroker.finished_jobs;
         ALTER TABLE ssbroker.work_items DROP COLUMN postponements, started, host, process_id, first_reason;",
@@ -119,7 +121,7 @@ async fn a_job_that_has_failed_for_a_day_still_gets_ten_attempts() {
 
 #[tokio::test(start_paused = true)]
 async fn twenty_attempts_outlast_an_outage() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     shop.send_jobs("job", 100).await;
     let end = Instant::now() + seconds(30);
     let handler = move |delivery: Delivery| async move {
@@ -132,7 +134,7 @@ async fn twenty_attempts_outlast_an_outage() {
 #[tokio::test(start_paused = true)]
 async fn json_of_another_shape_waits_for_a_newer_replica_and_other_text_is_refused() {
     for way in ["json", "with_json", "anyhow", "refuse"] {
-        let shop = shop().await;
+        let shop = shop_on_any_server().await;
         let bodies = [r#"{"kind":"new"}"#, r#"{"kind":"#, r#""text" and more"#, "words"];
         shop.admin.sender("web", "orders").send_all(bodies.map(|body| ("DEFAULT", body))).await.unwrap();
         let with_anyhow =
@@ -152,7 +154,9 @@ async fn json_of_another_shape_waits_for_a_newer_replica_and_other_text_is_refus
             "anyhow" => spawn(shop.admin.worker(QUEUE, try_handler(with_anyhow)).jobs(4)),
             _ => spawn(shop.admin.worker(QUEUE, refuses).jobs(4)),
         };
-        sleep(seconds(20)).await;
+        let waiting = i32::from(way != "refuse");
+        shop.expect(DEAD, 4 - waiting, seconds(20)).await;
+        shop.expect(&format!("{JOBS} WHERE attempts > 1"), waiting, seconds(20)).await;
         drop(old);
         drain(shop.admin.worker(QUEUE, store).jobs(1)).await;
         let expected = if way == "refuse" { vec![] } else { vec![bodies[0]] };
@@ -164,7 +168,7 @@ async fn json_of_another_shape_waits_for_a_newer_replica_and_other_text_is_refus
 #[tokio::test(start_paused = true)]
 async fn a_delayed_job_without_a_pump_causes_one_warning() {
     for (tables, warnings) in [(&Table::ALL[..], 1), (&[Table::SendProcedure][..], 0)] {
-        let (shop, log) = (Shop::start(tables).await, Log::capture());
+        let (shop, log) = (Shop::on_any_server(tables).await, Log::capture());
         let later = shop.admin.sender("web", "orders").delay(seconds(5));
         let mut transaction = shop.admin.begin().await.unwrap();
         transaction.send(&later, "DEFAULT", "first").await.unwrap();

@@ -3,7 +3,8 @@
 use ssbroker::client::Worker;
 use ssbroker::{Broker, Delivery, Handler, HandlerResult};
 
-use super::{DONE, QUEUE, Shop, drain, seconds, shop, spawn, text};
+use super::{DONE, QUEUE, Shop, drain, seconds, shop, shop_on_any_server, spawn, text};
+use crate::support::Backend;
 
 const PROCEDURE: &str =
     "CREATE PROCEDURE dbo.enter_tenant AS EXEC sp_set_session_context N'tenant', 7, @read_only = 1";
@@ -40,12 +41,11 @@ async fn no_handler_sees_the_session_state_of_an_earlier_one() {
     for (mode, is_direct) in
         ["jobs", "ordered", "shared transactions"].into_iter().flat_map(|it| [(it, true), (it, false)])
     {
-        let shop = shop().await;
+        let shop = shop_on_any_server().await;
         shop.run(PROCEDURE).await;
         let messages = (0..40).map(|number| ("DEFAULT", format!("job {number}")));
         shop.admin.sender("web", "orders").key("one").send_all(messages).await.unwrap();
-        let connection =
-            format!("{};Direct Requests={is_direct}", shop.server.emulator.connection_string("Shop"));
+        let connection = format!("{};Direct Requests={is_direct}", shop.server.connection_string());
         drain(in_mode(Broker::connect(&connection).await.unwrap().worker(QUEUE, leave_state), mode)).await;
         assert_eq!(shop.texts("SELECT body FROM Done").await, ["clean"; 40], "{mode}, direct: {is_direct}");
     }
@@ -54,7 +54,7 @@ async fn no_handler_sees_the_session_state_of_an_earlier_one() {
 #[tokio::test(start_paused = true)]
 async fn a_session_lock_of_a_handler_is_released_while_the_worker_is_idle() {
     for mode in ["jobs", "ordered"] {
-        let shop = shop().await;
+        let shop = shop_on_any_server().await;
         let handler = async |delivery: Delivery| {
             delivery.execute("EXEC sp_getapplock N'report', N'Exclusive', N'Session'", &[]).await?;
             super::store(delivery).await

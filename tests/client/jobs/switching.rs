@@ -2,9 +2,8 @@
 
 use ssbroker::client::{Backoff, DeliveryRef, LongHandler, PoisonPolicy, RetrySchedule, Table, WorkItem};
 use ssbroker::{Delivery, HandlerError};
-use tokio::time::sleep;
 
-use super::{DEAD, DONE, JOBS, QUEUE, Shop, drain, seconds, shop, spawn, store, text};
+use super::{DEAD, DONE, JOBS, QUEUE, Shop, drain, seconds, shop_on_any_server, spawn, store, text};
 use crate::support::run_script;
 
 async fn fail(_: Delivery) -> Result<(), HandlerError> {
@@ -27,10 +26,10 @@ impl LongHandler for Hanging {
 
 #[tokio::test(start_paused = true)]
 async fn an_ordered_worker_works_off_the_jobs_that_are_left() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     shop.send_jobs("good", 20).await;
     shop.send_jobs("bad", 1).await;
-    shop.admin.worker(QUEUE, fail).jobs(4).run(sleep(seconds(1))).await.unwrap();
+    shop.admin.worker(QUEUE, fail).jobs(4).run(shop.expect(JOBS, 21, seconds(1))).await.unwrap();
     assert_eq!(shop.count(JOBS).await, 21);
     let handler = async |delivery: Delivery| {
         if text(&delivery) == "bad 0" { fail(delivery).await } else { store(delivery).await }
@@ -41,23 +40,32 @@ async fn an_ordered_worker_works_off_the_jobs_that_are_left() {
 
 #[tokio::test(start_paused = true)]
 async fn jobs_take_over_the_scheduled_retries_of_an_ordered_worker() {
-    let shop = Shop::start(&Table::ALL).await;
+    let shop = Shop::on_any_server(&Table::ALL).await;
     shop.send_jobs("job", 3).await;
     let policy =
         PoisonPolicy::default().with_retries(RetrySchedule::new(Backoff::new(seconds(60), seconds(60)), 5));
-    shop.admin.worker(QUEUE, fail).poison(policy).run(sleep(seconds(5))).await.unwrap();
-    assert_eq!(shop.count("ssbroker.retries").await, 3);
+    shop.admin
+        .worker(QUEUE, fail)
+        .poison(policy)
+        .run(shop.expect("ssbroker.retries", 3, seconds(5)))
+        .await
+        .unwrap();
     drain(shop.admin.worker(QUEUE, store).jobs(4)).await;
     assert_eq!((shop.count("ssbroker.retries").await, shop.count(DONE).await), (0, 3));
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_rows_of_a_long_worker_in_a_released_table_become_jobs_after_the_upgrade() {
-    let shop = Shop::start(&[Table::DeadLetters]).await;
+    let shop = Shop::on_any_server(&[Table::DeadLetters]).await;
     run_script(&shop.admin, include_str!("../../released/written/sql/11-work-items.sql")).await;
     assert!(shop.admin.verify_tables(&[Table::WorkItems]).await.unwrap().is_complete());
     shop.send_jobs("stored", 10).await;
-    shop.admin.long_worker(QUEUE, Hanging).shutdown_budget(seconds(1)).run(sleep(seconds(5))).await.unwrap();
+    shop.admin
+        .long_worker(QUEUE, Hanging)
+        .shutdown_budget(seconds(1))
+        .run(shop.expect(JOBS, 10, seconds(5)))
+        .await
+        .unwrap();
     let error = shop.admin.worker(QUEUE, store).jobs(4).run_forever().await.unwrap_err();
     assert!(error.to_string().contains("setup upgrade"), "{error}");
 

@@ -10,7 +10,7 @@ mod slow_requests;
 use ssbroker::Broker;
 use ssbroker::client::Table;
 
-use crate::support::{Embedded, Link, run_script};
+use crate::support::{AnyServer, Backend, Link, run_script};
 
 const OBJECTS: &str = "
     CREATE QUEUE dbo.Web; CREATE SERVICE web ON QUEUE dbo.Web;
@@ -25,14 +25,23 @@ pub(super) const FINISHED: &str = "sys.conversation_endpoints WHERE state NOT IN
 const OPEN_DIALOGS: &str = "sys.conversation_endpoints WHERE is_initiator = 1 AND state IN ('SO', 'CO')";
 
 pub(super) struct Shop {
-    pub(super) server: Embedded,
+    pub(super) server: AnyServer,
     pub(super) admin: Broker,
 }
 
 impl Shop {
+    /// On the emulator.
     pub(super) async fn start(tables: &[Table]) -> Self {
-        let server = Embedded::start().await;
-        let admin = server.create_database("Shop").await;
+        Self::on(AnyServer::emulated("Shop").await, tables).await
+    }
+
+    /// On the server that `SSBROKER_TEST_SERVER` names, or else on the emulator.
+    pub(super) async fn on_any_server(tables: &[Table]) -> Self {
+        Self::on(AnyServer::start("Shop").await, tables).await
+    }
+
+    async fn on(server: AnyServer, tables: &[Table]) -> Self {
+        let admin = server.connect().await;
         admin.batch(OBJECTS).await.unwrap();
         if !tables.is_empty() {
             admin.ensure_tables(tables).await.unwrap().into_result().unwrap();
@@ -50,7 +59,7 @@ impl Shop {
 
     /// The broker of another process.
     pub(super) async fn replica(&self) -> Broker {
-        Broker::connect(&self.server.emulator.connection_string("Shop")).await.unwrap()
+        self.server.connect().await
     }
 
     pub(super) async fn replica_behind_link(&self) -> (Broker, Link) {
@@ -61,9 +70,8 @@ impl Shop {
 
     /// Creates the user `app`, runs `grants`, and connects as that user.
     pub(super) async fn log_in(&self, grants: &str) -> Broker {
-        self.run(&format!("CREATE LOGIN app WITH PASSWORD = 'Secret-1234'; CREATE USER app; {grants}")).await;
-        let connection = self.server.emulator.connection_string("Shop");
-        Broker::connect(&format!("{connection};User ID=app;Password=Secret-1234")).await.unwrap()
+        self.run(&format!("{} {grants}", self.server.create_user("app", "Secret-1234"))).await;
+        Broker::connect(&self.server.connection_of("app", "Secret-1234")).await.unwrap()
     }
 
     pub(super) async fn count(&self, from: &str) -> i32 {

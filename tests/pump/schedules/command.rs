@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::seconds;
+use super::QUEUED;
 use crate::pump::stage::{Stage, send};
 
 impl Stage {
@@ -29,7 +29,7 @@ impl Stage {
 
 #[tokio::test(start_paused = true)]
 async fn a_schedule_is_added_run_paused_and_removed() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let add = "add report web orders go --cron 0__2__29__2__* --time-zone Europe/Berlin";
     let (_, added) = stage.command(add).await;
     assert_eq!(
@@ -70,7 +70,7 @@ async fn a_schedule_is_added_run_paused_and_removed() {
 
 #[tokio::test(start_paused = true)]
 async fn delayed_messages_without_a_name_are_listed_sent_and_removed() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let later = stage.broker.sender("web", "orders").delay(Duration::from_secs(86_400));
     for text in ["sent", "removed"] {
         stage.sql(&send(&format!("{text} by sql"), ", @after_seconds = 86400")).await;
@@ -84,7 +84,7 @@ async fn delayed_messages_without_a_name_are_listed_sent_and_removed() {
             .says(&format!("{action} --id {}", message["id"].as_str().unwrap()), 0, "the delayed message")
             .await;
     }
-    seconds(10).await;
+    stage.has(2, QUEUED).await;
     let mut texts = stage.queued().await;
     texts.sort();
     assert_eq!(texts, ["sent by sql", "sent by the library"]);
@@ -94,7 +94,7 @@ async fn delayed_messages_without_a_name_are_listed_sent_and_removed() {
 
 #[tokio::test(start_paused = true)]
 async fn add_remarks_on_values_that_may_be_mistakes_and_on_no_others() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     stage.sql("CREATE ROUTE far WITH SERVICE_NAME = 'far', ADDRESS = 'LOCAL';").await;
     for (arguments, expected) in [
         ("Orders --cron @monthly", "not found"),

@@ -20,7 +20,7 @@ async fn count(user: &Broker, sql: &str) -> i64 {
 async fn a_sender_sees_and_changes_only_the_schedules_of_its_own_services() {
     const ROWS: &str =
         "SELECT COUNT_BIG(*) FROM ssbroker.schedules WHERE ssbroker.next_run(cron, time_zone, due) > due";
-    let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
+    let stage = Stage::empty_on_any_server().await;
     // With two owners, no ownership chain leads from this schema to that of the pump.
     stage.sql("CREATE USER deployer WITHOUT LOGIN; ALTER ROLE db_owner ADD MEMBER deployer;").await;
     stage.sql("CREATE SCHEMA ssbroker AUTHORIZATION deployer;").await;
@@ -65,7 +65,7 @@ async fn a_sender_sees_and_changes_only_the_schedules_of_its_own_services() {
 #[tokio::test(start_paused = true)]
 async fn an_upgrade_and_ensure_tables_add_schedules_to_an_older_pump() {
     for by_command in [true, false] {
-        let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
+        let stage = Stage::empty_on_any_server().await;
         for script in SCRIPTS {
             run_script(&stage.broker, script).await;
         }
@@ -84,14 +84,14 @@ async fn an_upgrade_and_ensure_tables_add_schedules_to_an_older_pump() {
         );
         stage.sql("EXEC ssbroker.schedule N'//Web', N'//Invoices', N'n', @cron = N'* * * * *';").await;
         stage.next_minute().await;
-        assert_eq!(stage.count("ssbroker.schedules WHERE last_sent IS NOT NULL").await, 1);
+        stage.has(1, "ssbroker.schedules WHERE last_sent IS NOT NULL").await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn installing_again_keeps_a_schedule_and_the_teardown_does_not_delete_it() {
     const TEARDOWN: &str = include_str!("../../../sql/99-teardown.sql");
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     stage.sql(&schedule("n", "go", LEAP_DAY)).await;
     stage.install().await;
     let refusal = stage.run_with(&["setup", "run", "-"], TEARDOWN).await;

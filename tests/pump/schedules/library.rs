@@ -7,7 +7,6 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::seconds;
 use crate::pump::stage::Stage;
-use crate::support::{Embedded, InDatabase};
 
 const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -57,7 +56,7 @@ async fn replace_reminder(mut job: Delivery, orders: Sender) -> HandlerResult {
 
 #[tokio::test(start_paused = true)]
 async fn a_schedule_commits_with_its_job() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let orders = stage.broker.sender("web", "orders");
     orders.schedule("old").after(HOUR).save(&mut &stage.broker, "DEFAULT", "x").await.unwrap();
     let worker = stage.broker.worker("dbo.Inbox", with_state(orders.clone(), replace_reminder)).jobs(2);
@@ -69,7 +68,7 @@ async fn a_schedule_commits_with_its_job() {
 
 #[tokio::test(start_paused = true)]
 async fn errors_have_a_kind_and_name_their_cause() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let orders = stage.broker.sender("web", "orders");
     for (schedule, kind, cause) in [
         (orders.schedule("n"), ErrorKind::Config, "needs a time"),
@@ -88,7 +87,7 @@ async fn errors_have_a_kind_and_name_their_cause() {
         let error = schedule.save(&mut &stage.broker, "DEFAULT", "x").await.unwrap_err();
         assert!(error.kind() == kind && error.to_string().contains(cause), "{error:?}");
     }
-    let empty = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
+    let empty = Stage::empty_on_any_server().await;
     let error = orders.schedule("n").cancel(&mut &empty.broker).await.unwrap_err();
     assert!(
         error.kind() == ErrorKind::ObjectMissing && error.to_string().contains("ssbroker setup"),
@@ -98,7 +97,7 @@ async fn errors_have_a_kind_and_name_their_cause() {
 
 #[tokio::test(start_paused = true)]
 async fn a_deadlock_between_two_names_can_be_retried() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let orders = stage.broker.sender("web", "orders");
     let cancel_both = async |names: [&str; 2]| {
         let mut tx = stage.broker.begin().await?;

@@ -136,7 +136,7 @@ fn extended_expression(random: &mut Rng) -> (String, String) {
 
 #[tokio::test(start_paused = true)]
 async fn places_in_the_month_and_wrapping_ranges_agree_with_a_cron_crate_around_leap_days() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let mut random = Rng::with_seed(2);
     for _ in 0..size(300, 30_000) {
         let (ours, theirs) = extended_expression(&mut random);
@@ -152,7 +152,7 @@ async fn places_in_the_month_and_wrapping_ranges_agree_with_a_cron_crate_around_
 
 #[tokio::test(start_paused = true)]
 async fn next_run_agrees_with_a_cron_crate_in_both_hemispheres() {
-    let (stage, mut random) = (Stage::start().await, Rng::with_seed(1));
+    let (stage, mut random) = (Stage::on_any_server().await, Rng::with_seed(1));
     for _ in 0..size(200, 100_000) {
         let ((windows, iana), cron) = (ZONES[random.usize(..ZONES.len())], expression(&mut random));
         let zone = TimeZone::get(iana).unwrap();
@@ -171,7 +171,7 @@ async fn next_run_agrees_with_a_cron_crate_in_both_hemispheres() {
 
 #[tokio::test(start_paused = true)]
 async fn abbreviations_and_sundays_have_their_meaning_and_anything_invalid_is_null() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let next = async |cron: &str| -> Option<String> {
         let select = "SELECT CONVERT(nvarchar(16), ssbroker.next_run(@P1, N'UTC', '2096-03-01T10:15:59.9999999'), 126)";
         stage.broker.execute(select, &[cron.into()]).await.unwrap().first_row().unwrap().get(0).unwrap()
@@ -233,7 +233,7 @@ async fn abbreviations_and_sundays_have_their_meaning_and_anything_invalid_is_nu
 /// If this fails after an update of jiff, a zone has changed its rules. Take its line from the newest CLDR.
 #[tokio::test(start_paused = true)]
 async fn every_iana_name_has_the_offsets_of_its_windows_name() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let lines: Vec<_> = NAMES
         .lines()
         .filter(|line| !line.starts_with('#'))

@@ -79,7 +79,7 @@ async fn an_open_call_holds_up_only_its_own_name_and_the_pump_does_not_spin() {
 
 #[tokio::test(start_paused = true)]
 async fn a_bad_call_names_its_cause_stores_nothing_and_keeps_the_transaction() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     let mut open = stage.broker.begin().await.unwrap();
     open.execute(schedule("good", "x", "@after_seconds = 60"), &[]).await.unwrap();
     let bad = |when: &str| schedule("bad", "x", when);

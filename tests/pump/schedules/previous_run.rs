@@ -21,7 +21,7 @@ async fn member(stage: &Stage, role: &str) -> Broker {
 
 #[tokio::test(start_paused = true)]
 async fn the_commands_say_where_a_run_waits() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     stage.sql(&format!("EXEC ssbroker.schedule N'web', N'Orders', N'n', {LEAP_DAY};")).await;
     stage.says("list", 0, "The target was not found").await;
     stage.says("run n", 0, "has not been delivered: The target service name could not be found").await;
@@ -73,7 +73,7 @@ async fn a_rejected_run_is_an_error_until_a_corrected_one_is_sent() {
 
 #[tokio::test(start_paused = true)]
 async fn an_error_of_the_target_is_recorded_and_a_plain_end_is_not() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     stage.sql(&schedule("n", "go", LEAP_DAY)).await;
     for (ending, error) in [
         ("", None),
@@ -102,7 +102,7 @@ async fn the_error_of_a_job_needs_receive_on_its_queue() {
     async fn fail(_: Delivery) -> HandlerResult {
         Err("card 4111 was declined".into())
     }
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     stage.sql(&schedule("n", "go", LEAP_DAY)).await;
     stage.change("n", "run").await;
     let _worker =
@@ -125,7 +125,7 @@ async fn the_error_of_a_job_needs_receive_on_its_queue() {
 
 #[tokio::test(start_paused = true)]
 async fn a_rejection_is_noticed_beside_a_procedure_that_ends_the_senders_dialogs() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     stage
         .sql(
             "CREATE PROCEDURE dbo.tidy AS DECLARE @h uniqueidentifier;

@@ -107,7 +107,7 @@ async fn a_pending_run_counts_and_a_changed_target_gets_only_its_own_runs() {
 
 #[tokio::test(start_paused = true)]
 async fn runs_that_return_to_the_log_keep_their_own_targets() {
-    let stage = Stage::start().await;
+    let stage = Stage::on_any_server().await;
     stage.sql("CREATE QUEUE dbo.Other; CREATE SERVICE other ON QUEUE dbo.Other ([DEFAULT]);").await;
     let targets = [("other", "dbo.Other"), ("orders", "dbo.Inbox")];
     for (target, queue) in targets {
@@ -168,7 +168,7 @@ async fn only_resume_ends_the_pause_of_a_recurring_schedule() {
 #[tokio::test(start_paused = true)]
 async fn a_consumer_that_has_ended_the_conversation_still_runs_until_it_commits() {
     for row_versions in ["OFF", "ON"] {
-        let mut stage = Stage::start().await;
+        let mut stage = Stage::on_any_server().await;
         stage.set(&format!("READ_COMMITTED_SNAPSHOT {row_versions}")).await;
         stage.sql(&schedule("n", "go", LEAP_DAY)).await;
         stage.change("n", "run").await;
