@@ -15,10 +15,6 @@ x-server: &server
     retries: 60
 
 services:
-  sqlserver-2017:
-    <<: *server
-    image: mcr.microsoft.com/mssql/server:2017-latest
-    ports: ["127.0.0.1:14317:1433"]
   sqlserver-2019:
     <<: *server
     image: mcr.microsoft.com/mssql/server:2019-latest

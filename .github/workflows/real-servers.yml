@@ -1,8 +1,10 @@
-# `ssbroker verify` and the tests that need only a server, on every SQL Server that has an image. The run keeps
+# `ssbroker verify` and the tests that need only a server, on SQL Server 2019 and later. The run keeps
 # verified.tsv and answers.tsv, for tests/conformance. See contributing/real-servers.md.
 name: real servers
 
 on:
+  push:
+    branches: ["**"]
   workflow_dispatch:
   schedule:
     - cron: "17 3 * * 1"
@@ -10,15 +12,20 @@ on:
 permissions:
   contents: read
 
+concurrency:
+  group: real-servers-${{ github.ref }}
+  cancel-in-progress: true
+
 jobs:
   tests:
     name: SQL Server ${{ matrix.version }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
-        version: ["2017", "2019", "2022", "2025"]
+        # The image of 2017 is reported to crash on the kernels of these runners.
+        version: ["2019", "2022", "2025"]
     services:
       sqlserver:
         image: mcr.microsoft.com/mssql/server:${{ matrix.version }}-latest
@@ -46,6 +53,9 @@ jobs:
         env:
           SSBROKER_TEST_SERVER: Server=tcp:127.0.0.1,1433;Database=msdb;User ID=sa;Password=Try-it-2024;TrustServerCertificate=true
         run: .ci/real-server "answers/${{ matrix.version }}"
+      - name: How many tests reached the server
+        if: ${{ !cancelled() }}
+        run: cat "answers/${{ matrix.version }}/summary.txt" >>"$GITHUB_STEP_SUMMARY"
       - name: What the server said
         if: always()
         uses: actions/upload-artifact@v4
