@@ -56,13 +56,15 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
 
     private Task FailAsync(HttpContext http, Failure failure)
     {
-        var reason = failure.Reason[..Math.Min(failure.Reason.Length, MaxReasonLength)];
+        var reason = Shorten(failure.Reason);
         LogFailure(logger, failure.Level, failure.Error, failure.Status, reason);
         http.Response.StatusCode = failure.Status;
         http.Response.Headers["ssbroker-decision"] = failure.Decision;
         http.Response.ContentType = "text/plain; charset=utf-8";
-        return http.Response.WriteAsync(reason);
+        return http.Response.WriteAsync(failure.StackTrace is { } frames ? $"{reason}\nStack trace:\n{Shorten(frames)}" : reason);
     }
+
+    private static string Shorten(string text) => text[..Math.Min(text.Length, MaxReasonLength)];
 
     /// <summary>Returns the body, or null if it is above the limit.</summary>
     private async Task<byte[]?> ReadBodyAsync(HttpContext http)
@@ -125,7 +127,7 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
             // An exception such as DbUpdateException only points to its inner exception.
             var cause = error.GetBaseException();
             var reason = cause == error ? Describe(error) : $"{Describe(error)} ---> {Describe(cause)}";
-            return new(StatusCodes.Status500InternalServerError, reason, Error: error);
+            return new(StatusCodes.Status500InternalServerError, reason, Error: error) { StackTrace = StackTraces.Of(error) };
         }
     }
 

@@ -16,6 +16,9 @@ internal sealed record Failure(int Status, string Reason, string? Decision = nul
 
     public LogLevel Level { get; init; } = Error is null ? LogLevel.Warning : LogLevel.Error;
 
+    /// <summary>The frames that follow the reason in the response. Only a signed request can cause a failure that has them.</summary>
+    public string? StackTrace { get; init; }
+
     /// <summary>Whether the failure belongs to one request, and says nothing about the job.</summary>
     public bool IsCancellation { get; private init; }
 

@@ -112,14 +112,25 @@ internal static class EndpointTests
         foreach (var body in new[] { Ann, """{"type":"bill","number":7}""" })
         {
             error = new TaskCanceledException("slow");
-            Equal(new(500, null, "TaskCanceledException: slow"), await site.PostAsync(body));
+            Expect(500, null, "TaskCanceledException: slow\nStack trace:\n   at ", await site.PostAsync(body));
             error = new InvalidOperationException("not saved", new IOException("wrapper", new TimeoutException("slow")));
-            Equal(new(500, null, "InvalidOperationException: not saved ---> TimeoutException: slow"), await site.PostAsync(body));
+            Expect(500, null, "InvalidOperationException: not saved ---> TimeoutException: slow\nStack trace:\n", await site.PostAsync(body));
             error = new RejectJobException("kein\r\nKunde in Köln");
             Equal(new(422, "dead", "kein\r\nKunde in Köln"), await site.PostAsync(body));
             error = new PostponeJobException(TimeSpan.FromSeconds(1.5));
             Expect(503, "retry=1500ms", "postponed", await site.PostAsync(body));
         }
+    }
+
+    public static async Task AStackTraceReachesTheHandlerBelowManyFramesOfTheFramework()
+    {
+        var nested = new string('[', 40) + "true";
+        await using var site = await Site.StartAsync(jobs => jobs.On(void (Welcome _) => System.Text.Json.JsonSerializer.Deserialize<int[][][][][][]>(nested)));
+        var lines = (await site.PostAsync(Ann)).Text.Split('\n');
+        Contains("JsonException: ", lines[0]);
+        Equal("Stack trace:", lines[1]);
+        Contains("System.Text.Json", lines[2]);
+        Contains(nameof(AStackTraceReachesTheHandlerBelowManyFramesOfTheFramework), lines[3]);
     }
 
     public static async Task TheTokenIsCancelledWhenTheActivatorStopsWaiting()

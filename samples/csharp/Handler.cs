@@ -86,7 +86,9 @@ async Task<object> Decide(JsonNode message)
     catch (Exception error)
     {
         Console.Error.WriteLine(error);
-        return new { id, fail = Start($"{error.GetType().Name}: {error.Message}", 2000) };
+        var exception = Start($"{error.GetType().Name}: {error.Message}", 1000);
+        var cause = error.InnerException is { } inner ? $"\nCaused by {inner}" : "";
+        return new { id, fail = Start($"{exception}\nStack trace:\n{error.StackTrace}{cause}", 2000) };
     }
 }
 

@@ -68,8 +68,16 @@ async function decide(message) {
     if (error instanceof Reject) return { dead: shortened(error.message || 'the handler rejected the message') };
     if (error instanceof Postpone) return { retry: error.message };
     console.error(error);
-    return { fail: shortened(String(error)) };
+    return { fail: shortened(describe(error)) };
   }
+}
+
+// Returns the exception and its stack trace.
+function describe(error) {
+  const frames = String(error?.stack).split('\n').filter((line) => /^\s+at /.test(line));
+  if (error?.cause) frames.push(`Caused by ${error.cause.stack ?? error.cause}`);
+  const exception = String(error).slice(0, 1000);
+  return frames.length > 0 ? [exception, 'Stack trace:', ...frames].join('\n') : exception;
 }
 
 // The round trip through UTF-8 repairs a character that was cut in half.

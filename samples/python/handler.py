@@ -91,6 +91,15 @@ def text_of(body: dict[str, Any] | None) -> str | None:
     return body.get("text")
 
 
+def describe(error: BaseException) -> str:
+    """Returns the exception and its stack trace. The innermost call comes first, because the end may be cut off."""
+    lines = [f"{type(error).__name__}: {error}"[:1000], "\nStack trace:\n"]
+    lines += reversed(traceback.format_tb(error.__traceback__))
+    if cause := error.__cause__:
+        lines += [f"Caused by {type(cause).__name__}: {cause}\n", *reversed(traceback.format_tb(cause.__traceback__))]
+    return "".join(lines).rstrip()[:2000]
+
+
 def decide(message: dict[str, Any], reply_type: str | None) -> dict[str, Any]:
     try:
         text = text_of(message["body"])
@@ -106,7 +115,7 @@ def decide(message: dict[str, Any], reply_type: str | None) -> dict[str, Any]:
         return {"retry": str(delay)}
     except Exception as error:  # noqa: BLE001
         traceback.print_exc()
-        return {"fail": f"{type(error).__name__}: {error}"[:2000]}
+        return {"fail": describe(error)}
     return {"reply": {"type": reply_type, "body": body}, "done": True}
 
 

@@ -58,8 +58,10 @@ pub(crate) use values::END_OF_STREAM;
 pub(crate) use values::GroupMark;
 pub(crate) use values::counted;
 pub(crate) use values::quote;
+#[cfg(feature = "json")]
+pub(crate) use values::without_stack_trace;
 #[cfg(feature = "activator")]
-pub(crate) use values::{MessageKey, Text, detect, redeclare_encoding, retry_after};
+pub(crate) use values::{MessageKey, Text, detect, redeclare_encoding, retry_after, split_stack_trace};
 #[cfg(feature = "emulator")]
 pub(crate) use work::AnyHandler;
 #[cfg(all(test, feature = "activator"))]

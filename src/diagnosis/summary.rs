@@ -1,8 +1,10 @@
 //! Reduces a handler's error, which may be a whole stack trace, to one line.
 
+use crate::client::without_stack_trace;
+
 /// The line that says what went wrong: the first one, and the exception if a later line names one.
 pub(crate) fn summary(reason: &str) -> String {
-    let mut lines = reason.trim().lines();
+    let mut lines = without_stack_trace(reason).trim().lines();
     let first = lines.next().unwrap_or_default().trim();
     // The frames of a stack trace are indented.
     let mut later = lines.filter(|line| line.starts_with(|first: char| !first.is_whitespace()));

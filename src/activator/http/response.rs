@@ -4,7 +4,7 @@ use super::media_type::MediaType;
 use crate::activator::config::{HttpSettings, parse_duration};
 use crate::activator::monitoring::status::ENDPOINT_ANSWERED;
 use crate::activator::text::lines::readable;
-use crate::client::{Body, Charset, redeclare_encoding, retry_after};
+use crate::client::{Body, Charset, redeclare_encoding, retry_after, split_stack_trace};
 use hyper::header::{CONTENT_TYPE, LOCATION};
 use hyper::{HeaderMap, StatusCode};
 use percent_encoding::percent_decode_str;
@@ -14,7 +14,7 @@ use std::time::{Duration, SystemTime};
 pub(super) const DECISION: &str = "ssbroker-decision";
 /// A longer `Retry-After` is shortened to this.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(3600);
-/// How many characters of a response body a reason quotes.
+/// How many characters of a response body a reason quotes, apart from a stack trace.
 const QUOTED: usize = 300;
 /// Shorter parts of the URL and of header values are ordinary words, such as `Bearer`.
 const SHORTEST_SECRET: usize = 8;
@@ -119,14 +119,19 @@ impl Verdict {
         } else if !body.trim_ascii().is_empty() {
             let text = content_type(headers).and_then(|name| MediaType::parse(&name).decode(body).ok());
             let text = text.unwrap_or_else(|| String::from_utf8_lossy(body).into_owned());
-            reason += &format!(": {}", excerpt(&text, settings, "(hidden)"));
+            let (error, stack_trace) = split_stack_trace(&text);
+            reason += &format!(": {}", excerpt(error, settings, "(hidden)"));
+            for line in without_secrets(stack_trace, settings, "(hidden)").lines() {
+                reason.push('\n');
+                reason += &readable(line.as_bytes());
+            }
         }
         let retry_after = retry_after(headers, now, LONGEST_RETRY_AFTER);
         match (decision, status.as_u16()) {
             (Some(Decision::Dead), _) => Self::Dead(reason),
             (Some(Decision::Retry(delay)), _) => Self::Postponed(delay, reason),
             (Some(Decision::Invalid), _) => Self::Failed(reason),
-            (None, 410) => Self::Gone(reason),
+            (None, 410) => Self::Gone(split_stack_trace(&reason).0.to_owned()),
             (None, status) if status == 429 || retry_after.is_some() => Self::Down { reason, retry_after },
             (None, 400 | 413 | 415 | 422) => Self::Rejected(reason),
             (None, 200..=399 | 401 | 403..=405 | 408 | 504) => Self::Unavailable(reason),
@@ -186,9 +191,14 @@ fn redirect_target(location: &[u8], settings: &HttpSettings) -> String {
     excerpt(&location, settings, "(path of http.url)")
 }
 
-/// The start of a text on one line. Responses often repeat the request, so its URL and headers are hidden.
-/// `for_path` replaces the whole path of the URL.
+/// The start of a text on one line, [without secrets](without_secrets).
 fn excerpt(text: &str, settings: &HttpSettings, for_path: &str) -> String {
+    let start: String = without_secrets(text, settings, for_path).chars().take(QUOTED).collect();
+    readable(start.as_bytes())
+}
+
+/// Responses often repeat the request, so its URL and headers are hidden. `for_path` replaces the whole path of the URL.
+fn without_secrets(text: &str, settings: &HttpSettings, for_path: &str) -> String {
     let target = settings.url.path_and_query().map_or("", |target| target.as_str());
     let decoded = percent_decode_str(target).decode_utf8_lossy();
     let targets = [target, &decoded];
@@ -201,5 +211,5 @@ fn excerpt(text: &str, settings: &HttpSettings, for_path: &str) -> String {
             text = text.replace(secret, instead);
         }
     }
-    readable(text.chars().take(QUOTED).collect::<String>().as_bytes())
+    text
 }

@@ -24,6 +24,7 @@ mod retry_after;
 mod row_deserializer;
 mod rows;
 mod sql;
+mod stack_trace;
 mod time_zones;
 mod trace_context;
 mod truncation;
@@ -53,6 +54,9 @@ pub use queue_location::QueueLocation;
 pub(crate) use retry_after::retry_after;
 pub use rows::{ColumnIndex, ResultSet, Results, Row};
 pub use sql::{FromSqlValue, SqlDateTime, SqlType, SqlValue};
+pub(crate) use stack_trace::split_stack_trace;
+#[cfg(feature = "json")]
+pub(crate) use stack_trace::without_stack_trace;
 pub(crate) use time_zones::windows_time_zone;
 pub use trace_context::TraceContext;
 pub(crate) use truncation::truncate_utf16;

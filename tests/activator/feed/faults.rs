@@ -86,6 +86,14 @@ async fn fail_counts_an_attempt_discards_the_replies_and_keeps_the_process() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_long_error_leaves_room_for_its_stack_trace() {
+    let fails = r"say(id=i, fail='e' * 3000 + '\nStack trace:\n  at send')";
+    let (stage, _) = feed(fails, "feed = { attempts = 1 }").await;
+    let (_, _, reason) = stage.dead_letters().await.remove(0);
+    assert!(reason.len() == 2_000 && reason.ends_with("e\nStack trace:\n  at send"), "{reason}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_line_that_is_not_of_the_protocol_ends_the_handler() {
     for (what, told) in [
         ("print('hello', flush=True)", "not valid in the feed protocol"),

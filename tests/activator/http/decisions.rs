@@ -81,3 +81,23 @@ async fn a_message_with_too_large_a_response_is_posted_once_even_if_all_are() {
         assert_eq!(endpoint.seen().len(), 8, "{mode}");
     }
 }
+
+#[tokio::test]
+async fn a_stack_trace_is_stored_without_secrets_and_does_not_reach_the_sender() {
+    let frames = "\r\n  at send(secret-token)".repeat(200);
+    for mode in MODES {
+        let stage = stage().await;
+        let body = format!("KeyError: 'name'\r\nStack trace:{frames}");
+        let endpoint = Endpoint::start(move |_| Answer::status(500).body(body.clone()));
+        stage.send(&["ann"]).await;
+        let settings = "http.attempts = 1\nhttp.notify_sender = true\nhttp.headers.x-key = \"secret-token\"";
+        let daemon = stage.daemon(&endpoint.url(), &format!("{mode}\n{settings}"));
+        let error = "dbo.Replies WHERE CAST(message_body AS nvarchar(max)) LIKE";
+        stage.until_rows(&format!("{error} '%KeyError%'"), 1).await;
+        daemon.stop().await;
+        assert_eq!(stage.rows(&format!("{error} '%Stack trace%'")).await, 0, "{mode}");
+        let [_, _, reason] = stage.dead_letters().await.remove(0);
+        assert!(reason.contains(": KeyError: 'name'\nStack trace:\n  at send((hidden))\n"), "{reason}");
+        assert_eq!(reason.len(), 2_000);
+    }
+}

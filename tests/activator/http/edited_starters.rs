@@ -92,10 +92,11 @@ impl Edit {
             }
         }
         let text = "CAST(message_body AS nvarchar(max))";
+        let frames = if self.language == "shell" { "" } else { "Stack trace:%[ _][Ww]ork%" };
         for rows in [
             format!("dbo.orders_replies WHERE {text} LIKE '% works'"),
             format!(
-                "ssbroker.work_items WHERE {text} LIKE '% fails' AND last_reason LIKE '%no such customer%'"
+                "ssbroker.work_items WHERE {text} LIKE '% fails' AND last_reason LIKE '%no such customer%{frames}'"
             ),
             format!("ssbroker.dead_letters WHERE {text} LIKE '% rejects' AND reason LIKE '%no such address'"),
             format!(

@@ -192,6 +192,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         } else {
             Some(statements::count_attempt(message, reason))
         };
+        let reason = &failure.attempt.stored_reason();
         let in_row = match self.selection {
             Selection::DueRetries => {
                 Some(statements::defer_retry(message, (attempts, retries), reason, delay))
@@ -215,7 +216,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         let Some(failure) = self.leaving() else { return Ok(()) };
         let Verdict { decision, delay, attempts, retries, .. } = failure.verdict;
         let message = self.messages[failure.position].clone();
-        let reason = failure.attempt.reason.clone();
+        let reason = failure.attempt.stored_reason();
         let failed = Failed { message, queue: self.engine.queue.to_string(), attempts, retries, reason };
         let statement = match (decision, failure.disposal) {
             (Decision::RetryLater, _) => statements::schedule_retry(&failed, delay),

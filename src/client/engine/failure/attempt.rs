@@ -13,7 +13,10 @@ use super::decision::{DeadLetterCause, FailureKind};
 use super::handler_error::HandlerError;
 use crate::client::error::{Error, ErrorKind};
 use crate::client::runtime::Instant;
-use crate::client::values::truncate_utf16;
+use crate::client::values::{split_stack_trace, truncate_utf16};
+
+/// The UTF-16 units that the reason columns hold.
+const MAX_REASON: usize = 2_000;
 
 /// Why an attempt failed.
 #[derive(Debug)]
@@ -21,6 +24,8 @@ pub(crate) struct FailedAttempt {
     pub(crate) kind: FailureKind,
     /// The description, truncated to fit the reason columns of the tables.
     pub(crate) reason: String,
+    /// Kept apart from the reason, which also reaches alerts, the sender and a table that all consumers share.
+    pub(crate) stack_trace: Box<str>,
     pub(crate) presumption: Presumption,
     pub(crate) excuse: Option<Excuse>,
     /// Whether the cause was a deadlock, a lost connection or another transient error of the database.
@@ -53,15 +58,24 @@ pub(crate) enum Excuse {
 
 impl FailedAttempt {
     pub(crate) fn new(kind: FailureKind, reason: impl AsRef<str>) -> Self {
+        let (reason, stack_trace) = split_stack_trace(reason.as_ref());
         Self {
             kind,
-            reason: shortened(reason.as_ref()),
+            reason: shortened(reason),
+            stack_trace: shortened(stack_trace).into(),
             presumption: Presumption::None,
             excuse: None,
             is_transient: false,
             keeps_replies: false,
             is_other_shape: false,
         }
+    }
+
+    /// The reason with its stack trace, for the row of the message. If both are long, each gets half of the column.
+    pub(crate) fn stored_reason(&self) -> String {
+        let reserved = self.stack_trace.encode_utf16().count().min(MAX_REASON / 2);
+        let reason = truncate_utf16(&self.reason, MAX_REASON - reserved);
+        shortened(&format!("{reason}{}", self.stack_trace))
     }
 
     /// For a handler that returned success although the server had ended its transaction.
@@ -143,9 +157,9 @@ fn panic_reason(panic: &(dyn Any + Send)) -> String {
     shortened(&format!("the handler panicked: {}", text.as_deref().unwrap_or("without a text")))
 }
 
-/// Truncates a reason to the 2,000 UTF-16 units that the reason columns hold.
+/// Truncates a reason to fit the reason columns.
 fn shortened(reason: &str) -> String {
-    truncate_utf16(reason, 2_000).to_owned()
+    truncate_utf16(reason, MAX_REASON).to_owned()
 }
 
 #[cfg(test)]

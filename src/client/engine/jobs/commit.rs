@@ -60,7 +60,7 @@ impl Commit<'_> {
         }
         let mut wanted = wanted_end(message, effects);
         if let Some((cause, failure, attempts)) = dead_letter {
-            completion.dead_letter(cause.as_str(), &failure.reason, attempts);
+            completion.dead_letter(cause.as_str(), &failure.stored_reason(), attempts);
             if tells_sender(engine, session, message).await? {
                 wanted = Some(WantedEnd::because_of(&failure.reason));
             }

@@ -321,14 +321,14 @@ impl<C: Consumer> Attempt<'_, C> {
             state.failed.record(key, (&facts, &verdict), reason, false, now);
         }
         if is_postponement {
-            tracing::debug!(queue, conversation = %key.0, sequence = key.1, reason, "a job was postponed");
+            tracing::debug!(queue, job = row.key.0, conversation = %key.0, sequence = key.1, reason, "a job was postponed");
             return verdict;
         }
         let slows_down = failure.kind != FailureKind::Refused
             && state.slowdown.failed(reason, retries::shows_outage(failure), now);
         drop(state);
         count(&engine.counters.failures);
-        tracing::warn!(queue, conversation = %key.0, sequence = key.1, reason, "a job failed");
+        tracing::warn!(queue, job = row.key.0, conversation = %key.0, sequence = key.1, reason, "a job failed");
         if slows_down {
             count(&engine.counters.outages);
             telemetry::outage(queue);
@@ -347,7 +347,7 @@ impl<C: Consumer> Attempt<'_, C> {
             return self.dead_letter(lease, failure, cause, attempts).await;
         }
         let is_reported = failure.kind != FailureKind::NotNow;
-        let reason = is_reported.then(|| failure.reason.clone());
+        let reason = is_reported.then(|| failure.stored_reason());
         let when_made: fn(&Engine) = if is_reported { note_retry } else { |_| {} };
         let is_postponed = !is_counted && retries::is_postponement(&failure);
         let is_excused = !is_counted && failure.excuse.is_some();
@@ -385,7 +385,7 @@ impl<C: Consumer> Attempt<'_, C> {
                     let release = Release {
                         delay: JOB_DELAYS.longest(self.row.attempts),
                         attempts: self.row.attempts.saturating_add(1),
-                        reason: Some(failure.reason),
+                        reason: Some(failure.stored_reason()),
                         ..lease.untried.clone()
                     };
                     self.end_lease(lease, Change::Release(release), note_retry).await;
@@ -397,9 +397,10 @@ impl<C: Consumer> Attempt<'_, C> {
         let queue = &*self.engine.queue;
         let conversation = self.row.message.conversation;
         self.engine.counters.dead_lettered(queue, 1);
+        let job = self.row.key.0;
         let reason = failure.reason.as_str();
         let cause = cause.as_str();
-        tracing::error!(queue, %conversation, attempts, reason, cause, "a message was moved to the dead letters");
+        tracing::error!(queue, job, %conversation, attempts, reason, cause, "a message was moved to the dead letters");
         Ok(End::DeadLettered(failure))
     }
 

@@ -7,7 +7,9 @@ OUTER APPLY (
     SELECT TOP (1) MIN(s.reason) AS reason
     FROM (
         -- A sample from all over the table, because the first rows tend to share one cause.
-        SELECT TOP (1000) $(reason) COLLATE Latin1_General_BIN2 AS reason
+        SELECT TOP (1000)
+            LEFT($(reason), CHARINDEX(NCHAR(10) + N'Stack trace:', $(reason) + NCHAR(10) + N'Stack trace:') - 1)
+                COLLATE Latin1_General_BIN2 AS reason
         FROM $(table) WITH ($(hints))
         WHERE queue_name = q.queue_name AND $(reason) IS NOT NULL AND $(has_failed)
         ORDER BY id % 65521 * 40503 % 65521

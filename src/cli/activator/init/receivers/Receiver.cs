@@ -69,6 +69,7 @@ async Task Respond(HttpListenerContext context)
 // Returns the status, the body and the header ssbroker-decision.
 async Task<(int, string, string?)> Answer(HttpListenerRequest request)
 {
+    var isSigned = false;
     try
     {
         if (request.ContentLength64 is < 0 or > LargestBody)
@@ -78,8 +79,9 @@ async Task<(int, string, string?)> Answer(HttpListenerRequest request)
             return (413, "the body is too large", "dead");
         }
         var body = new BinaryReader(request.InputStream).ReadBytes((int)request.ContentLength64);
+        isSigned = IsSigned(request, body);
         // After 401, messages wait until both sides have the same secret.
-        if (!IsSigned(request, body)) return (401, "the signature is not valid", null);
+        if (!isSigned) return (401, "the signature is not valid", null);
         var response = await Finish(Handle(request.Headers["webhook-id"], Encoding.UTF8.GetString(body)));
         return response is null || !SendsResponses ? (204, "", null) : (200, response ?? "", null);
     }
@@ -94,7 +96,10 @@ async Task<(int, string, string?)> Answer(HttpListenerRequest request)
     catch (Exception error)
     {
         Console.Error.WriteLine(error);
-        return (500, $"{error.GetType().Name}: {error.Message}", null);
+        // Only a signed request gets a stack trace.
+        if (!isSigned) return (500, "the request could not be read", null);
+        var cause = error.InnerException is { } inner ? $"\nCaused by {inner}" : "";
+        return (500, $"{error.GetType().Name}: {error.Message}\nStack trace:\n{error.StackTrace}{cause}", null);
     }
 }
 

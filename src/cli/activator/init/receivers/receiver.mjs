@@ -66,6 +66,11 @@ async function answer(request) {
   const body = await buffer(request);
   // After 401, messages wait until both sides have the same secret.
   if (!isSigned(request.headers, body)) return [401, 'the signature is not valid'];
+  // Only a signed request gets a stack trace.
+  return run(request, body).catch(answerTo);
+}
+
+async function run(request, body) {
   const result = await finish(handle(request.headers['webhook-id'], body.toString()));
   if (result == null || !SENDS_RESPONSES) return [204];
   return [200, typeof result === 'string' || result instanceof Uint8Array ? result : JSON.stringify(result)];
@@ -75,11 +80,19 @@ function answerTo(error) {
   if (error instanceof Reject) return [422, error.message, 'dead'];
   if (error instanceof Postpone) return [503, '', `retry=${error.message}`];
   console.error(error);
-  return [500, String(error)];
+  return [500, describe(error)];
+}
+
+// Returns the exception and its stack trace.
+function describe(error) {
+  const frames = String(error?.stack).split('\n').filter((line) => /^\s+at /.test(line));
+  if (error?.cause) frames.push(`Caused by ${error.cause.stack ?? error.cause}`);
+  const exception = String(error).slice(0, 1000);
+  return frames.length > 0 ? [exception, 'Stack trace:', ...frames].join('\n') : exception;
 }
 
 createServer(async (request, response) => {
-  const [status, text, decision] = await answer(request).catch(answerTo);
+  const [status, text, decision] = await answer(request).catch(() => [500, 'the request could not be read']);
   if (decision) response.setHeader('ssbroker-decision', decision);
   response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(text);
 }).listen(port, '127.0.0.1', () => console.log(`listening on port ${port}`));

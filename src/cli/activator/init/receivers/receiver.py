@@ -82,6 +82,15 @@ async def wait_for(result: Awaitable[Any]) -> Any:
     return await result
 
 
+def describe(error: BaseException) -> str:
+    """Returns the exception and its stack trace. The innermost call comes first, because the end may be cut off."""
+    lines = [f"{type(error).__name__}: {error}"[:1000], "\nStack trace:\n"]
+    lines += reversed(traceback.format_tb(error.__traceback__))
+    if cause := error.__cause__:
+        lines += [f"Caused by {type(cause).__name__}: {cause}\n", *reversed(traceback.format_tb(cause.__traceback__))]
+    return "".join(lines).rstrip()[:2000]
+
+
 def decide(message_id: str, text: str) -> tuple[int, str, str | None]:
     """Returns the status, the body and the header ssbroker-decision."""
     try:
@@ -95,7 +104,7 @@ def decide(message_id: str, text: str) -> tuple[int, str, str | None]:
         return 503, "", f"retry={delay}"
     except Exception as error:  # noqa: BLE001
         traceback.print_exc()
-        return 500, f"{type(error).__name__}: {error}", None
+        return 500, describe(error), None
 
 
 class Receiver(BaseHTTPRequestHandler):
