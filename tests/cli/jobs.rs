@@ -332,6 +332,9 @@ async fn a_missing_permission_is_named() {
         let words: Vec<&str> = ["jobs"].into_iter().chain(words.split(' ')).collect();
         let ended = server.run_as(&words, "pager", "Just-enough-1").await;
         assert!(ended.code == Some(4) && ended.err.contains(permission), "{words:?}: {ended:?}");
+        if permission != "RECEIVE" {
+            assert!(ended.err.contains("ssbroker_consumer") && !ended.err.contains("GRANT"), "{ended:?}");
+        }
     }
     assert_eq!((number(&server, JOBS).await, number(&server, CANCELLED).await), (1, 0));
 }

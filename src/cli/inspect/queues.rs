@@ -21,7 +21,7 @@ pub(in crate::cli) async fn run(
     remark_hidden(
         rows.iter().any(|row| row.jobs_running.is_none()),
         "jobs",
-        "SELECT on ssbroker.job_counts or ssbroker.work_items",
+        "the role ssbroker_consumer or ssbroker_monitor",
     );
     stranded_jobs(&seen).for_each(terminal::remark);
     if rows.iter().all(|row| row.jobs().is_none()) {

@@ -92,7 +92,7 @@ pub(crate) async fn count_pending(session: &mut Session, dialogs: &[Conversation
         pending += known.ok_or_else(|| {
             Error::new(
                 ErrorKind::PendingUnknown,
-                "seeing pending messages needs db_owner, or EXECUTE on ssbroker.count_pending (sql/07-sending.sql)",
+                "seeing pending messages needs db_owner, or ssbroker.count_pending (sql/07-sending.sql) and the role ssbroker_sender",
             )
         })?;
     }

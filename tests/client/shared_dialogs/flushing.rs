@@ -9,7 +9,7 @@ use crate::support::Log;
 
 const MINIMAL: &str = "GRANT REFERENCES ON CONTRACT::[DEFAULT] TO app; \
                        GRANT RECEIVE ON dbo.Web TO app; GRANT SEND ON SERVICE::orders TO public;";
-const GRANT: &str = "GRANT EXECUTE ON ssbroker.count_pending";
+const ADVICE: &str = "add its user to the role ssbroker_sender";
 
 #[tokio::test(start_paused = true)]
 async fn a_login_that_cannot_see_pending_messages_is_warned_once_and_ends_no_dialog() {
@@ -22,9 +22,9 @@ async fn a_login_that_cannot_see_pending_messages_is_warned_once_and_ends_no_dia
     // The target is in this database, and its endpoints show that everything has arrived.
     sender.flush().await.unwrap();
     sender.close().await.unwrap();
-    assert_eq!((shop.count(OPEN_DIALOGS).await, log.lines_with(GRANT).len()), (open, 1));
+    assert_eq!((shop.count(OPEN_DIALOGS).await, log.lines_with(ADVICE).len()), (open, 1));
 
-    shop.run(&format!("{GRANT} TO app")).await;
+    shop.run("GRANT EXECUTE ON ssbroker.count_pending TO app").await;
     sender.close().await.unwrap();
     assert_eq!(shop.count(OPEN_DIALOGS).await, 0);
 }
@@ -45,7 +45,7 @@ async fn delivery_to_another_database_is_unknown_without_the_permission() {
         sender.send("DEFAULT", "order").await.unwrap();
         for error in [sender.flush().await.unwrap_err(), sender.close().await.unwrap_err()] {
             assert!(
-                error.kind() == ErrorKind::PendingUnknown && error.to_string().contains(GRANT),
+                error.kind() == ErrorKind::PendingUnknown && error.to_string().contains(ADVICE),
                 "{error}"
             );
         }

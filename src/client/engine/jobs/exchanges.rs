@@ -254,8 +254,8 @@ fn note_schema(engine: &Engine, leases: &Leases, schema: JobSchema) -> Rows {
     if let Some((table, effect)) = lacking.filter(|_| is_new) {
         tracing::warn!(
             queue = &*engine.queue,
-            "this consumer of jobs {effect}, because it cannot use {table}; run `ssbroker setup upgrade --yes`, and grant \
-             its login SELECT, INSERT, UPDATE and DELETE on that table"
+            "this consumer of jobs {effect}, because it cannot use {table}; run `ssbroker setup upgrade --yes`, and add \
+             its user to the role ssbroker_consumer"
         );
     }
     Rows::Jobs(schema)

@@ -6,8 +6,8 @@ use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::send::DeliveryStatus;
 
 /// How a login gets to see pending messages.
-pub(crate) const SEE_PENDING: &str = "run sql/07-sending.sql, and GRANT EXECUTE ON ssbroker.count_pending to its user or \
-     add that user to the role ssbroker_sender";
+pub(crate) const SEE_PENDING: &str = "create ssbroker.count_pending with sql/07-sending.sql and sql/18-roles.sql, and \
+     add its user to the role ssbroker_sender";
 
 /// Counts of messages that were not delivered.
 #[derive(Debug, Default)]
