@@ -102,6 +102,23 @@ def failing_jobs_are_one_finding_and_are_run_now(page: Page, stage: Stage) -> No
     turns_green(page)
 
 
+def a_mailing_is_cancelled_and_the_search_is_kept_at_every_step(page: Page, stage: Stage) -> None:
+    stage.start_activator("jobs = true")
+    until("the consumer is seen", lambda: stage.count("ssbroker.job_queues WHERE consumer_seen IS NOT NULL"))
+    page.goto(stage.start_console().replace("/?", "/retries?q=spring&"))
+    solve(page, "Paused", page.get_by_role("button", name="Pause"))
+    stage.sql(dialogs(3, "spring"), dialogs(2, "invoice"))
+    settings = page.get_by_role("link", name="Settings")
+    solve(page, "Turned 5 messages", settings, page.get_by_role("button", name="Turn into jobs"))
+    cancel = page.get_by_role("link", name="Cancel all")
+    solve(page, "Cancelled 3", cancel, page.get_by_role("button", name="Cancel 3 messages"))
+    solve(page, "Resumed", page.get_by_role("button", name="Resume"))
+    expect(page.get_by_role("searchbox")).to_have_value("spring")
+    until("the invoices arrive", lambda: stage.delivered == [b"invoice"] * 2)
+    turns_green(page)
+    expect(page.locator(".tiles div", has_text="Dead letters").locator("dd")).to_have_text("0 and 3 cancelled")
+
+
 def dead_letters_of_one_cause_among_three_are_requeued(page: Page, stage: Stage) -> None:
     traceback = (
         "N'Traceback (most recent call last):' + NCHAR(10) + N'  File \"a.py\"' + NCHAR(10) + N'KeyError: price'"
@@ -210,6 +227,7 @@ TESTS = (
     a_paused_application_is_resumed,
     a_blocked_queue_is_one_finding_and_is_freed,
     failing_jobs_are_one_finding_and_are_run_now,
+    a_mailing_is_cancelled_and_the_search_is_kept_at_every_step,
     dead_letters_of_one_cause_among_three_are_requeued,
     ticked_rows_are_deleted_and_the_upper_button_keeps_an_edit,
     a_list_is_reloaded_when_a_slow_action_ends,

@@ -292,8 +292,7 @@ impl Consumer for Feeder {
         self.assignment.progress.take_back();
         self.exchange.take_back();
         self.messages_read += 1;
-        self.broken =
-            Some("the lease on its job was lost, so another handler may have the job".to_owned().into());
+        self.broken = Some("its job was cancelled, or the lease on its job was lost".to_owned().into());
     }
 
     fn needs_outcome(&self) -> bool {

@@ -56,6 +56,19 @@ impl Selection {
     }
 }
 
+/// The fields of a page's search, without its queue. Every action leads back to them, because "Cancel all" would
+/// otherwise cover the jobs that the operator has filtered out.
+pub(super) fn search_fields(query: &Fields) -> Vec<(&'static str, String)> {
+    let given = |name: &'static str| Some((name, query.get(name)?.to_owned()));
+    ["state", "reason", "q"].into_iter().filter_map(given).collect()
+}
+
+/// The fields of a page's search, with its queue.
+pub(super) fn list_fields(query: &Fields) -> Vec<(&'static str, String)> {
+    let queue = query.get("queue").map(|queue| ("queue", queue.to_owned()));
+    queue.into_iter().chain(search_fields(query)).collect()
+}
+
 pub(super) fn pattern_of(error: &str) -> String {
     reasons::pattern(&reasons::summary(error))
 }
@@ -137,18 +150,21 @@ pub(super) async fn rows(
 pub(super) struct Cause {
     pub(super) queue: String,
     pub(super) pattern: String,
+    pub(super) label: reasons::Label,
     pub(super) count: u64,
 }
 
 /// Groups queues, errors and their counts, the largest group first.
 pub(super) fn causes<'a>(errors: impl Iterator<Item = (&'a str, &'a str, u64)>) -> Vec<Cause> {
-    let mut counts: BTreeMap<(&str, String), u64> = BTreeMap::new();
+    let mut counts: BTreeMap<(&str, String), (reasons::Label, u64)> = BTreeMap::new();
     for (queue, error, count) in errors {
-        *counts.entry((queue, pattern_of(error))).or_default() += count;
+        let (label, total) = counts.entry((queue, pattern_of(error))).or_default();
+        label.add(&reasons::summary(error));
+        *total += count;
     }
     let mut causes: Vec<Cause> = counts
         .into_iter()
-        .map(|((queue, pattern), count)| Cause { queue: queue.to_owned(), pattern, count })
+        .map(|((queue, pattern), (label, count))| Cause { queue: queue.to_owned(), pattern, label, count })
         .collect();
     causes.sort_by_key(|cause| Reverse(cause.count));
     causes

@@ -25,9 +25,94 @@ const CODE_WORDS: [&str; 15] = [
 /// Words that may appear between a code word and its number.
 const FILLERS: [&str; 4] = ["is", "number", "was", "with"];
 
+/// The JSON properties whose quoted value names the cause, besides those that end with "code".
+const CAUSE_KEYS: [&str; 7] = ["detail", "error", "message", "reason", "status", "title", "type"];
+/// A longer quotation is the message of another error, and not a value.
+const MAX_VALUE_WORDS: usize = 8;
+
+/// What the summaries of one group have in common: all but their numbers, ids and quoted values.
+pub(super) fn pattern(summary: &str) -> String {
+    without_numbers(&without_quoted_values(summary))
+}
+
+/// The name of a group. It keeps the quoted values while all members share them, as in `KeyError: 'price'`.
+#[derive(Debug, Default)]
+pub(super) struct Label(Option<String>);
+
+impl Label {
+    pub(super) fn add(&mut self, summary: &str) {
+        let own = without_numbers(summary);
+        let is_shared = self.0.as_ref().is_none_or(|label| *label == own);
+        self.0 = Some(if is_shared { own } else { pattern(summary) });
+    }
+
+    pub(super) fn as_str(&self) -> &str {
+        self.0.as_deref().unwrap_or_default()
+    }
+}
+
+/// The text with `#` for each value in quotation marks or angle brackets.
+fn without_quoted_values(text: &str) -> String {
+    let mut result = String::new();
+    let mut rest = text;
+    while let Some(next) = rest.chars().next() {
+        rest = &rest[next.len_utf8()..];
+        let Some((quoted, close, after)) = quotation(&result, next, rest) else {
+            result.push(next);
+            continue;
+        };
+        let inner =
+            if is_value(&result, quoted, after) { "#".to_owned() } else { without_quoted_values(quoted) };
+        result.push(next);
+        result.push_str(&inner);
+        result.push(close);
+        rest = after;
+    }
+    result
+}
+
+/// If `open` begins a quotation, returns its content, its closing mark and the text after it.
+fn quotation<'a>(before: &str, open: char, rest: &'a str) -> Option<(&'a str, char, &'a str)> {
+    let close = match open {
+        '\'' | '"' | '`' => open,
+        '‘' => '’',
+        '“' => '”',
+        '„' => '“',
+        '«' => '»',
+        '<' => '>',
+        _ => return None,
+    };
+    // An apostrophe in a word, as in "can't" and "O'Brien", neither opens nor closes a quotation. Python and T-SQL put a
+    // letter before some literals.
+    let word = before.rsplit(|it: char| !it.is_ascii_alphanumeric()).next().unwrap_or_default();
+    if !matches!(word, "" | "b" | "N") {
+        return None;
+    }
+    let (quoted, after) = rest
+        .match_indices(close)
+        .map(|(at, mark)| (&rest[..at], &rest[at + mark.len()..]))
+        .find(|(quoted, after)| {
+            !quoted.ends_with('\\') && !after.starts_with(|it: char| it.is_ascii_alphanumeric())
+        })?;
+    // Apart from mail addresses, angle brackets hold markup or a cause, as in "<urlopen error timed out>".
+    (open != '<' || quoted.contains('@')).then_some((quoted, close, after))
+}
+
+/// Whether a quotation is data of one message, as opposed to a JSON key, an error code or the text of another error.
+fn is_value(before: &str, quoted: &str, after: &str) -> bool {
+    let before = before.trim_end();
+    let name = before.rsplit(|it: char| !it.is_alphanumeric()).find(|word| !word.is_empty());
+    let name = name.unwrap_or_default().to_lowercase();
+    let is_key = before.ends_with(['{', ',']) && after.starts_with(':') && !quoted.contains('@');
+    let is_property = before.ends_with("\":") || before.ends_with("':");
+    let is_cause =
+        name == "code" || (is_property && (name.ends_with("code") || CAUSE_KEYS.contains(&&*name)));
+    !is_key && !is_cause && quoted.split_whitespace().count() <= MAX_VALUE_WORDS
+}
+
 /// The summary with `#` for each number and hexadecimal id, except for error codes. So "order 17 has no address" and
 /// "order 18 has no address" have one pattern, and "code 4001" and "code 5003" have two.
-pub(super) fn pattern(summary: &str) -> String {
+fn without_numbers(summary: &str) -> String {
     let is_separator = |character: char| !character.is_alphanumeric() && character != '-';
     let (mut pattern, mut rest, mut expects_code) = (String::new(), summary, false);
     for piece in summary.split_inclusive(is_separator) {
@@ -60,6 +145,21 @@ mod tests {
     use super::*;
 
     #[test]
+    fn quoted_values_and_frames_do_not_split_a_group_but_quoted_causes_do() {
+        for (reason, expected) in [
+            ("can't reach 'Ann O'Brien', and it's late", "can't reach '#', and it's late"),
+            ("Error: \"a \\\" b\" or „Köln“ is <ann@example.com>", "Error: \"#\" or „#“ is <#>"),
+            ("Rejected: {'ann@example.com': (550, b'ann')}", "Rejected: {'#': (#, b'#')}"),
+            (r#"{"error": "no user 'ann'", "to": "ann"}"#, r##"{"error": "no user '#'", "to": "#"}"##),
+            ("<urlopen error timed out> with code 'EPIPE'", "<urlopen error timed out> with code 'EPIPE'"),
+            ("an open 'quote", "an open 'quote"),
+            ("IOError: full\nStack trace:\n  at a\nKeyError: b", "IOError: full"),
+        ] {
+            assert_eq!(pattern(&summary(reason)), expected);
+        }
+    }
+
+    #[test]
     fn numbers_and_ids_do_not_split_a_group_but_codes_and_exceptions_do() {
         for (reason, expected) in [
             ("order 17 has quantity -3.\nat line 4", "order # has quantity #."),
@@ -78,7 +178,7 @@ mod tests {
             ("order 7: 503 Service Unavailable", "order #: 503 Service Unavailable"),
             (
                 "Traceback (most recent call last):\n  File \"a.py\", line 3\nKeyError: 'price'\n",
-                "KeyError: 'price'",
+                "KeyError: '#'",
             ),
             (
                 "Traceback (most recent call last):\n  File \"a.py\", line 3\nshop.SoldOut: 4",

@@ -221,6 +221,7 @@ impl From<UnsentMessage> for Stored {
 /// Messages with the same destination and reason.
 pub(super) struct Group<'a> {
     pub(super) pattern: String,
+    pub(super) label: reasons::Label,
     pub(super) newest: &'a Stored,
     pub(super) count: usize,
 }
@@ -231,7 +232,10 @@ pub(super) fn groups(messages: &[Stored]) -> Vec<Group<'_>> {
     for message in messages {
         let pattern = reasons::pattern(&message.summary);
         let key = (message.destination.as_str(), message.is_cancelled, pattern.clone());
-        groups.entry(key).or_insert(Group { pattern, newest: message, count: 0 }).count += 1;
+        let label = reasons::Label::default();
+        let group = groups.entry(key).or_insert(Group { pattern, label, newest: message, count: 0 });
+        group.label.add(&message.summary);
+        group.count += 1;
     }
     let mut groups: Vec<_> = groups.into_values().collect();
     groups.sort_by_key(|group| Reverse(group.newest.id));

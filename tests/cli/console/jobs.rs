@@ -127,3 +127,20 @@ async fn a_queue_is_limited_and_resumed_and_its_backlog_is_moved_only_during_a_p
     submit(&[("action", "resume")], "Resumed").await;
     assert_eq!(number(&server, "SELECT COUNT(paused) FROM ssbroker.job_queues").await, 0);
 }
+
+#[tokio::test]
+async fn quoted_values_and_stack_traces_split_no_group() {
+    let server = start_with_jobs().await;
+    let job = |error: &str, frame: &str| format!("(N'mail', N'{error}\nStack trace:\n{frame}')");
+    let jobs = [
+        job("no mailbox ''ann''", "  at send"),
+        job("no mailbox ''bob''", "OSError: resend"),
+        job("KeyError: ''price''", "  at <render>"),
+    ];
+    add_jobs(&server, &format!("VALUES {}", jobs.join(", "))).await;
+    let console = Console::start(&server).await;
+    let page = console.shows("/retries", &[">no mailbox '#'</a>", ">KeyError: 'price'</a>"]).await;
+    assert!(!page.contains("Stack trace"), "{page}");
+    console.shows(&link(&page, ">no mailbox '#'<"), &[&tab("Unfinished", 2)]).await;
+    console.shows(&link(&page, ">3</a>"), &["Stack trace:\n  at &lt;render&gt;"]).await;
+}

@@ -480,6 +480,8 @@ async fn a_missing_permission_is_explained_in_place() {
     console.shows("/findings", &["this login cannot read it"]).await;
     console.shows(ORDER_QUEUE, &["Not available", "permission SELECT denied"]).await;
     console.shows("/watches", &["ssbroker_monitor"]).await;
+    let found = console.shows("/find?q=private", &["The search is incomplete", "Dead letter "]).await;
+    assert_eq!(found.matches("notice warning").count(), 1, "{found}");
     console.shows("/dead-letters/message?id=1", &["private"]).await;
     console
         .submit("/dead-letters/change", &[("id", "1"), ("action", "delete")], "permission DELETE denied")

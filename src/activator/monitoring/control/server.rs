@@ -149,7 +149,7 @@ impl ControlServer {
     async fn pause(&self, app: Option<String>) -> Result<Answer, String> {
         let paused = self.each(app, |app| Event::Paused { app }, "paused").await?;
         let of_pair = match self.board.pair_status().map(|pair| pair.role) {
-            None => "",
+            None => "\nother activators continue; `ssbroker jobs pause QUEUE` pauses jobs on all replicas",
             Some(PairRole::Standby) => {
                 "\nthis activator is the standby, and a takeover ends a pause that only one activator has; pause the \
                  active one too"

@@ -8,6 +8,7 @@ use axum::response::Redirect;
 use super::{Outcome, Tally, Task, incomplete, start};
 use crate::admin::jobs::{JOB_BATCH, JobChange, JobOutcome, JobSettings};
 use crate::cli::console::ids::Ids;
+use crate::cli::console::job_list::{list_fields, search_fields};
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::console::waiting::Source;
 use crate::cli::exit::CliError;
@@ -43,7 +44,8 @@ pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redire
         _ => "Move to the dead letters",
     };
     let queues: BTreeSet<String> = form.all("queue").map(str::to_owned).collect();
-    start(&visit, ("/retries", Vec::new()), format!("{verb}: {}.", ids.join(", ")), |task| async move {
+    let list = list_fields(&visit.query);
+    start(&visit, ("/retries", list), format!("{verb}: {}.", ids.join(", ")), |task| async move {
         let (selected, change) = selected.filter(|all| !all.is_empty()).zip(change).ok_or_else(incomplete)?;
         let (broker, mut tally) = (task.broker(), Tally::of(selected.iter().map(|(_, ids)| ids.len()).sum()));
         let mut report = Report::default();
@@ -97,7 +99,8 @@ pub(in crate::cli::console) async fn steer(visit: Visit, form: Bytes) -> Redirec
     let form = Fields::parse(&form);
     let name = form.text("queue").to_owned();
     let request = format!("Request to {} the jobs of queue {name}.", form.text("action"));
-    start(&visit, ("/retries", vec![("queue", name)]), request, |task| async move {
+    let list = [vec![("queue", name)], search_fields(&visit.query)].concat();
+    start(&visit, ("/retries", list), request, |task| async move {
         let (broker, queue) = (task.broker(), QueueName::new(form.text("queue"))?);
         if form.text("action") != "move" {
             let change = settings_of(&form)?;

@@ -21,7 +21,7 @@ pub(super) fn address(visit: &Visit, app: &AppStatus) -> String {
 pub(super) fn state(app: &AppStatus) -> (Health, &'static str) {
     let health = health_of_application(app);
     let text = match health {
-        _ if app.paused => "Paused",
+        _ if app.paused => "Paused here",
         Health::Stuck => "Stuck",
         Health::Warning | Health::Unknown => "Warning",
         Health::Good if app.running == 0 => "Idle",
@@ -174,6 +174,15 @@ fn queue_link(visit: &Visit, app: &AppStatus) -> Markup {
 
 fn pause_or_resume(visit: &Visit, app: &AppStatus) -> Markup {
     let (label, path) =
-        if app.paused { ("Resume", "/application/resume") } else { ("Pause", "/application/pause") };
-    post_button(visit, path, &[("name", app.name.clone())], label, false)
+        if app.paused { ("Resume", "/application/resume") } else { ("Pause here", "/application/pause") };
+    // Only the pause of a queue holds for all replicas.
+    let queue = visit.seen().queue_of_application(&app.queue);
+    let of_jobs =
+        queue.filter(|queue| app.jobs_running.is_some() && !queue.is_paused() && visit.can_change());
+    html! {
+        @if let Some(queue) = of_jobs {
+            a.button href=(visit.link("/retries/settings", &[("queue", &queue.row.queue)])) { "Pause everywhere…" }
+        }
+        (post_button(visit, path, &[("name", app.name.clone())], label, false))
+    }
 }

@@ -53,8 +53,13 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
 fn results(visit: &Visit, found: &Found) -> Markup {
     let headings = ["Place", "Body", "Queue or service", "State", "Time (UTC)"];
     html! {
-        @for gap in found.gaps.iter().take(parts::PAGE) { p.notice.warning { (gap) } }
-        (parts::and_more(found.gaps.len(), parts::PAGE))
+        @if !found.gaps.is_empty() {
+            details.notice.warning open[found.gaps.len() == 1] {
+                summary { "The search is incomplete (" (counted(found.gaps.len(), "note")) ")" }
+                ul { @for gap in found.gaps.iter().take(parts::PAGE) { li { (gap) } } }
+                (parts::and_more(found.gaps.len(), parts::PAGE))
+            }
+        }
         @if found.messages.is_empty() {
             (empty("No message was found", &html! { "Case matters. Also, " (IN_FLIGHT) "." }))
         } @else {

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::parts::{attachment, badge, loaded, message_body, moment, properties};
+use super::parts::{attachment, badge, error_card, loaded, message_body, moment, properties};
 use super::{frame, missing, queue};
 use crate::admin::jobs::{Job, JobState, JobTable};
 use crate::cli::console::job_list::RowKey;
@@ -12,7 +12,6 @@ use crate::cli::console::visit::Visit;
 use crate::cli::console::waiting::Source;
 use crate::cli::jobs::list;
 use crate::client::Error;
-use crate::printable;
 
 /// How many characters of the body are shown.
 const BODY_LIMIT: usize = 50_000;
@@ -90,7 +89,7 @@ fn details(visit: &Visit, job: &Job) -> Markup {
     let facts = list::details(job, moment, |text| html! { (text) });
     html! {
         @for (label, error) in list::errors(job) {
-            article.finding.warning { h2 { (label) } pre { (printable::lines(error)) } }
+            (error_card(label, error))
         }
         div.card { (properties([("Queue", queue::link_or_name(visit, &job.queue))].into_iter().chain(facts))) }
         h2 { "Body" }

@@ -3,8 +3,9 @@
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::parts::{self, badge, hidden_fields, known, number, paged, post_button, table};
+use super::parts::{self, badge, hidden_fields, known, number, paged, table};
 use super::{frame, missing, queue};
+use crate::cli::console::job_list::search_fields;
 use crate::cli::console::problems::Health;
 use crate::cli::console::visit::Visit;
 use crate::cli::jobs::backlog::{is_for_jobs, is_movable};
@@ -34,12 +35,18 @@ fn depth(visit: &Visit, jobs: &Jobs) -> Option<i64> {
     visit.seen().queue(&jobs.queue)?.row.messages
 }
 
-fn address(visit: &Visit, jobs: &Jobs) -> String {
-    visit.link(PATH, &[("queue", &jobs.queue)])
+/// The address of a page about this queue, which keeps the current search.
+fn address(visit: &Visit, path: &str, jobs: &Jobs) -> String {
+    visit.link(path, &[vec![("queue", jobs.queue.clone())], search_fields(&visit.query)].concat())
 }
 
 fn button(visit: &Visit, jobs: &Jobs, action: &str, label: &str) -> Markup {
-    post_button(visit, PATH, &[("queue", jobs.queue.clone()), ("action", action.to_owned())], label, false)
+    let fields = [("queue", jobs.queue.clone()), ("action", action.to_owned())];
+    html! {
+        @if visit.can_change() {
+            form method="post" action=(address(visit, PATH, jobs)) { (hidden_fields(&fields)) button { (label) } }
+        }
+    }
 }
 
 /// The table of the queues. Nothing if there is none.
@@ -63,7 +70,7 @@ pub(super) fn list(visit: &Visit, name: Option<&str>) -> Markup {
             td.actions {
                 @if jobs.paused_seconds.is_some() { (button(visit, jobs, "resume", "Resume")) }
                 @else { (button(visit, jobs, "pause", "Pause")) }
-                @if visit.can_change() { a.button href=(address(visit, jobs)) { "Settings…" } }
+                @if visit.can_change() { a.button href=(address(visit, PATH, jobs)) { "Settings…" } }
             }
         }
     };
@@ -80,7 +87,7 @@ pub(super) fn backlog_notices(visit: &Visit, name: Option<&str>) -> Markup {
             p.notice.warning {
                 "This does not cover the " (counted(number(depth), "message")) " still in " (queue::link_or_name(visit, &jobs.queue)) "."
                 @if visit.can_change() {
-                    " To reach them, " a href=(address(visit, jobs)) { "pause the queue and turn them into jobs" } "."
+                    " To reach them, " a href=(address(visit, PATH, jobs)) { "pause the queue and turn them into jobs" } "."
                 }
             }
         }
@@ -97,11 +104,11 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let content = html! {
         header.page {
             h1 { (title) }
-            a.button.end href=(visit.link("/retries", &name)) { "Show the jobs" }
+            a.button.end href=(address(&visit, "/retries", &jobs)) { "Show the jobs" }
             p { "These settings hold for all replicas. Ordered consumers, launched handlers and version 0.2.0 ignore them." }
         }
         h2 { "Limits and history" }
-        form.card.settings method="post" action=(visit.to(PATH)) {
+        form.card.settings method="post" action=(address(&visit, PATH, &jobs)) {
             (hidden_fields(&name))
             @for ((field, label, hint), value) in SETTINGS.into_iter().zip(values(&jobs)) {
                 label for=(field) { (label) }
@@ -117,7 +124,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
                 (button(&visit, &jobs, "resume", "Resume"))
             }
         } @else {
-            form.card.settings method="post" action=(visit.to(PATH)) {
+            form.card.settings method="post" action=(address(&visit, PATH, &jobs)) {
                 (hidden_fields(&name))
                 label for="reason" { "Reason" }
                 input #reason name="reason" maxlength="400";

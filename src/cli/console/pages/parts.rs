@@ -14,7 +14,7 @@ use crate::cli::console::observation::Total;
 use crate::cli::console::problems::Health;
 use crate::cli::console::visit::{Loaded, Visit};
 use crate::cli::input::excerpt;
-use crate::client::{Body, SqlDateTime};
+use crate::client::{Body, SqlDateTime, split_stack_trace};
 use crate::diagnosis::age;
 use crate::printable;
 
@@ -78,6 +78,18 @@ pub(super) fn first_line(text: &str) -> String {
 pub(super) fn reason(text: &str) -> String {
     let line = first_line(text);
     if line.trim().is_empty() { "(no reason)".to_owned() } else { excerpt(&line) }
+}
+
+/// A whole error as a card, with its stack trace set apart.
+pub(super) fn error_card(label: &str, reason: &str) -> Markup {
+    let (error, stack_trace) = split_stack_trace(reason);
+    html! {
+        article.finding.warning {
+            h2 { (label) }
+            pre { (printable::lines(error)) }
+            @if !stack_trace.is_empty() { pre.muted { (printable::lines(stack_trace.trim())) } }
+        }
+    }
 }
 
 pub(super) fn class(health: Health) -> &'static str {

@@ -117,6 +117,7 @@ fn results(visit: &Visit, Found { selection, summary, rows, has_more }: &Found) 
     let headings: Vec<&str> = has_ticks.then_some(parts::TICK).into_iter().chain(headings).collect();
     let next = rows.last().filter(|_| *has_more).map(|last| RowKey::of(last).to_string());
     let list = html! {
+        @if has_ticks { (parts::hidden_fields(&job_list::search_fields(&visit.query))) }
         (table(&headings, rows.iter().map(|job| row(visit, job, has_ticks))))
         div.pager {
             @if visit.query.get("after").is_some() { a.button href=(visit.link_with(&[("after", None)])) { "First page" } }
@@ -184,7 +185,7 @@ fn cause_row(visit: &Visit, selection: &Selection, cause: &Cause) -> Markup {
     let filter = JobFilter { queue: Some(cause.queue.clone()), ..selection.filter.clone() };
     let selection = Selection { filter, pattern: Some(cause.pattern.clone()) };
     html! {
-        th.wide scope="row" { a href=(visit.link("/retries", &selection.to_fields())) { (reason(&cause.pattern)) } }
+        th.wide scope="row" { a href=(visit.link("/retries", &selection.to_fields())) { (reason(cause.label.as_str())) } }
         td.name { (queue::link_or_name(visit, &cause.queue)) }
         td.number data-label="Count" { (number(cause.count)) }
         td.actions { (change_links(visit, &selection, false)) }

@@ -52,7 +52,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
             let details = html! {
                 p {
                     (consequence)
-                    @if running > 0 { " This includes " (counted(number(running), "running job")) ". A running job is stopped within ten seconds, and may finish before that." }
+                    @if running > 0 { " This includes " (counted(number(running), "running job")) ". A worker or feed-mode handler is interrupted within ten seconds, but an HTTP endpoint may finish its job." }
                     @if change == JobChange::Cancel { " Messages that are delayed or waiting to be sent are not included." }
                     @if *has_more { " There are more, which need another round." }
                 }
@@ -60,7 +60,8 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
                 (hidden_fields(&fields(rows)))
             };
             let button = html! { button.primary.danger[change != JobChange::Run] name="action" value=(action) { (request) } };
-            let addresses = (visit.to("/retries/change"), visit.to("/retries"));
+            let list = job_list::list_fields(&visit.query);
+            let addresses = (visit.link("/retries/change", &list), visit.link("/retries", &list));
             (!rows.is_empty()).then(|| confirmation(&request, &details, &button, addresses))
         },
     );
@@ -120,7 +121,7 @@ fn summary(visit: &Visit, rows: &[Job], sample: &[Job]) -> Markup {
         job_list::causes(rows.iter().filter_map(|it| Some((it.queue.as_str(), it.error.as_deref()?, 1))));
     let cause = |cause: &Cause| {
         html! {
-            th.wide scope="row" { (reason(&cause.pattern)) }
+            th.wide scope="row" { (reason(cause.label.as_str())) }
             td.name { (queue::link_or_name(visit, &cause.queue)) }
             td.number data-label="Count" { (number(cause.count)) }
         }

@@ -104,7 +104,7 @@ fn group_row(visit: &Visit, store: Store, filter: &Filter, group: &Group<'_>) ->
     let filter =
         Filter { destination: to, pattern, only_cancelled: group.newest.is_cancelled, ..filter.clone() };
     html! {
-        th.wide scope="row" { a href=(visit.link(store.path(), &filter.to_fields())) { (reason(&group.pattern)) } }
+        th.wide scope="row" { a href=(visit.link(store.path(), &filter.to_fields())) { (reason(group.label.as_str())) } }
         td.name { (queue::link_or_name(visit, &group.newest.destination)) }
         td.number data-label="Count" { (number(group.count)) }
         td data-label="Newest" { (moment(group.newest.at)) }
@@ -232,7 +232,7 @@ fn sample(visit: &Visit, store: Store, messages: &[Stored], previews: &Previews)
     let groups = groups(messages);
     let group = |group: &Group<'_>| {
         html! {
-            th.wide scope="row" { (reason(&group.pattern)) }
+            th.wide scope="row" { (reason(group.label.as_str())) }
             td.name { (queue::link_or_name(visit, &group.newest.destination)) }
             td.number data-label="Count" { (number(group.count)) }
         }

@@ -4,13 +4,12 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::parts::{attachment, loaded, message_body, moment, properties};
+use super::parts::{attachment, error_card, loaded, message_body, moment, properties};
 use super::{frame, missing, queue};
 use crate::cli::console::body;
 use crate::cli::console::stored::{Store, Stored};
 use crate::cli::console::visit::Visit;
 use crate::client::Body;
-use crate::printable;
 
 /// How many characters of the body are shown.
 const BODY_LIMIT: usize = 50_000;
@@ -106,7 +105,7 @@ fn details(visit: &Visit, store: Store, message: &Stored) -> Markup {
     ];
     let others = message.details.iter().map(|(label, value)| (*label, html! { (value) }));
     html! {
-        article.finding.warning { h2 { "Reason" } pre { (printable::lines(&message.reason)) } }
+        (error_card("Reason", &message.reason))
         div.card { (properties(first.into_iter().chain(others))) }
     }
 }

@@ -46,11 +46,8 @@ const REPEATED: [(&str, &str); 7] = [
 ];
 
 pub(in crate::cli::console) fn health_of_application(app: &AppStatus) -> Health {
-    let own = match app.depth {
-        _ if !app.paused => Health::Good,
-        Some(0) => Health::Warning,
-        _ => Health::Stuck,
-    };
+    // Another replica may be handling the messages, so a pause alone does not mean that they are stuck.
+    let own = if app.paused { Health::Warning } else { Health::Good };
     app.warnings.iter().map(health_of_warning).fold(own, Health::min)
 }
 
@@ -98,8 +95,11 @@ fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&
     let others = app.warnings.iter().filter(|it| !OUTAGE.contains(&it.id.as_str()) && !is_repeated(it));
     let others: Vec<Problem> = others.map(|warning| located(of_warning(String::new(), warning))).collect();
     if let Some(outage) = outage(app, queue) {
-        problems.retain(|problem| !(is_of_queue(problem) && CONSEQUENCES.contains(&problem.id.as_str())));
-        problems.push(located(outage));
+        let follows = |problem: &Problem| is_of_queue(problem) && CONSEQUENCES.contains(&problem.id.as_str());
+        let health =
+            problems.iter().filter(|it| follows(it)).map(|it| it.health).fold(outage.health, Health::min);
+        problems.retain(|problem| !follows(problem));
+        problems.push(located(Problem { health, ..outage }));
     }
     problems.extend(others);
 }
@@ -124,7 +124,10 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
         _ => app.paused.then(|| Problem {
             health: health_of_application(app),
             id: "paused".to_owned(),
-            seen: ["it is paused, so it handles no messages".to_owned()].into_iter().chain(waiting).collect(),
+            seen: ["it is paused on this activator; other replicas are not affected".to_owned()]
+                .into_iter()
+                .chain(waiting)
+                .collect(),
             cure: shell_command("activator resume", &[&app.name], ""),
             remedy: resume,
             ..Problem::default()
