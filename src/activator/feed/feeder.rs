@@ -289,6 +289,7 @@ impl Consumer for Feeder {
 
     /// The protocol cannot withdraw a message, so the handler must be stopped.
     fn cancelled(&mut self) {
+        self.assignment.progress.lose_job();
         self.assignment.progress.take_back();
         self.exchange.take_back();
         self.messages_read += 1;

@@ -6,7 +6,7 @@ use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
 use crate::client::MessageKey;
 use crate::client::engine::Engine;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -17,6 +17,7 @@ const SPARE_AFTER: Duration = Duration::from_millis(100);
 #[derive(Debug, Default)]
 pub(crate) struct FeedProgress {
     handed_over: AtomicU64,
+    has_lost_job: AtomicBool,
     activity: Mutex<Activity>,
     /// Set by the board before the feed starts.
     owner: OnceLock<Owner>,
@@ -56,6 +57,15 @@ impl FeedProgress {
     /// `count` messages were handled and committed.
     pub(crate) fn handled(&self, count: u64) {
         self.report(|totals, _| totals.add_handled(count, SystemTime::now()));
+    }
+
+    /// The job in flight was cancelled or has lost its lease, so the handler is stopped although it has not failed.
+    pub(crate) fn lose_job(&self) {
+        self.has_lost_job.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn has_lost_job(&self) -> bool {
+        self.has_lost_job.load(Ordering::Relaxed)
     }
 
     /// An HTTP request has ended with this status, or without a response.

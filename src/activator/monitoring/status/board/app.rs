@@ -306,8 +306,9 @@ impl AppBoard {
 
     /// Records that a process has ended.
     pub(super) fn end(&mut self, launch: LaunchId, outcome: Outcome, now: SystemTime) {
+        let is_excused = self.feeds.get(&launch).is_some_and(|feed| feed.has_lost_job());
         self.forget(launch);
-        if outcome != Outcome::Code(0) {
+        if outcome != Outcome::Code(0) && !is_excused {
             self.failed_exits += 1;
         }
         let stderr_tail = self.tails.remove(&launch).unwrap_or_default();

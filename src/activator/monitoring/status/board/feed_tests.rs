@@ -22,11 +22,15 @@ fn start(board: &Board, launch: u128) -> Arc<FeedProgress> {
 }
 
 fn exit(board: &Board, launch: u128) {
+    exit_with(board, launch, Outcome::Code(0));
+}
+
+fn exit_with(board: &Board, launch: u128, outcome: Outcome) {
     board.record(&Record::Exited {
         launch: LaunchId::from_u128(launch),
         app: "app0".to_owned(),
         pid: None,
-        outcome: Outcome::Code(0),
+        outcome,
         asked: false,
         lasted: None,
         running: 0,
@@ -48,6 +52,17 @@ fn pages_without_a_login_quote_no_handler() {
         status.apps[0].warnings.iter().map(|warning| warning.text.contains("anna")).collect::<Vec<_>>()
     };
     assert_eq!([quotes(board.status()), quotes(board.public_status())], [[true; 3], [false; 3]]);
+}
+
+#[test]
+fn a_handler_that_is_stopped_for_a_cancelled_job_has_not_failed() {
+    let board = board();
+    start(&board, 1).lose_job();
+    start(&board, 2);
+    for (launch, failures) in [(1, 0), (2, 1)] {
+        exit_with(&board, launch, Outcome::Signal(15));
+        assert_eq!(board.counts().0[0].failed_exits, failures);
+    }
 }
 
 #[test]
