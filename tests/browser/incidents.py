@@ -116,7 +116,7 @@ def a_mailing_is_cancelled_and_the_search_is_kept_at_every_step(page: Page, stag
     expect(page.get_by_role("searchbox")).to_have_value("spring")
     until("the invoices arrive", lambda: stage.delivered == [b"invoice"] * 2)
     turns_green(page)
-    expect(page.locator(".tiles div", has_text="Dead letters").locator("dd")).to_have_text("0 and 3 cancelled")
+    expect(page.locator(".tiles div", has_text="Dead letters").locator("dd")).to_have_text("0")
 
 
 def dead_letters_of_one_cause_among_three_are_requeued(page: Page, stage: Stage) -> None:

@@ -162,10 +162,9 @@ impl Observation {
         Total { count: self.outbox.iter().map(|row| row.messages).sum(), is_complete }
     }
 
-    /// The number of dead letters, excluding requeued ones.
+    /// The number of dead letters, excluding requeued ones and cancelled jobs if the login can tell them apart.
     pub(super) fn dead_letters(&self) -> Total {
-        let rows = self.rows("dead_letters");
-        Total { count: (rows.count - sum(&self.waiting.requeued)).max(0), ..rows }
+        self.waiting.failed_letters.unwrap_or_else(|| self.rows("dead_letters"))
     }
 
     pub(super) fn unsent(&self) -> Total {

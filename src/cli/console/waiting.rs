@@ -1,6 +1,6 @@
 //! Counts the messages that have moved from their queue to a table: jobs, retries and requeued dead letters.
 
-use super::observation::rows_in;
+use super::observation::{Total, rows_in};
 use crate::admin::jobs::JobTable;
 use crate::admin::repairs::RetryCount;
 use crate::cli::terminal;
@@ -11,6 +11,10 @@ use crate::client::{Broker, Error};
 /// No index covers requeued dead letters, and new ones are only marked as requeued while there is no retry table. So if
 /// the retry table exists, a dead-letter table with more rows than this is not searched.
 const SEARCHED_LETTERS: i64 = 10_000;
+
+/// How many failed dead letters a snapshot counts, and how many the console counts beyond that.
+const LETTERS_IN_SNAPSHOT: i64 = 1_000;
+const MAX_COUNTED_LETTERS: i64 = 100_000;
 
 /// Where a message waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,13 +65,16 @@ pub(super) struct Counts {
     pub(super) requeued: Vec<RetryCount>,
     /// The jobs that have failed.
     pub(super) jobs: Vec<RetryCount>,
+    /// The dead letters that are neither requeued nor cancelled. `None` if the snapshot has not read their table.
+    pub(super) failed_letters: Option<Total>,
     /// The tables that could not be counted, each with the server's error.
     pub(super) unread: Vec<(Source, String)>,
 }
 
 /// Counts the waiting messages. A table that this login cannot read is recorded in `unread` and is not an error.
 pub(super) async fn count(broker: &Broker, snapshot: &Snapshot) -> Result<Counts, Error> {
-    let mut counts = Counts { jobs: failed_jobs(snapshot), ..Counts::default() };
+    let failed_letters = failed_letters(broker, snapshot).await?;
+    let mut counts = Counts { jobs: failed_jobs(snapshot), failed_letters, ..Counts::default() };
     for source in Source::ALL.into_iter().filter(|source| source.may_have_rows(snapshot)) {
         let counted = match source {
             Source::Retries => broker.admin().count_retries().await.map(|found| counts.retries = found),
@@ -80,6 +87,20 @@ pub(super) async fn count(broker: &Broker, snapshot: &Snapshot) -> Result<Counts
         }
     }
     Ok(counts)
+}
+
+async fn failed_letters(broker: &Broker, snapshot: &Snapshot) -> Result<Option<Total>, Error> {
+    let count = snapshot.dead_letters.iter().map(|it| it.count).sum();
+    if count < LETTERS_IN_SNAPSHOT {
+        let is_read =
+            snapshot.counts_dead_letters && snapshot.unread.iter().all(|it| it.part != "dead_letters");
+        return Ok(is_read.then_some(Total { count, is_complete: true }));
+    }
+    match broker.admin().count_failed_letters(MAX_COUNTED_LETTERS).await {
+        Ok(count) => Ok(Some(Total { count, is_complete: count < MAX_COUNTED_LETTERS })),
+        Err(error) if error.is_unreachable() => Err(error),
+        Err(_) => Ok(Some(Total { count, is_complete: false })),
+    }
 }
 
 /// A login that may only count the jobs gets those that wait for a retry, without their error.

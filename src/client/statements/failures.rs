@@ -7,26 +7,32 @@ use super::template::template;
 /// The hints that leave out the rows which a consumer is handling.
 const SKIPPING: &str = "READPAST, READCOMMITTEDLOCK";
 
+/// How the reason of a cancelled job begins. A job that is requeued afterwards keeps it, but has not failed.
+const CANCELLED: &str = "an operator has cancelled it";
+
 /// The jobs that have failed or whose lease has run out, including those that are running again. It returns no result
 /// set if the table has no columns for jobs, or if the login may not read it.
 pub(crate) fn of_jobs() -> String {
-    let has_failed =
-        "lost_leases IS NOT NULL AND (last_reason IS NOT NULL OR leased_until <= SYSUTCDATETIME())";
+    let has_failed = format!(
+        "lost_leases IS NOT NULL AND (last_reason NOT LIKE N'{CANCELLED}%' OR leased_until <= SYSUTCDATETIME())"
+    );
     format!(
         "IF HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'SELECT') = 1 AND COL_LENGTH(N'ssbroker.work_items', \
          N'lost_leases') IS NOT NULL EXEC sp_executesql {};",
-        super::quoted_text(&count("[ssbroker].[work_items]", "NOLOCK", "last_reason", has_failed))
+        super::quoted_text(&count("[ssbroker].[work_items]", "NOLOCK", "last_reason", &has_failed))
     )
 }
 
-/// The rows of `ssbroker.retries`.
+/// The failed rows of `ssbroker.retries`.
 pub(crate) fn of_retries() -> String {
-    count("[ssbroker].[retries]", SKIPPING, "last_reason", "1 = 1")
+    let has_failed = format!("ISNULL(last_reason, N'') NOT LIKE N'{CANCELLED}%'");
+    count("[ssbroker].[retries]", SKIPPING, "last_reason", &has_failed)
 }
 
 /// The requeued letters that wait in the dead-letter table.
 pub(crate) fn of_requeued() -> String {
-    count("[ssbroker].[dead_letters]", SKIPPING, "reason", "cause = N'requeued'")
+    let has_failed = format!("cause = N'requeued' AND reason NOT LIKE N'{CANCELLED}%'");
+    count("[ssbroker].[dead_letters]", SKIPPING, "reason", &has_failed)
 }
 
 fn count(table: &str, hints: &str, reason: &str, has_failed: &str) -> String {

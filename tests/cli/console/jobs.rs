@@ -8,7 +8,7 @@ use ssbroker::client::{Body, PoisonPolicy};
 use ssbroker::{Delivery, HandlerResult};
 use tokio::sync::{Semaphore, oneshot};
 
-use super::{Console, LETTERS, field, number, send, tab};
+use super::{Console, LETTERS, add_letters, field, number, send, tab};
 use crate::cli::jobs::{add_jobs, start_with_jobs};
 
 const JOBS: &str = "SELECT COUNT(*) FROM ssbroker.work_items";
@@ -143,4 +143,19 @@ async fn quoted_values_and_stack_traces_split_no_group() {
     assert!(!page.contains("Stack trace"), "{page}");
     console.shows(&link(&page, ">no mailbox '#'<"), &[&tab("Unfinished", 2)]).await;
     console.shows(&link(&page, ">3</a>"), &["Stack trace:\n  at &lt;render&gt;"]).await;
+}
+
+#[tokio::test]
+async fn a_cancelled_job_is_no_failure_even_after_it_is_requeued() {
+    let server = start_with_jobs().await;
+    add_jobs(&server, "VALUES (N'ann', N'busy'), (N'bob', N'busy'), (N'cy', N'down')").await;
+    for command in [&["jobs", "cancel", "1", "2"][..], &["dlq", "requeue", "1"]] {
+        assert_eq!(server.run(command).await.code, Some(0));
+    }
+    let console = Console::start(&server).await;
+    let tile = |count: &str| format!("dead-letters\">{count}</a>");
+    console.shows("/", &[&tile("0"), "pending for 1 failed message; the most common error: down"]).await;
+    // More than a snapshot counts.
+    add_letters(&server, "SELECT N'bad' FROM GENERATE_SERIES(1, 1001)").await;
+    console.shows("/", &[&tile("1,001")]).await;
 }
