@@ -135,6 +135,10 @@ impl DialogPool {
             return Ok(false);
         };
         let destination = destination_of(&row)?;
+        if self.needs_separate_dialogs(&destination).await? {
+            let sent = Box::pin(self.send_unsent_separately(&destination, id)).await;
+            return sent.map_err(|error| error.during(format_args!("sending unsent message {id} again")));
+        }
         let mut slot = self.borrow_slot(&destination).await?;
         for _ in 0..MAX_ATTEMPTS {
             let mut session = self.sessions().get().await?;
@@ -162,6 +166,19 @@ impl DialogPool {
             ErrorKind::Transient,
             "the dialogs for an unsent message fail as soon as they are begun",
         ))
+    }
+
+    /// After an error the pool closes the connection, which rolls the transaction back.
+    async fn send_unsent_separately(&self, destination: &Destination, id: i64) -> Result<bool> {
+        let mut session = self.sessions().get().await?;
+        session.begin().await?;
+        let message = take(&mut session, id).await?;
+        if let Some(message) = &message {
+            let sent = self.send_separately_in(&mut session, destination, &[message]).await;
+            sent.map_err(|not_sent| not_sent.error)?;
+        }
+        session.commit().await?;
+        Ok(message.is_some())
     }
 }
 
@@ -208,14 +225,18 @@ fn destination_of(row: &Row) -> Result<Destination> {
     })
 }
 
-/// Locks the row, sends its message and deletes it, in the open transaction. Returns false if another caller has
-/// removed the row meanwhile.
-async fn send_again(session: &mut Session, slot: &mut BorrowedSlot, id: i64) -> Result<bool> {
-    let Some(unsent) = get(session, id, true).await? else { return Ok(false) };
+/// Deletes a row in the open transaction, and returns its message. Another caller may have removed it meanwhile.
+async fn take(session: &mut Session, id: i64) -> Result<Option<OutgoingMessage>> {
+    let Some(unsent) = get(session, id, true).await? else { return Ok(None) };
+    session.execute(&statements::delete_unsent(id)).await?;
     let body = unsent.body.unwrap_or_default();
-    let message = OutgoingMessage::new(MessageTypeName::new(unsent.message_type)?, body);
+    Ok(Some(OutgoingMessage::new(MessageTypeName::new(unsent.message_type)?, body)))
+}
+
+/// Moves a message from its row to the slot's dialog, in the open transaction. Returns false if the row is gone.
+async fn send_again(session: &mut Session, slot: &mut BorrowedSlot, id: i64) -> Result<bool> {
+    let Some(message) = take(session, id).await? else { return Ok(false) };
     slot.sending([&message]);
     conversation::send(session, Scope::Joined, slot.dialog()?, &message).await?;
-    session.execute(&statements::delete_unsent(id)).await?;
     Ok(true)
 }

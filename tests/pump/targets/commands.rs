@@ -1,4 +1,4 @@
-//! What `send`, `request` and `setup upgrade` say about activation procedures.
+//! How the commands treat hand-written targets, and what they say about activation procedures.
 
 use super::*;
 
@@ -50,4 +50,22 @@ async fn an_upgrade_exempts_a_target_that_has_consumed_two_messages_of_an_open_d
         stage.install().await;
         assert_eq!(stage.rule().await, "separate by procedure");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unsent_messages_reach_a_separate_target_on_dialogs_of_their_own() {
+    let stage = with_pump().await;
+    stage.set_target(Some("separate")).await;
+    stage.sql("ALTER SERVICE orders (DROP CONTRACT Classic);").await;
+    stage.send_lines(5, "--dialog-per-message").await;
+    sweep().await;
+    assert_eq!(stage.count("ssbroker.unsent").await, 5);
+
+    stage.sql("ALTER SERVICE orders (ADD CONTRACT Classic);").await;
+    stage.succeed(&["unsent", "resend", "--all", "--yes"]).await;
+    stage.sql("EXEC dbo.target_ends;").await;
+    sweep().await;
+    assert_eq!(stage.count(HANDLED).await, 5);
+    assert_eq!(stage.count("ssbroker.unsent").await, 0);
+    assert_eq!(stage.count(OPEN).await, 0);
 }

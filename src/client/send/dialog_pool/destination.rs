@@ -191,8 +191,8 @@ pub struct PoolOptions {
     pub(super) place_timeout: Duration,
     pub(super) close_timeout: Duration,
     pub(super) max_destinations: usize,
-    /// Whether the pump's rule for targets applies, as it does only to a broker's own pool.
-    pub(super) follows_rule: bool,
+    /// Whether the pump's rule for targets applies, as it does only to ssbroker's own pools.
+    pub(crate) follows_rule: bool,
 }
 
 /// How many destinations a pool remembers. It forgets those that it has not used for the longest time.
