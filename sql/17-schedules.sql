@@ -385,8 +385,16 @@ BEGIN
         AND to_service_name = @to COLLATE Latin1_General_BIN2 AND contract_name = @contract COLLATE Latin1_General_BIN2;
     -- A retired dialog has been here before, or a later run has replaced it.
     IF @hash IS NULL OR @is_retired = 1 RETURN;
-    -- A run that has returned to the log is sent again.
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0 AND route = @route) RETURN;
+    -- A run that has returned to the log is sent again. follow_run cannot foresee that, and may have called it rejected.
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0 AND route = @route)
+    BEGIN
+        -- The target's side is in error if the broker has rejected the body, which will happen again.
+        DECLARE @conversation uniqueidentifier = (SELECT conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
+        IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0 AND state = 'ER') RETURN;
+        UPDATE s SET last_error = NULL, rejection = NULL FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK)
+        WHERE name_hash = @hash AND rejection IS NOT NULL;
+        RETURN;
+    END;
     -- The text was cut out of XML.
     SET @reason = REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(@reason,
         N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&amp;', N'&');
@@ -461,6 +469,12 @@ BEGIN
     IF @handle IS NOT NULL
         SET @handle = (SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
+    -- A run would fail on an abandoned dialog, and a reader of the sender's queue could then delete it.
+    IF @handle IS NOT NULL
+    BEGIN
+        SET @conversation = (SELECT conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
+        IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @handle = NULL;
+    END;
     IF @handle IS NULL
     BEGIN
         UPDATE d SET is_retired = 1 FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK)

@@ -69,3 +69,38 @@ async fn unsent_messages_reach_a_separate_target_on_dialogs_of_their_own() {
     assert_eq!(stage.count("ssbroker.unsent").await, 0);
     assert_eq!(stage.count(OPEN).await, 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn every_run_of_a_schedule_reaches_a_target_that_cleans_up() {
+    let stage = with_pump().await;
+    stage.attach("Orders", "target_cleans_up").await;
+    stage.attach("Replies", "cleanup_ends_all").await;
+    let schedule =
+        "EXEC ssbroker.schedule N'web', N'orders', N'n', N'x', @contract = N'Classic', @type = N'Work',
+        @cron = N'0 0 29 2 *';";
+    stage.sql(schedule).await;
+    for _ in 0..3 {
+        stage.succeed(&["schedule", "run", "--from", "web", "n"]).await;
+        sweep().await;
+    }
+    assert_eq!(stage.count(HANDLED).await, 3);
+    tokio::time::sleep(Duration::from_secs(20 * 60)).await;
+    assert_eq!(stage.count(OPEN).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_run_that_the_pump_sends_again_is_not_reported_as_rejected() {
+    let stage = with_pump().await;
+    stage.sql("CREATE DATABASE Far; ALTER DATABASE Shop SET TRUSTWORTHY ON;").await;
+    stage.sql("USE Far; CREATE QUEUE dbo.Inbox; CREATE SERVICE far ON QUEUE dbo.Inbox ([DEFAULT]);").await;
+    stage.sql("EXEC ssbroker.schedule N'web', N'far', N'n', N'x', @cron = N'0 0 29 2 *';").await;
+    let clean_up =
+        "USE Far; DECLARE @h uniqueidentifier; RECEIVE TOP (1) @h = conversation_handle FROM dbo.Inbox;
+        END CONVERSATION @h WITH CLEANUP;";
+    for _ in 0..2 {
+        stage.sql("EXEC ssbroker_internal.change_schedule N'web', N'n', 'run';").await;
+        sweep().await;
+        stage.sql(clean_up).await;
+    }
+    assert_eq!(stage.count("ssbroker.schedules WHERE last_error IS NULL").await, 1);
+}
