@@ -96,6 +96,7 @@ GO
 -- hold_id. The numbers are stored in rows, so they must not change.
 CREATE OR ALTER VIEW [ssbroker_internal].[codes] AS
 SELECT 16 AS unordered_lane, -- This lane and the 15 above it carry the rows of the log that have no key.
+    32 AS separate_lane, -- Its rows have no key and come from failed separate dialogs. They stay separate, whatever the rule says.
     -1 AS wake_lane, -- Callers share its dialogs to wake the pump.
     -2 AS timer_lane, -- Its dialog has the pump's timer.
     -3 AS fence_lane, -- Its rows are not sent. The later rows of their route wait until the earlier ones have been consumed.
@@ -570,10 +571,10 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @unordered_lane int, @timer_lane int, @timer uniqueidentifier,
         @own_route binary(32) = [ssbroker_internal].[route_of](N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', NULL);
-    SELECT @unordered_lane = unordered_lane, @timer_lane = timer_lane FROM [ssbroker_internal].[codes];
+    SELECT @lane = ISNULL(@lane, separate_lane), @unordered_lane = unordered_lane, @timer_lane = timer_lane FROM [ssbroker_internal].[codes];
     INSERT INTO [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK) (conversation_handle, conversation_id, route, lane, from_service_name,
         to_service_name, contract_name, broker_instance, is_awaited, begun, check_at)
-    SELECT @handle, conversation_id, [ssbroker_internal].[route_of](@from, @to, @contract, @instance), ISNULL(@lane, @unordered_lane), @from,
+    SELECT @handle, conversation_id, [ssbroker_internal].[route_of](@from, @to, @contract, @instance), @lane, @from,
         @to, @contract, @instance, CASE WHEN @lane < @unordered_lane THEN 1 ELSE 0 END, @now, DATEADD(second, 1, @now)
     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
     -- Waking the pump costs a second message, and its timer is soon enough.
@@ -1100,7 +1101,8 @@ BEGIN
     SET NOCOUNT ON;
     SET @plan = 'shared';
     IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 0 RETURN;
-    IF [ssbroker_internal].[target_rule](@to) LIKE 'separate%' SET @plan = 'separate';
+    IF [ssbroker_internal].[target_rule](@to) LIKE 'separate%' OR @lane = (SELECT separate_lane FROM [ssbroker_internal].[codes])
+        SET @plan = 'separate';
     IF @lane >= (SELECT unordered_lane FROM [ssbroker_internal].[codes]) RETURN;
     IF @plan = 'separate'
     BEGIN

@@ -155,3 +155,13 @@ async fn flush_reports_separate_messages_that_are_not_delivered() {
     assert_eq!(pumped.count("ssbroker.unsent").await, 1);
     pumped.broker.sender("web", "orders").flush().await.unwrap();
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_pump_resends_separately_what_a_sender_has_sent_separately() {
+    let mut stage = with_pump().await;
+    orders(&stage.broker).dialog_per_message().send_all(messages(5)).await.unwrap();
+    stage.set("ERROR_BROKER_CONVERSATIONS").await;
+    sweep().await;
+    stage.sql("EXEC dbo.target_ends;").await;
+    assert_eq!(stage.count(HANDLED).await, 5);
+}
