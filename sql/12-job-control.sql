@@ -179,7 +179,8 @@ BEGIN
     FROM [ssbroker].[job_queues] AS q WITH (ROWLOCK, FORCESEEK)
     WHERE queue_name = @name;
     -- Once woken, the pump keeps a timer running, and removes expired history even when no consumer does.
-    IF @keep_seconds IS NOT NULL AND OBJECT_ID(N'ssbroker.wake_pump', N'P') IS NOT NULL EXEC [ssbroker].[wake_pump];
+    -- OBJECT_ID would hide the procedure from a caller without a permission on it, but every user sees the pump's schema.
+    IF @keep_seconds IS NOT NULL AND SCHEMA_ID(N'ssbroker_internal') IS NOT NULL EXEC [ssbroker].[wake_pump];
 END;
 GO
 SET NOEXEC OFF;
