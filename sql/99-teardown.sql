@@ -64,7 +64,7 @@ IF EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/End
 DROP TRIGGER IF EXISTS [ssbroker].[delayed_messages_wake_pump];
 DROP PROCEDURE IF EXISTS [ssbroker].[send], [ssbroker].[wake_pump], [ssbroker].[resume_watches], [ssbroker].[pump_state],
     [ssbroker].[watch_states], [ssbroker].[pending_messages], [ssbroker].[count_pending], [ssbroker].[is_shared_dialog],
-    [ssbroker].[schedule], [ssbroker].[unschedule], [ssbroker].[set_jobs], [ssbroker].[set_target];
+    [ssbroker].[schedule], [ssbroker].[unschedule], [ssbroker].[set_jobs], [ssbroker].[incoming_jobs], [ssbroker].[set_target];
 DROP VIEW IF EXISTS [ssbroker].[schedules];
 DROP VIEW IF EXISTS [ssbroker].[job_counts];
 DROP FUNCTION IF EXISTS [ssbroker].[next_run];
