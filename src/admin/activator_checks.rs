@@ -2,7 +2,7 @@
 
 use super::Admin;
 use super::statements::activator_checks as texts;
-use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::error::Result;
 use crate::client::statements::Statement;
 use crate::client::values::{QueueLocation, QueueName, Row};
 
@@ -80,11 +80,6 @@ impl Admin<'_> {
 
     async fn count(self, statement: &Statement<'_>) -> Result<u64> {
         Ok(self.only_row(statement).await?.get::<i64>("messages")?.unsigned_abs())
-    }
-
-    async fn only_row(self, statement: &Statement<'_>) -> Result<Row> {
-        let row = self.session().await?.execute(statement).await?.into_rows().pop();
-        row.ok_or_else(|| Error::new(ErrorKind::Protocol, "the server returned no row"))
     }
 }
 

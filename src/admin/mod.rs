@@ -12,12 +12,17 @@ pub(crate) mod queue_snapshot;
 mod queues;
 pub(crate) mod repairs;
 pub(crate) mod search;
+mod selected;
 pub(crate) mod send_procedure;
 pub(crate) mod statements;
 pub(crate) mod stored_messages;
 
 use crate::client::connect::{PooledSession, SessionPool};
-use crate::client::{Broker, Result};
+use crate::client::statements::Statement;
+use crate::client::{Broker, Error, ErrorKind, FromSqlValue, Result, Row};
+pub(crate) use statements::containing::parse_searched;
+pub(crate) use statements::places::Place;
+pub(crate) use statements::selector::Selector;
 
 /// An operator's access to a database, over the connections of a [`Broker`].
 #[derive(Clone, Copy)]
@@ -35,4 +40,18 @@ impl Admin<'_> {
     async fn session(self) -> Result<PooledSession> {
         self.sessions.get().await
     }
+
+    async fn rows(self, statement: &Statement<'_>) -> Result<Vec<Row>> {
+        Ok(self.session().await?.execute(statement).await?.into_rows())
+    }
+
+    async fn only_row(self, statement: &Statement<'_>) -> Result<Row> {
+        let row = self.rows(statement).await?.pop();
+        row.ok_or_else(|| Error::new(ErrorKind::Protocol, "the server returned no row"))
+    }
+}
+
+/// The value of a column that only some places have.
+fn optional<T: FromSqlValue>(row: &Row, column: &str) -> Result<Option<T>> {
+    if row.columns().iter().any(|it| it == column) { row.get(column) } else { Ok(None) }
 }

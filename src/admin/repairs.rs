@@ -1,10 +1,10 @@
-//! The methods of [`Admin`] with which the console reads and changes stored messages.
+//! The methods of [`Admin`] with which an operator reads and changes stored messages.
 //!
 //! Each change returns false, and does nothing, if its row is gone or is no longer in the state that the change is for.
 
-use super::Admin;
 use super::statements::repairs as texts;
-pub(crate) use super::statements::repairs::StoredTable;
+pub(crate) use super::statements::repairs::{Start, StoredTable};
+use super::{Admin, Selector};
 use crate::admin::jobs::JobChange;
 use crate::client::DeadLetter;
 use crate::client::error::{Error, Result};
@@ -23,14 +23,25 @@ pub(crate) struct RetryCount {
 }
 
 impl Admin<'_> {
-    /// The dead letters with an id below `before`, newest first and without their bodies.
-    pub(crate) async fn newest_dead_letters(self, before: i64, limit: u32) -> Result<Vec<DeadLetter>> {
-        self.rows_of(&texts::newest(StoredTable::DeadLetters, before, limit), DeadLetter::from_row).await
+    /// The selected dead letters, without their bodies.
+    pub(crate) async fn list_dead_letters(
+        self,
+        selector: &Selector,
+        start: Start,
+        limit: u32,
+    ) -> Result<Vec<DeadLetter>> {
+        self.rows_of(&texts::list(StoredTable::DeadLetters, selector, start, limit), DeadLetter::from_row)
+            .await
     }
 
     /// The same for unsent messages.
-    pub(crate) async fn newest_unsent(self, before: i64, limit: u32) -> Result<Vec<UnsentMessage>> {
-        self.rows_of(&texts::newest(StoredTable::Unsent, before, limit), UnsentMessage::from_row).await
+    pub(crate) async fn list_unsent(
+        self,
+        selector: &Selector,
+        start: Start,
+        limit: u32,
+    ) -> Result<Vec<UnsentMessage>> {
+        self.rows_of(&texts::list(StoredTable::Unsent, selector, start, limit), UnsentMessage::from_row).await
     }
 
     /// The first bytes of the bodies of these rows, each with its id.
@@ -90,7 +101,7 @@ impl Admin<'_> {
     }
 
     async fn rows_of<T>(self, statement: &Statement<'_>, read: fn(Row) -> Result<T>) -> Result<Vec<T>> {
-        self.session().await?.execute(statement).await?.into_rows().into_iter().map(read).collect()
+        self.rows(statement).await?.into_iter().map(read).collect()
     }
 
     async fn change_row(self, statement: &Statement<'_>) -> Result<bool> {

@@ -1,24 +1,24 @@
-//! Searches the bodies in every place where a message can be, and records what it could not search.
+//! Searches the bodies and errors in every place where a message can be, and records what it could not search.
 
-use super::Admin;
-use super::statements::containing::MAX_SEARCHED_BYTES;
-pub(crate) use super::statements::search::Source;
-use super::statements::search::{search as query, sources};
-use crate::client::connect::SessionPool;
+use super::jobs::JobId;
+use super::jobs::incoming::IncomingAccess;
+use super::statements::places::INCOMING;
+use super::statements::search as texts;
+use super::{Admin, Place, optional, parse_searched};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::inspect::snapshot::read::{AT_MOST, look_at};
 use crate::client::inspect::snapshot::{Queue, Snapshot};
-use crate::client::values::{Body, ConversationHandle, FromSqlValue, Results, Row, SqlDateTime, counted};
+use crate::client::values::{Body, ConversationHandle, QueueName, Results, Row, SqlDateTime, counted};
 
 /// The most matches that are returned for one table or queue.
 const MAX_MATCHES: u16 = 100;
 /// "Invalid object name".
 const NO_SUCH_OBJECT: u32 = 208;
 
-/// A message whose body contains the text.
+/// A message whose body or error contains the text.
 #[derive(Debug)]
 pub(crate) struct FoundMessage {
-    pub(crate) source: Source,
+    pub(crate) source: Place,
     /// Its number as a job, retry, dead letter, unsent message or delayed message.
     pub(crate) id: Option<i64>,
     /// The name of its schedule.
@@ -38,6 +38,8 @@ pub(crate) struct FoundMessage {
     /// The body, or its start.
     pub(crate) body: Body,
     pub(crate) is_body_cut: bool,
+    /// Only for a message that [`Admin::cancel_delayed`] can cancel.
+    pub(crate) cancel_key: Option<Vec<u8>>,
 }
 
 /// The result of a search.
@@ -52,26 +54,28 @@ impl FoundMessage {
     /// The place as `ssbroker find` names it.
     pub(crate) fn place(&self) -> &'static str {
         match self.source {
-            Source::Schedules | Source::DelayedBySql | Source::DelayedByLibrary => "scheduled",
-            Source::PumpLog | Source::Transmission => "pending",
-            Source::Unsent => "unsent",
-            Source::Queue(_) => "queue",
-            Source::Retries => "retry",
-            Source::Jobs => "job",
-            Source::DeadLetters if self.state.as_deref() == Some("requeued") => "retry",
-            Source::DeadLetters => "dead-letter",
-            Source::History => "finished",
+            Place::Schedules | Place::DelayedBySql | Place::DelayedByLibrary => "scheduled",
+            Place::PumpLog | Place::Transmission => "pending",
+            Place::Unsent => "unsent",
+            Place::Queue(_) => "queue",
+            Place::Retries => "retry",
+            Place::Jobs => "job",
+            Place::DeadLetters if self.state.as_deref() == Some("requeued") => "retry",
+            Place::DeadLetters => "dead-letter",
+            Place::History => "finished",
         }
     }
 
-    fn from_row(source: &Source, row: &Row, seen: &Snapshot) -> Result<Self> {
-        let service: String = row.get("service")?;
+    /// The id under which `ssbroker jobs` knows it.
+    pub(crate) fn job_id(&self) -> Option<JobId> {
+        let number = self.id.filter(|_| !matches!(self.place(), "unsent" | "dead-letter"))?;
+        Some(JobId { place: self.source.clone(), number })
+    }
+
+    pub(super) fn from_row(source: &Place, row: &Row) -> Result<Self> {
         let queue = match source {
-            Source::Queue(name) => Some(name.clone()),
-            _ => optional::<String>(row, "queue")?.or_else(|| {
-                let target = seen.services.iter().find(|it| it.name == service)?;
-                seen.queue_of(target.id).map(Queue::quoted)
-            }),
+            Place::Queue(name) => Some(name.clone()),
+            _ => optional(row, "queue")?,
         };
         let body = row.get::<Option<Vec<u8>>>("body")?.unwrap_or_default();
         let length = optional::<i64>(row, "body_length")?.or(optional(row, "stored_bytes")?).unwrap_or(0);
@@ -80,7 +84,8 @@ impl FoundMessage {
             id: optional(row, "id")?,
             name: optional(row, "name")?,
             queue,
-            service,
+            service: row.get("service")?,
+            cancel_key: optional(row, "cancel_key")?,
             message_type: row.get("message_type")?,
             state: optional(row, "state")?,
             error: optional::<String>(row, "error")?.filter(|error| !error.trim().is_empty()),
@@ -94,46 +99,72 @@ impl FoundMessage {
     }
 }
 
-/// The value of a column that only some sources have.
-fn optional<T: FromSqlValue>(row: &Row, column: &str) -> Result<Option<T>> {
-    if row.columns().iter().any(|it| it == column) { row.get(column) } else { Ok(None) }
-}
+impl Admin<'_> {
+    /// Searches the first `rows` of each table and queue. A place that the login may not read is a gap, and no error.
+    pub(crate) async fn search(self, text: &str, rows: i32) -> Result<Found> {
+        parse_searched(text).map_err(Error::config)?;
+        let seen = look_at(self.sessions, &["queues", "services"]).await?;
+        let mut found = Found::default();
+        let queues = found.choose_queues(&seen);
+        let mut own_incoming = None;
+        if !seen.server.is_owner && self.incoming_access().await? == IncomingAccess::Full {
+            own_incoming = Some(self.search_incoming(&queues, text, &mut found).await?);
+        }
+        for place in Place::all(queues) {
+            // The view looks empty to other users.
+            if place == Place::Transmission && !seen.server.is_owner {
+                found.add_denied(&place, own_incoming.as_mut());
+                continue;
+            }
+            match self.search_in(&place, text, rows).await {
+                Ok(results) => found.add(&place, &results, rows, &seen)?,
+                Err(error) if error.server_number() == Some(NO_SUCH_OBJECT) => {}
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                    found.add_denied(&place, own_incoming.as_mut())
+                }
+                Err(error) => found.add_failure(&place.described(), error)?,
+            }
+        }
+        Ok(found)
+    }
 
-/// Searches the first `rows` of each table and queue. A place that the login may not read is a gap, and no error.
-async fn search(sessions: &SessionPool, text: &str, rows: i32) -> Result<Found> {
-    if text.is_empty() || text.len() > MAX_SEARCHED_BYTES {
-        return Err(Error::config(format!("the text to find must have 1 to {MAX_SEARCHED_BYTES} bytes")));
-    }
-    let seen = look_at(sessions, &["queues", "services"]).await?;
-    let mut found = Found::default();
-    for source in sources(found.choose_queues(&seen)) {
-        // The view looks empty to other users.
-        if source == Source::Transmission && !seen.server.is_owner {
-            found
-                .gaps
-                .push(format!("not searched: {}, which needs membership in db_owner", described(&source)));
-            continue;
+    async fn search_in(self, place: &Place, text: &str, rows: i32) -> Result<Results> {
+        let mut further_error = place.further_error();
+        if let Some(column) = further_error
+            && self.rows(&texts::has_column(place, column)).await?.is_empty()
+        {
+            further_error = None;
         }
-        let statement = query(&source, text, rows, i32::from(MAX_MATCHES) + 1);
-        let outcome = sessions.get().await?.execute(&statement).await;
-        match outcome {
-            Ok(results) => found.add(&source, &results, rows, &seen)?,
-            Err(error) if error.server_number() == Some(NO_SUCH_OBJECT) => {}
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                found
-                    .gaps
-                    .push(format!("not searched: {}, on which this login lacks SELECT", described(&source)));
-            }
-            Err(error)
-                if error.kind() == ErrorKind::Timeout
-                    || (error.server().is_some() && !error.is_connection_lost()) =>
-            {
-                found.gaps.push(format!("not searched: {}: {error}", described(&source)));
-            }
-            Err(error) => return Err(error),
-        }
+        let statement = texts::search(place, text, further_error, rows, i32::from(MAX_MATCHES) + 1);
+        self.session().await?.execute(&statement).await
     }
-    Ok(found)
+
+    /// The matches that are on their way to those queues from which this login may receive.
+    async fn search_incoming(
+        self,
+        queues: &[String],
+        text: &str,
+        found: &mut Found,
+    ) -> Result<Vec<FoundMessage>> {
+        let mut all = Vec::new();
+        for queue in queues {
+            let what = format!("what is delayed or pending for {queue}");
+            let listing = async {
+                if !self.queue_access(&QueueName::new(queue)?).await?.may_receive {
+                    return Ok(Vec::new());
+                }
+                self.incoming(queue, Some(text), u32::from(MAX_MATCHES) + 1, texts::BODY_BYTES).await
+            };
+            match listing.await {
+                Ok(messages) => {
+                    found.note_surplus(&what, messages.len());
+                    all.extend(messages.into_iter().take(MAX_MATCHES.into()));
+                }
+                Err(error) => found.add_failure(&what, error)?,
+            }
+        }
+        Ok(all)
+    }
 }
 
 impl Found {
@@ -157,23 +188,58 @@ impl Found {
         queues.into_iter().take(AT_MOST).map(Queue::quoted).collect()
     }
 
-    fn add(&mut self, source: &Source, results: &Results, rows: i32, seen: &Snapshot) -> Result<()> {
-        let set = |index: usize| results.sets().get(index).map_or(&[][..], |set| set.rows());
-        for row in set(0).iter().take(MAX_MATCHES.into()) {
-            self.messages.push(FoundMessage::from_row(source, row, seen)?);
+    /// Records a place that the login may not read, and takes those of its matches that are in `own_incoming`.
+    fn add_denied(&mut self, place: &Place, own_incoming: Option<&mut Vec<FoundMessage>>) {
+        let name = place.described();
+        match own_incoming.filter(|_| INCOMING.contains(place)) {
+            Some(messages) => {
+                self.messages.extend(messages.extract_if(.., |it| it.source == *place));
+                self.gaps.push(format!(
+                    "searched in part: {name}: this login sees only the bodies for its own queues"
+                ));
+            }
+            None => {
+                self.gaps.push(format!("not searched: {name}, for which this login needs {}", place.needs()))
+            }
         }
-        let name = described(source);
-        if set(0).len() > usize::from(MAX_MATCHES) {
+    }
+
+    /// Records an error that concerns only one place, and returns any other.
+    fn add_failure(&mut self, name: &str, error: Error) -> Result<()> {
+        if error.kind() != ErrorKind::Timeout && (error.server().is_none() || error.is_connection_lost()) {
+            return Err(error);
+        }
+        self.gaps.push(format!("not searched: {name}: {error}"));
+        Ok(())
+    }
+
+    fn note_surplus(&mut self, name: &str, matches: usize) {
+        if matches > usize::from(MAX_MATCHES) {
             self.gaps
                 .push(format!("not shown: {name} has more than {MAX_MATCHES} matches; use a longer text"));
         }
+    }
+
+    fn add(&mut self, source: &Place, results: &Results, rows: i32, seen: &Snapshot) -> Result<()> {
+        let set = |index: usize| results.sets().get(index).map_or(&[][..], |set| set.rows());
+        for row in set(0).iter().take(MAX_MATCHES.into()) {
+            let mut message = FoundMessage::from_row(source, row)?;
+            if message.queue.is_none()
+                && let Some(target) = seen.services.iter().find(|it| it.name == message.service)
+            {
+                message.queue = seen.queue_of(target.id).map(Queue::quoted);
+            }
+            self.messages.push(message);
+        }
+        let name = source.described();
+        self.note_surplus(&name, set(0).len());
         let Some(summary) = set(1).first() else { return Ok(()) };
         let partial: i64 = summary.get("partial_count")?;
         let limits = [
             (summary.get::<i64>("row_count")? > i64::from(rows))
                 .then(|| format!("only {rows} of its messages were read")),
             (partial > 0).then(|| match source {
-                Source::History => {
+                Place::History => {
                     format!("it keeps only the first 4,000 bytes of {}", counted(partial, "longer job"))
                 }
                 _ => format!("dialog security may have encrypted {}", counted(partial, "message")),
@@ -184,29 +250,5 @@ impl Found {
         self.gaps
             .extend(limits.into_iter().flatten().map(|limit| format!("searched in part: {name}: {limit}")));
         Ok(())
-    }
-}
-
-/// Such as "the jobs (ssbroker.work_items)".
-fn described(source: &Source) -> String {
-    let words = match source {
-        Source::Queue(name) => return format!("the queue {name}"),
-        Source::Transmission => return "the transmission queue".to_owned(),
-        Source::Schedules => "the schedules",
-        Source::DelayedBySql | Source::DelayedByLibrary => "the delayed messages",
-        Source::PumpLog => "the pump's log",
-        Source::Unsent => "the unsent messages",
-        Source::Retries => "the retries",
-        Source::Jobs => "the jobs",
-        Source::DeadLetters => "the dead letters",
-        Source::History => "the history",
-    };
-    format!("{words} ({})", source.name().replace(['[', ']'], ""))
-}
-
-impl Admin<'_> {
-    /// Finds the messages whose body contains a text, among the first `rows` of each table and queue.
-    pub(crate) async fn search(self, text: &str, rows: i32) -> Result<Found> {
-        search(self.sessions, text, rows).await
     }
 }

@@ -1,4 +1,4 @@
-//! `find`: says where the messages are whose body contains a text.
+//! `find`: says where the messages are whose body or error contains a text.
 
 use serde::Serialize;
 
@@ -10,6 +10,7 @@ use super::schedule::change::DelayedId;
 use super::server::ServerArguments;
 use super::terminal;
 use crate::activator::{BodyFields, Content, Decoding, rfc3339};
+use crate::admin::jobs::JobId;
 use crate::admin::search::FoundMessage;
 
 /// The most messages of one table or queue that are searched.
@@ -30,7 +31,7 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Arguments {
-    /// Text in the body, as UTF-16 or UTF-8. It is case-sensitive and has no wildcards
+    /// Text in a body or an error, also with JSON escapes. It is case-sensitive and has no wildcards
     text: String,
     /// Print one JSON object per line
     #[arg(long)]
@@ -48,6 +49,8 @@ struct Line<'a> {
     queue: Option<&'a str>,
     service: &'a str,
     id: Option<i64>,
+    /// What `jobs cancel` takes.
+    job_id: Option<JobId>,
     /// What `schedule remove --id` takes.
     delayed_id: Option<DelayedId>,
     name: Option<&'a str>,
@@ -65,7 +68,8 @@ struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    const HEADING: [&'static str; 6] = ["place", "queue or service", "id", "state", "time (UTC)", "body"];
+    const HEADING: [&'static str; 7] =
+        ["place", "queue or service", "id", "state", "time (UTC)", "body", "error"];
 
     fn of(message: &'a FoundMessage) -> Self {
         let start = message.is_body_cut.then(|| readable_start(&message.body));
@@ -76,6 +80,7 @@ impl<'a> Line<'a> {
             queue: message.queue.as_deref(),
             service: &message.service,
             id: message.id.filter(|_| delayed_id.is_none()),
+            job_id: message.job_id(),
             delayed_id,
             name: message.name.as_deref(),
             state: message.state.as_deref(),
@@ -90,17 +95,18 @@ impl<'a> Line<'a> {
         }
     }
 
-    fn cells(&self) -> [String; 6] {
+    fn cells(&self) -> [String; 7] {
         let seconds = |time: &String| time.get(..19).unwrap_or(time).replace('T', " ");
         let due = self.due.as_ref().map(|due| format!("due {}", seconds(due)));
-        let delayed_id = self.delayed_id.as_ref().map(DelayedId::to_string);
+        let job_id = self.job_id.as_ref().map(JobId::to_string);
         [
             Some(self.place.to_owned()),
             Some(self.queue.unwrap_or(self.service).to_owned()),
-            self.id.map(|id| id.to_string()).or(delayed_id).or(self.name.map(str::to_owned)),
+            job_id.or(self.id.map(|id| id.to_string())).or(self.name.map(str::to_owned)),
             self.state.map(str::to_owned),
             due.or(self.since.as_ref().map(seconds)),
             Some(preview(&self.message.body)),
+            self.error.and_then(|error| error.lines().next()).map(str::to_owned),
         ]
         .map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
     }
@@ -109,10 +115,14 @@ impl<'a> Line<'a> {
 pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let found =
         arguments.server.connect(environment).await?.admin().search(&arguments.text, SEARCHED_ROWS).await?;
-    let lines: Vec<Line<'_>> = found.messages.iter().map(Line::of).collect();
     let searched = if found.gaps.is_empty() { "" } else { " that could be searched" };
     let nothing = format!("no message{searched} contains this text; {IN_FLIGHT}");
-    let status = show(arguments.json, &lines, Line::HEADING, Line::cells, &nothing);
+    let status = print(&found.messages, arguments.json, &nothing);
     found.gaps.iter().for_each(terminal::remark);
     status
+}
+
+pub(super) fn print(messages: &[FoundMessage], is_json: bool, nothing: &str) -> Result<ExitStatus, CliError> {
+    let lines: Vec<Line<'_>> = messages.iter().map(Line::of).collect();
+    show(is_json, &lines, Line::HEADING, Line::cells, nothing)
 }

@@ -12,7 +12,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
         &["send", "request", "receive", "peek", "tail", "find", "end", "timer", "schedule", "drain"],
     ),
     ("Monitoring commands", &["console", "doctor", "top", "queues", "dialogs", "outbox", "waits", "routes"]),
-    ("Recovery commands", &["jobs", "dlq", "retries", "unsent", "requests", "reroute"]),
+    ("Recovery commands", &["jobs", "dlq", "unsent", "requests", "reroute"]),
     ("Other commands", &["bench", "completions"]),
 ];
 

@@ -25,12 +25,14 @@ mod messages;
 mod outage;
 mod preview;
 mod progress;
+mod purge;
 mod reroute;
 mod routes;
 #[cfg(feature = "scaler")]
 mod scaler;
 mod schedule;
 mod script;
+mod selector;
 mod server;
 mod setup;
 mod state_folder;
@@ -109,10 +111,11 @@ enum Command {
     /// List, edit, requeue and delete the messages in the dead-letter queue
     #[command(subcommand)]
     Dlq(stored::DeadLetterCommand),
-    /// List and resend messages whose dialog failed before they were delivered
+    /// List, resend and delete messages whose dialog failed before they were delivered
     #[command(subcommand)]
     Unsent(stored::UnsentCommand),
     /// List failed messages and jobs that will be tried again
+    #[command(hide = true)]
     Retries(stored::RetriesArguments),
     /// List stored requests whose reply has not been used yet
     Requests(stored::RequestsArguments),

@@ -143,7 +143,7 @@ async fn what_was_not_searched_or_shown_is_reported() {
         (
             "monitor",
             [
-                "the jobs (ssbroker.work_items), on which this login lacks SELECT",
+                "the jobs (ssbroker.work_items), for which this login needs the role ssbroker_consumer",
                 "the transmission queue",
                 "cannot see",
             ],

@@ -2,24 +2,26 @@
 //!
 //! A `queue` of type `&str` is a quoted name, as the tables store it.
 
+mod id;
+pub(crate) mod incoming;
 mod model;
 
 use std::time::Duration;
 
 use uuid::Uuid;
 
-use super::Admin;
-pub(crate) use super::statements::containing::MAX_SEARCHED_BYTES;
 pub(crate) use super::statements::job_control::changes::{JobChange, JobOutcome};
-pub(crate) use super::statements::job_control::lists::{BodyPart, JobFilter, JobState, JobTable};
+pub(crate) use super::statements::job_control::lists::{BodyPart, JobState, JobTable};
 use super::statements::job_control::{self as texts, backlog, changes, lists};
 pub(crate) use super::statements::job_control::{JOB_BATCH, JobSettings};
+use super::{Admin, Selector};
 use crate::admin::stored_messages::jobs_of;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::statements::{Statement, jobs};
-use crate::client::values::{QueueName, Row};
-pub(crate) use model::{Activity, Backlog, Incoming, Job, JobGroup, QueueAccess};
+use crate::client::values::QueueName;
+pub(crate) use id::JobId;
+pub(crate) use model::{Activity, Backlog, Job, JobGroup, QueueAccess};
 
 /// How often a change tries a job or a conversation group that is locked, and the pause in between.
 const LOCKED_TRIES: u32 = 10;
@@ -37,18 +39,52 @@ fn or_upgrade(error: Error, what: &str) -> Error {
     if error.kind() == ErrorKind::ObjectMissing { needs_upgrade(what) } else { error }
 }
 
+#[derive(Debug, Default)]
+pub(crate) struct JobTables {
+    /// In the order in which a message passes them.
+    pub(crate) readable: Vec<JobTable>,
+    /// The error for each table that this login may not read.
+    pub(crate) denied: Vec<Error>,
+}
+
+impl JobTables {
+    fn add(&mut self, table: Result<JobTable>) -> Result<()> {
+        match table {
+            Ok(table) => self.readable.push(table),
+            Err(error) if error.kind() == ErrorKind::ObjectMissing => {}
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => self.denied.push(error),
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+}
+
 impl Admin<'_> {
     /// The table of jobs. It fails if the database has none, or if this login may not read it.
     pub(crate) async fn job_table(self) -> Result<JobTable> {
-        let row = self.job_row(&texts::job_columns()).await?;
+        let row = self.only_row(&texts::job_columns()).await?;
         match row.get::<Option<i32>>("jobs")? {
             Some(_) => Ok(JobTable::Jobs { has_holder: row.get::<Option<i32>>("holder")?.is_some() }),
             None => Err(needs_upgrade("the columns for jobs")),
         }
     }
 
+    /// The tables of retries, requeued letters and jobs that exist. It fails if this login can read neither retries nor jobs.
+    pub(crate) async fn unfinished_tables(self) -> Result<JobTables> {
+        let mut tables = JobTables::default();
+        // Only a query can tell a table that is missing from one that is hidden.
+        for table in [JobTable::Retries, JobTable::Requeued] {
+            tables.add(self.job(table, 0).await.map(|_| table))?;
+        }
+        match self.job_table().await {
+            Err(error) if !tables.readable.contains(&JobTable::Retries) => return Err(error),
+            table => tables.add(table)?,
+        }
+        Ok(tables)
+    }
+
     pub(crate) async fn queue_access(self, queue: &QueueName) -> Result<QueueAccess> {
-        let row = self.job_row(&texts::queue_access(&queue.quoted())).await?;
+        let row = self.only_row(&texts::queue_access(&queue.quoted())).await?;
         let flag = |name: &str| row.get::<i32>(name).map(|flag| flag == 1);
         let (name, may_receive) = (row.get::<Option<String>>("name")?, flag("may_receive")?);
         let as_given = QueueName::in_schema(queue.schema().unwrap_or("dbo"), queue.name())?;
@@ -64,12 +100,12 @@ impl Admin<'_> {
     /// The matching jobs that follow the id `after` in the order of their table.
     pub(crate) async fn list_jobs(
         self,
-        (table, filter): (JobTable, &JobFilter),
+        (table, filter): (JobTable, &Selector),
         after: Option<i64>,
         limit: u32,
         body: BodyPart,
     ) -> Result<Vec<Job>> {
-        let rows = self.job_rows(&lists::list(table, filter, after, limit, body)).await;
+        let rows = self.rows(&lists::list(table, filter, after, limit, body)).await;
         let rows = rows.map_err(|error| match table {
             JobTable::Finished => or_upgrade(error, "a history of jobs"),
             _ => error,
@@ -79,7 +115,7 @@ impl Admin<'_> {
 
     /// One job with its body.
     pub(crate) async fn job(self, table: JobTable, id: i64) -> Result<Option<Job>> {
-        let filter = JobFilter { id: Some(id), ..JobFilter::default() };
+        let filter = Selector::of_id(id);
         Ok(self.list_jobs((table, &filter), None, 1, BodyPart::Whole).await?.pop())
     }
 
@@ -87,11 +123,11 @@ impl Admin<'_> {
     /// `limit` groups, the largest first.
     pub(crate) async fn group_jobs(
         self,
-        (table, filter): (JobTable, &JobFilter),
+        (table, filter): (JobTable, &Selector),
         by_error: bool,
         limit: u32,
     ) -> Result<Vec<JobGroup>> {
-        self.job_rows(&lists::group(table, filter, by_error, limit))
+        self.rows(&lists::group(table, filter, by_error, limit))
             .await?
             .iter()
             .map(JobGroup::from_row)
@@ -109,7 +145,7 @@ impl Admin<'_> {
                 tokio::time::sleep(WHILE_LOCKED).await;
             }
             let statement = changes::change_jobs(&open.iter().map(|at| ids[*at]).collect::<Vec<_>>(), change);
-            let row = self.job_row(&statement).await.map_err(Error::into_commit_outcome)?;
+            let row = self.only_row(&statement).await.map_err(Error::into_commit_outcome)?;
             for (at, number) in open.into_iter().zip(row.get::<Vec<u8>>("outcomes")?) {
                 outcomes[at] = JobOutcome::from_number(number);
             }
@@ -117,9 +153,26 @@ impl Admin<'_> {
         Ok(outcomes)
     }
 
+    /// Changes a retry or a requeued letter.
+    pub(crate) async fn change_waiting(
+        self,
+        table: JobTable,
+        id: i64,
+        change: JobChange,
+    ) -> Result<JobOutcome> {
+        let is_changed = match table {
+            JobTable::Requeued => self.change_requeued(id, change).await?,
+            _ => self.change_retry(id, change).await?,
+        };
+        if is_changed {
+            return Ok(JobOutcome::Changed);
+        }
+        Ok(if self.job(table, id).await?.is_some() { JobOutcome::Locked } else { JobOutcome::Gone })
+    }
+
     /// Makes the ends of conversations due that waited for jobs which are gone. They would wait for up to 15 minutes.
     pub(crate) async fn release_conversation_ends(self, queue: &str) -> Result<()> {
-        let rows = self.job_rows(&changes::waiting_ends(queue)).await?;
+        let rows = self.rows(&changes::waiting_ends(queue)).await?;
         let ids = rows.iter().map(|row| row.get("id")).collect::<Result<Vec<i64>>>()?;
         for batch in ids.chunks(JOB_BATCH as usize) {
             self.change_jobs(batch, JobChange::Run).await?;
@@ -129,26 +182,26 @@ impl Admin<'_> {
 
     /// The counts and the settings of each queue that has jobs, settings or the mark of a consumer.
     pub(crate) async fn job_queues(self) -> Result<Vec<Jobs>> {
-        self.job_rows(&Statement::look(jobs::overview::counts())).await?.iter().map(jobs_of).collect()
+        self.rows(&Statement::look(jobs::overview::counts())).await?.iter().map(jobs_of).collect()
     }
 
     /// Fails if the database has no settings for jobs, or if this login may not read them.
     pub(crate) async fn check_job_settings(self) -> Result<()> {
-        let checked = self.job_rows(&texts::check_settings()).await;
+        let checked = self.rows(&texts::check_settings()).await;
         checked.map(drop).map_err(|error| or_upgrade(error, "settings for jobs"))
     }
 
     pub(crate) async fn set_jobs(self, queue: &str, settings: &JobSettings) -> Result<()> {
-        self.job_rows(&texts::set_jobs(queue, settings)).await.map(drop).map_err(Error::into_commit_outcome)
+        self.rows(&texts::set_jobs(queue, settings)).await.map(drop).map_err(Error::into_commit_outcome)
     }
 
     pub(crate) async fn job_activity(self, queue: &str) -> Result<Activity> {
-        Activity::from_rows(&self.job_rows(&backlog::sample_activity(&requoted(queue)?)).await?)
+        Activity::from_rows(&self.rows(&backlog::sample_activity(&requoted(queue)?)).await?)
     }
 
     /// Counts the messages of a queue up to the position `last`.
     pub(crate) async fn backlog(self, queue: &str, containing: Option<&str>, last: i64) -> Result<Backlog> {
-        let row = self.job_row(&backlog::count(&requoted(queue)?, containing, last)).await?;
+        let row = self.only_row(&backlog::count(&requoted(queue)?, containing, last)).await?;
         Ok(Backlog { messages: row.get("messages")?, matches: row.get("matches")?, last: row.get("last")? })
     }
 
@@ -157,43 +210,19 @@ impl Admin<'_> {
     pub(crate) async fn move_backlog(self, queue: &str, last: i64) -> Result<u64> {
         let queue = requoted(queue)?;
         for _ in 0..LOCKED_TRIES {
-            let rows = self.job_rows(&backlog::groups(&queue, last)).await?;
+            let rows = self.rows(&backlog::groups(&queue, last)).await?;
             let groups =
                 rows.iter().map(|row| row.get("conversation_group_id")).collect::<Result<Vec<Uuid>>>()?;
             if groups.is_empty() {
                 break;
             }
-            let row = self.job_row(&backlog::move_groups(&queue, &groups)).await;
+            let row = self.only_row(&backlog::move_groups(&queue, &groups)).await;
             match row.map_err(Error::into_commit_outcome)?.get::<u64>("moved")? {
                 0 => tokio::time::sleep(WHILE_LOCKED).await,
                 moved => return Ok(moved),
             }
         }
         Ok(0)
-    }
-
-    /// Counts the matching messages that are on their way to a queue.
-    pub(crate) async fn incoming(self, queue: &QueueAccess, containing: Option<&str>) -> Result<Incoming> {
-        let mut incoming = Incoming { is_incomplete: !queue.sees_definitions, ..Incoming::default() };
-        for place in backlog::INCOMING {
-            let count = if place.is_delayed { &mut incoming.delayed } else { &mut incoming.pending };
-            match self.job_row(&backlog::count_incoming(place, &queue.name, containing)).await {
-                Ok(row) => *count += row.get::<u64>("messages")?,
-                Err(error) if error.kind() == ErrorKind::ObjectMissing => {}
-                Err(error) if error.kind() == ErrorKind::PermissionDenied => incoming.is_incomplete = true,
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(incoming)
-    }
-
-    async fn job_rows(self, statement: &Statement<'_>) -> Result<Vec<Row>> {
-        Ok(self.session().await?.execute(statement).await?.into_rows())
-    }
-
-    async fn job_row(self, statement: &Statement<'_>) -> Result<Row> {
-        let row = self.job_rows(statement).await?.pop();
-        row.ok_or_else(|| Error::new(ErrorKind::Protocol, "a statement about jobs returned no row"))
     }
 }
 

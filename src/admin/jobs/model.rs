@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{JOB_BATCH, JobState, JobTable};
+use crate::admin::optional;
 use crate::client::error::Result;
-use crate::client::values::{Body, ConversationHandle, FromSqlValue, Row, SqlDateTime};
+use crate::client::values::{Body, ConversationHandle, Row, SqlDateTime};
 
 /// A job, or the retry of an ordered message. A field is `None` if the job or its table has no such value.
 #[derive(Clone, Debug)]
@@ -40,11 +41,6 @@ pub(crate) struct Job {
     /// The length of the whole body, of which `body` may be only the start.
     pub(crate) length: u64,
     pub(crate) body: Body,
-}
-
-/// A column that only some tables have.
-fn optional<T: FromSqlValue>(row: &Row, name: &str) -> Result<Option<T>> {
-    if row.columns().iter().any(|column| column == name) { row.get(name) } else { Ok(None) }
 }
 
 fn state_of(row: &Row) -> Result<JobState> {
@@ -132,15 +128,6 @@ pub(crate) struct Backlog {
     pub(crate) matches: u64,
     /// The position of the latest message of any type. `None` if the queue is empty.
     pub(crate) last: Option<i64>,
-}
-
-/// The matching messages that have not reached a queue yet.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Incoming {
-    pub(crate) delayed: u64,
-    pub(crate) pending: u64,
-    /// Whether the login could not read all places.
-    pub(crate) is_incomplete: bool,
 }
 
 /// What waits and what runs in a queue at one moment (`sample_activity.sql`).

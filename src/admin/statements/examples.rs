@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use super::{
-    activator_checks, job_control, later, notification_queue, queues, repairs, search, stored_messages,
+    activator_checks, job_control, later, notification_queue, queues, repairs, search, selected,
+    stored_messages,
 };
+use crate::admin::{Place, Selector};
 use crate::client::{ConversationHandle, QueueLocation, QueueName};
 
 pub(crate) fn texts() -> Vec<String> {
@@ -20,8 +22,17 @@ pub(crate) fn texts() -> Vec<String> {
 }
 
 fn search_texts() -> Vec<String> {
-    let sources = search::sources(["[dbo].[a ]]queue]".to_owned()]);
-    sources.into_iter().map(|source| search::search(&source, "it's", 1, 1).text().to_owned()).collect()
+    let mut statements = vec![search::has_column(&Place::Jobs, "first_reason")];
+    for place in Place::all(["[dbo].[a ]]queue]".to_owned()]) {
+        statements.push(search::search(&place, "it's", place.further_error(), 1, 1));
+    }
+    let selector =
+        Selector { ids: Some(vec![1, 2]), older_than: Some(Duration::ZERO), ..Selector::default() };
+    for place in [Place::DeadLetters, Place::Unsent, Place::History] {
+        statements.push(selected::ids(&place, &selector, 1, 9, 9));
+        statements.push(selected::purge(&place, &selector, &[1]));
+    }
+    statements.iter().map(|statement| statement.text().to_owned()).collect()
 }
 
 fn activator_texts() -> Vec<String> {

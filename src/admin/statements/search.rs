@@ -1,52 +1,15 @@
 //! The queries of `ssbroker find`: one for each table or queue in which a message can be.
 
-use super::containing::contains;
+use super::containing::Searched;
+use super::places::{NO_ERROR, Place};
 use crate::client::statements::Statement;
 use crate::client::statements::guard::IS_USER_MESSAGE;
 use crate::client::statements::template::template;
 
 /// The most bytes of a body that are returned.
-const BODY_BYTES: i32 = 65_536;
+pub(crate) const BODY_BYTES: i32 = 65_536;
 
-/// A table, or a queue with its quoted name.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Source {
-    Schedules,
-    DelayedBySql,
-    DelayedByLibrary,
-    PumpLog,
-    Transmission,
-    Unsent,
-    Queue(String),
-    Retries,
-    Jobs,
-    DeadLetters,
-    History,
-}
-
-impl Source {
-    /// Its name in T-SQL.
-    pub(crate) fn name(&self) -> &str {
-        match self {
-            Self::Schedules => "[ssbroker_internal].[schedules]",
-            Self::DelayedBySql => "[ssbroker_internal].[scheduled]",
-            Self::DelayedByLibrary => "[ssbroker].[delayed_messages]",
-            Self::PumpLog => "[ssbroker_internal].[outgoing]",
-            Self::Transmission => "sys.transmission_queue",
-            Self::Unsent => "[ssbroker].[unsent]",
-            Self::Queue(name) => name,
-            Self::Retries => "[ssbroker].[retries]",
-            Self::Jobs => "[ssbroker].[work_items]",
-            Self::DeadLetters => "[ssbroker].[dead_letters]",
-            Self::History => "[ssbroker].[finished_jobs]",
-        }
-    }
-
-    /// Whether `sql/18-roles.sql` shows a consumer only the rows of its own queues.
-    pub(crate) fn has_policy(&self) -> bool {
-        matches!(self, Self::Retries | Self::Jobs | Self::DeadLetters | Self::History)
-    }
-
+impl Place {
     /// Those of `id`, `name`, `queue`, `service`, `state`, `error`, `due`, `since`, `conversation`, `sequence` and
     /// `body_length` that it has. The tables of all released versions have these columns.
     fn columns(&self) -> String {
@@ -55,30 +18,34 @@ impl Source {
         let received = format!("id, queue_name AS queue, service_name AS service, {IN_DIALOG}");
         let own = match self {
             Self::Schedules => format!(
-                "name, {TO}, due, last_error AS error, CASE WHEN is_paused = 1 THEN N'paused' WHEN cron IS NOT NULL THEN \
+                "name, {TO}, due, CASE WHEN is_paused = 1 THEN N'paused' WHEN cron IS NOT NULL THEN \
                  N'recurring' END AS state"
             ),
             Self::DelayedBySql => format!("number AS id, {TO}, due"),
             Self::DelayedByLibrary => format!("id, {TO}, due"),
-            Self::PumpLog => format!("{TO}, stored AS since, N'waiting for the pump' AS state"),
+            Self::PumpLog => format!("{TO}, N'waiting for the pump' AS state"),
             Self::Transmission => {
-                format!("{TO}, {IN_DIALOG}, enqueue_time AS since, transmission_status AS error")
+                format!("{TO}, {IN_DIALOG}")
             }
-            Self::Unsent => format!("id, {TO}, {IN_DIALOG}, noted AS since, reason AS error"),
+            Self::Unsent => format!("id, {TO}, {IN_DIALOG}"),
             Self::Queue(_) => format!(
-                "service_name AS service, {IN_DIALOG}, message_enqueue_time AS since, CASE status WHEN 0 THEN \
+                "service_name AS service, {IN_DIALOG}, CASE status WHEN 0 THEN \
                  N'received' WHEN 1 THEN N'ready' ELSE N'not yet complete' END AS state"
             ),
-            Self::Retries => format!("{received}, due, last_reason AS error"),
+            Self::Retries => format!("{received}, due"),
             Self::Jobs => format!(
-                "{received}, stored AS since, CASE WHEN lease IS NULL THEN due END AS due, last_reason AS error, CASE \
+                "{received}, CASE WHEN lease IS NULL THEN due END AS due, CASE \
                  WHEN leased_until > SYSUTCDATETIME() THEN N'running' WHEN due > SYSUTCDATETIME() THEN N'waiting' ELSE \
                  N'due' END AS state"
             ),
-            Self::DeadLetters => format!("{received}, parked AS since, reason AS error, cause AS state"),
-            Self::History => format!("{received}, finished AS since, body_length"),
+            Self::DeadLetters => format!("{received}, cause AS state"),
+            Self::History => format!("{received}, body_length"),
         };
-        format!("{own}, message_type_name AS message_type")
+        format!(
+            "{own}, message_type_name AS message_type, {} AS error, {} AS since",
+            self.error(),
+            self.since()
+        )
     }
 
     /// The rows that are searched first.
@@ -107,32 +74,34 @@ impl Source {
 }
 
 /// Two result sets: up to `matches` messages among the first `rows`, and one row about what was not searched.
-pub(crate) fn search(source: &Source, text: &str, rows: i32, matches: i32) -> Statement<'static> {
+/// It searches the body, the error and the column `further_error`.
+pub(crate) fn search(
+    place: &Place,
+    text: &str,
+    further_error: Option<&str>,
+    rows: i32,
+    matches: i32,
+) -> Statement<'static> {
+    let text = Searched::new("@searched", text);
+    let errors = [place.error()].into_iter().chain(further_error).filter(|error| *error != NO_ERROR);
+    let conditions: Vec<String> = errors.map(|error| text.in_text(error)).chain([text.in_body()]).collect();
     let query = template!("sql/search.sql").fill(&[
-        ("columns", &source.columns()),
-        ("source", source.name()),
-        ("selection", &source.selection()),
-        ("contains", &contains("m.message_body")),
-        ("is_partial", source.is_partial()),
+        ("columns", &place.columns()),
+        ("source", place.name()),
+        ("selection", &place.selection()),
+        ("contains", &conditions.join(" OR ")),
+        ("is_partial", place.is_partial()),
     ]);
-    Statement::look(query)
-        .bind_searched(text)
+    text.bind(Statement::look(query))
         .bind_int("@rows", rows)
         .bind_int("@matches", matches)
         .bind_int("@bytes", BODY_BYTES)
 }
 
-/// The tables and these queues, in the order in which a message passes through them. So a message that moves on during a
-/// search is still found.
-pub(crate) fn sources(queues: impl IntoIterator<Item = String>) -> Vec<Source> {
-    let before = [
-        Source::Schedules,
-        Source::DelayedBySql,
-        Source::DelayedByLibrary,
-        Source::PumpLog,
-        Source::Transmission,
-        Source::Unsent,
-    ];
-    let after = [Source::Retries, Source::Jobs, Source::DeadLetters, Source::History];
-    before.into_iter().chain(queues.into_iter().map(Source::Queue)).chain(after).collect()
+/// One row if the table has this column. A table that hides its columns cannot be read either.
+pub(crate) fn has_column(place: &Place, column: &str) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT 1 AS found WHERE COL_LENGTH(N'{}', N'{column}') IS NOT NULL;",
+        place.name()
+    ))
 }

@@ -9,9 +9,9 @@ use super::observation::rows_in;
 use super::reasons;
 use super::visit::{Fields, Visit};
 use super::waiting::Source;
-use crate::admin::jobs::{BodyPart, JOB_BATCH, Job, JobFilter, JobState, JobTable};
+use crate::admin::jobs::{BodyPart, JOB_BATCH, Job, JobState, JobTable};
+use crate::admin::{Selector, parse_searched};
 use crate::cli::exit::CliError;
-use crate::cli::jobs::parse_searched;
 use crate::client::{Broker, Error, ErrorKind, QueueName};
 
 /// How many different errors of one table are grouped.
@@ -20,7 +20,7 @@ const MAX_ERRORS: u32 = 20_000;
 /// The rows that a list shows or an action changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Selection {
-    pub(super) filter: JobFilter,
+    pub(super) filter: Selector,
     /// The pattern of the last error.
     pub(super) pattern: Option<String>,
 }
@@ -31,24 +31,24 @@ impl Selection {
         let state =
             |word: &str| JobState::from_word(word).ok_or_else(|| CliError::usage("there is no such state"));
         let search = Some(fields.text("q").trim()).filter(|text| !text.is_empty());
-        let filter = JobFilter {
+        let filter = Selector {
             queue: fields.get("queue").map(QueueName::new).transpose()?.map(|queue| queue.quoted()),
             state: fields.get("state").map(state).transpose()?,
             either: search.map(parse_searched).transpose().map_err(CliError::usage)?,
-            ..JobFilter::default()
+            ..Selector::default()
         };
         Ok(Self { filter, pattern: fields.get("reason").map(str::to_owned) })
     }
 
     pub(super) fn to_fields(&self) -> Vec<(&'static str, String)> {
-        let Self { filter: JobFilter { queue, state, either, .. }, pattern } = self.clone();
+        let Self { filter: Selector { queue, state, either, .. }, pattern } = self.clone();
         let state = state.map(|state| state.word().to_owned());
         let fields = [("queue", queue), ("state", state), ("reason", pattern), ("q", either)];
         fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
     pub(super) fn in_state(&self, state: Option<JobState>) -> Self {
-        Self { filter: JobFilter { state, ..self.filter.clone() }, ..self.clone() }
+        Self { filter: Selector { state, ..self.filter.clone() }, ..self.clone() }
     }
 
     fn has_error(&self, error: Option<&str>) -> bool {

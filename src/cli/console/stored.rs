@@ -12,7 +12,8 @@ use super::ids::{Ids, MAX_IDS};
 use super::observation::{Observation, Total};
 use super::visit::{Fields, Visit};
 use super::{Console, pages, reasons};
-use crate::admin::repairs::StoredTable;
+use crate::admin::repairs::{Start, StoredTable};
+use crate::admin::{Selector, parse_searched};
 use crate::cli::preview::preview;
 use crate::client::{Body, Broker, DeadLetter, DeadLetterCause, Error, SqlDateTime, UnsentMessage};
 
@@ -103,21 +104,29 @@ impl Store {
     }
 
     async fn search(self, broker: &Broker, filter: &Filter, before: i64, limit: u32) -> Result<Found, Error> {
+        let admin = broker.admin();
+        let all = Selector::default();
+        let start = Start::Before(before);
         let mut messages: Vec<Stored> = match self {
-            Self::DeadLetters => broker
-                .admin()
-                .newest_dead_letters(before, limit)
-                .await?
-                .into_iter()
-                .map(Stored::from)
-                .collect(),
+            Self::DeadLetters => {
+                admin.list_dead_letters(&all, start, limit).await?.into_iter().map(Stored::from).collect()
+            }
             Self::Unsent => {
-                broker.admin().newest_unsent(before, limit).await?.into_iter().map(Stored::from).collect()
+                admin.list_unsent(&all, start, limit).await?.into_iter().map(Stored::from).collect()
             }
         };
+        let mut with_text = Ids::default();
+        if let Some(text) = &filter.search
+            && let Some((newest, oldest)) = messages.first().zip(messages.last())
+        {
+            let selector = Selector { either: Some(parse_searched(text).map_err(Error::config)?), ..all };
+            with_text = Ids::from_iter(
+                admin.selected_ids_in(&self.table().place(), &selector, oldest.id..=newest.id).await?,
+            );
+        }
         let continues_before =
             messages.last().map(|last| last.id).filter(|_| messages.len() == limit as usize);
-        messages.retain(|message| filter.matches(message));
+        messages.retain(|message| filter.matches(message, &with_text));
         Ok(Found { messages, continues_before })
     }
 
@@ -248,7 +257,7 @@ pub(super) struct Filter {
     pub(super) ids: Option<Ids>,
     pub(super) destination: Option<String>,
     pub(super) pattern: Option<String>,
-    /// A text, in lower case, that any field except the body contains.
+    /// A text in the body, or in any case in another field.
     pub(super) search: Option<String>,
     /// Whether it selects only cancelled jobs.
     pub(super) only_cancelled: bool,
@@ -262,7 +271,7 @@ impl Filter {
             ids: names_rows.then(|| fields.all("id").filter_map(|id| id.parse().ok()).collect()),
             destination: fields.get("to").map(str::to_owned),
             pattern: fields.get("reason").map(str::to_owned),
-            search: Some(fields.text("q").trim().to_lowercase()).filter(|text| !text.is_empty()),
+            search: Some(fields.text("q").trim().to_owned()).filter(|text| !text.is_empty()),
             only_cancelled: fields.get("cause") == Some(DeadLetterCause::Cancelled.as_str()),
         }
     }
@@ -275,11 +284,13 @@ impl Filter {
         fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
-    fn matches(&self, message: &Stored) -> bool {
+    /// `with_text` has the messages in whose body or reason the server has found the searched text.
+    fn matches(&self, message: &Stored, with_text: &Ids) -> bool {
         let contains = |text: &String| {
-            let fields = [&message.reason, &message.destination, &message.message_type].into_iter();
+            let fields = [&message.destination, &message.message_type].into_iter();
             let mut fields = fields.chain(message.details.iter().map(|(_, value)| value));
-            fields.any(|field| field.to_lowercase().contains(text))
+            let text = text.to_lowercase();
+            with_text.contains(message.id) || fields.any(|field| field.to_lowercase().contains(&text))
         };
         !message.is_requeued
             && (message.is_cancelled || !self.only_cancelled)

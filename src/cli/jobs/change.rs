@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::Report;
-use crate::admin::jobs::{JOB_BATCH, JobChange, JobOutcome};
+use crate::admin::Place;
+use crate::admin::jobs::{JOB_BATCH, JobChange, JobId, JobOutcome, JobTable};
+use crate::admin::search::FoundMessage;
 use crate::cli::exit::CliError;
 use crate::client::{Broker, Error, counted};
 
@@ -11,12 +13,14 @@ use crate::client::{Broker, Error, counted};
 pub(in crate::cli) struct Changing<'a> {
     broker: &'a Broker,
     change: JobChange,
-    outcomes: Vec<(i64, JobOutcome)>,
+    outcomes: Vec<(JobId, JobOutcome)>,
+    /// How many delayed messages were cancelled.
+    delayed: usize,
 }
 
 impl<'a> Changing<'a> {
     pub(in crate::cli) fn new(broker: &'a Broker, change: JobChange) -> Self {
-        Self { broker, change, outcomes: Vec::new() }
+        Self { broker, change, outcomes: Vec::new(), delayed: 0 }
     }
 
     /// Changes these jobs. An error says how many were changed before it.
@@ -28,9 +32,37 @@ impl<'a> Changing<'a> {
                 .change_jobs(batch, self.change)
                 .await
                 .map_err(|error| self.stopped(error))?;
-            self.outcomes.extend(batch.iter().copied().zip(outcomes));
+            self.outcomes
+                .extend(batch.iter().map(|&number| JobId { place: Place::Jobs, number }).zip(outcomes));
         }
         Ok(())
+    }
+
+    /// Like `apply`, for the rows of any table.
+    pub(super) async fn apply_in(&mut self, table: JobTable, ids: &[i64]) -> Result<(), CliError> {
+        if matches!(table, JobTable::Jobs { .. }) {
+            return self.apply(ids).await;
+        }
+        for &number in ids {
+            let outcome = self.broker.admin().change_waiting(table, number, self.change).await;
+            let outcome = outcome.map_err(|error| self.stopped(error))?;
+            self.outcomes.push((JobId { place: table.place(), number }, outcome));
+        }
+        Ok(())
+    }
+
+    /// Returns how many of these messages it has cancelled.
+    pub(super) async fn cancel_delayed(
+        &mut self,
+        queue: &str,
+        messages: &[FoundMessage],
+    ) -> Result<usize, CliError> {
+        let before = self.delayed;
+        for batch in messages.chunks(JOB_BATCH as usize) {
+            let cancelled = self.broker.admin().cancel_delayed(queue, batch).await;
+            self.delayed += cancelled.map_err(|error| self.stopped(error))?;
+        }
+        Ok(self.delayed - before)
     }
 
     pub(super) fn stopped(&self, error: Error) -> CliError {
@@ -41,12 +73,12 @@ impl<'a> Changing<'a> {
     }
 
     /// The jobs that had this outcome.
-    pub(in crate::cli) fn ids(&self, outcome: JobOutcome) -> impl Iterator<Item = i64> {
-        self.outcomes.iter().filter(move |(_, each)| *each == outcome).map(|(id, _)| *id)
+    pub(in crate::cli) fn ids(&self, outcome: JobOutcome) -> impl Iterator<Item = &JobId> {
+        self.outcomes.iter().filter(move |(_, each)| *each == outcome).map(|(id, _)| id)
     }
 
     pub(in crate::cli) fn changed(&self) -> usize {
-        self.ids(JobOutcome::Changed).count() + self.ids(JobOutcome::Stopped).count()
+        self.ids(JobOutcome::Changed).count() + self.ids(JobOutcome::Stopped).count() + self.delayed
     }
 
     fn summary(&self) -> String {
@@ -64,6 +96,9 @@ impl<'a> Changing<'a> {
             let count = self.ids(outcome).count();
             report.notes.extend((count > 0).then(|| text.replace('#', &counted(count, "job"))));
         }
+        if self.delayed > 0 {
+            report.notes.push(format!("That includes {}.", counted(self.delayed, "delayed job")));
+        }
         let locked = self.ids(JobOutcome::Locked).count();
         report.failures.extend((locked > 0).then(|| {
             CliError::not_well(format!("another session has locked {}; try again", counted(locked, "job")))
@@ -79,6 +114,10 @@ impl<'a> Changing<'a> {
             );
             return Ok(report);
         }
+        // A database with only retries has no table of jobs.
+        if self.outcomes.iter().all(|(id, _)| id.place != Place::Jobs) {
+            return Ok(report);
+        }
         for queue in queues {
             self.broker
                 .admin()
@@ -91,7 +130,7 @@ impl<'a> Changing<'a> {
 }
 
 const STOPPED: &str = "Of these, # had been running and may have finished. A handler that is still running is stopped \
-                       within ten seconds.";
+                       within ten seconds, but an HTTP endpoint may finish the job.";
 
 /// Turns "3 jobs" into "Cancelled 3 jobs".
 pub(in crate::cli) fn describe(change: JobChange, jobs: &str) -> String {

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::FilterArguments;
 use crate::activator::{BodyFields, Content, Decoding, rfc3339};
-use crate::admin::jobs::{BodyPart, Job, JobState, JobTable};
+use crate::admin::Place;
+use crate::admin::jobs::{BodyPart, Job, JobId, JobState, JobTable, JobTables};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::preview::{hex_lines, preview};
+use crate::cli::selector::SelectorArguments;
 use crate::cli::server::ServerArguments;
 use crate::cli::table::table;
 use crate::cli::{inspect, terminal};
@@ -19,8 +20,11 @@ use crate::diagnosis::age;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ListArguments {
+    /// List only these ids
+    #[arg(value_name = "ID")]
+    ids: Vec<JobId>,
     #[command(flatten)]
-    filter: FilterArguments,
+    filter: SelectorArguments,
     /// List only jobs that are running, due, waiting or finished [default: all but finished]
     #[arg(long, value_parser = parse_state)]
     state: Option<JobState>,
@@ -37,7 +41,7 @@ pub(in crate::cli) struct ListArguments {
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ShowArguments {
     /// Id of the job
-    id: i64,
+    id: JobId,
     /// Print one JSON object
     #[arg(long)]
     json: bool,
@@ -54,17 +58,31 @@ pub(super) async fn list(
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     let is_history = arguments.state == Some(JobState::Finished);
-    if is_history && arguments.filter.error.is_some() {
+    if is_history && arguments.filter.texts.error.is_some() {
         return Err(CliError::usage(
             "--error cannot be used with --state finished, because the history keeps no errors",
         ));
     }
     let broker = arguments.server.connect(environment).await?;
-    let table = if is_history { JobTable::Finished } else { broker.admin().job_table().await? };
-    let mut filter = arguments.filter.resolve(&broker).await?;
-    filter.state = arguments.state;
+    let tables = if is_history {
+        JobTables { readable: vec![JobTable::Finished], denied: Vec::new() }
+    } else {
+        broker.admin().unfinished_tables().await?
+    };
+    let mut selector = arguments.filter.resolve_for_jobs(&broker).await?;
+    selector.state = arguments.state;
     let body = if arguments.json { BodyPart::Whole } else { BodyPart::Start };
-    let jobs = broker.admin().list_jobs((table, &filter), None, to_fetch(arguments.max), body).await?;
+    let mut jobs = Vec::new();
+    for &table in tables.readable.iter().rev() {
+        if !arguments.ids.is_empty() {
+            selector.ids = Some(JobId::numbers_in(&arguments.ids, &table.place()));
+        }
+        if jobs.len() <= arguments.max as usize {
+            jobs.extend(
+                broker.admin().list_jobs((table, &selector), None, to_fetch(arguments.max), body).await?,
+            );
+        }
+    }
     let found = Listing::new(jobs, arguments.max);
     let nothing = match is_history {
         true => "no finished job; a queue has a history only after `ssbroker jobs set QUEUE --keep 1d`",
@@ -75,6 +93,9 @@ pub(super) async fn list(
     };
     let status = print(&found.items, arguments.json, nothing);
     found.note_more("jobs", "a larger --max");
+    for error in &tables.denied {
+        terminal::remark(format_args!("this list is incomplete: {error}"));
+    }
     status
 }
 
@@ -88,15 +109,26 @@ pub(super) async fn show(
     arguments: &ShowArguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
-    let (broker, id) = (arguments.server.connect(environment).await?, arguments.id);
-    let job = find(&broker, id).await?.ok_or_else(|| {
+    let id = &arguments.id;
+    if id.is_delayed() {
+        return Err(CliError::usage(format!(
+            "{id} is a delayed message, which `ssbroker find --json` shows"
+        )));
+    }
+    let broker = arguments.server.connect(environment).await?;
+    let job = match id.place {
+        Place::Retries => broker.admin().job(JobTable::Retries, id.number).await?,
+        Place::DeadLetters => broker.admin().job(JobTable::Requeued, id.number).await?,
+        _ => find(&broker, id.number).await?,
+    };
+    let job = job.ok_or_else(|| {
         CliError::not_well(format!("there is no job {id}; it may have finished or become a dead letter"))
     })?;
     if arguments.json {
         return print(&[job], true, "");
     }
     let first =
-        [("Id", job.id.to_string()), ("State", job.state.word().to_owned()), ("Queue", job.queue.clone())];
+        [("Id", id.to_string()), ("State", job.state.word().to_owned()), ("Queue", job.queue.clone())];
     let rows: Vec<_> = first
         .into_iter()
         .chain(details(&job, rfc3339, std::convert::identity))
@@ -187,7 +219,7 @@ pub(in crate::cli) fn content(job: &Job) -> Body {
 struct ShownJob<'a> {
     #[serde(skip)]
     job: &'a Job,
-    id: i64,
+    id: JobId,
     queue: &'a str,
     state: &'static str,
     attempts: i64,
@@ -217,7 +249,7 @@ impl<'a> ShownJob<'a> {
     fn of(job: &'a Job) -> Self {
         Self {
             job,
-            id: job.id,
+            id: JobId::of(job),
             queue: &job.queue,
             state: job.state.word(),
             attempts: job.attempts,

@@ -4,10 +4,12 @@
 
 pub(super) mod backlog;
 pub(super) mod change;
+mod incoming;
 pub(super) mod list;
 #[cfg(test)]
 #[cfg(feature = "emulator")]
 mod pause_tests;
+mod purge;
 mod select;
 pub(super) mod settings;
 
@@ -15,12 +17,12 @@ use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
 use super::server::ServerArguments;
 use super::terminal;
-use crate::admin::jobs::{JobChange, JobFilter, JobSettings, MAX_SEARCHED_BYTES, QueueAccess};
-use crate::client::{Broker, QueueName};
+use crate::admin::jobs::{JobChange, JobSettings};
+use crate::client::QueueName;
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
-    /// List the jobs that are running or wait for an attempt, or those that have finished
+    /// List the jobs and retries that are running or wait for an attempt, or those that have finished
     #[command(after_help = "Examples:\n  \
         ssbroker jobs list --containing ann@example.com\n  \
         ssbroker jobs list --queue dbo.OrderQueue --state finished --json")]
@@ -34,6 +36,9 @@ pub(super) enum Command {
     /// Cancel jobs, which makes them dead letters with the cause `cancelled`
     #[command(after_help = CANCEL_EXAMPLES)]
     Cancel(select::Arguments),
+    /// Delete finished jobs from the history
+    #[command(after_help = "Example:\n  ssbroker jobs purge --containing ann@example.com --yes")]
+    Purge(purge::Arguments),
     /// Stop starting the jobs of a queue in all replicas; running jobs finish
     #[command(after_help = "Example:\n  ssbroker jobs pause dbo.OrderQueue --reason migration")]
     Pause(PauseArguments),
@@ -51,8 +56,11 @@ const CANCEL_EXAMPLES: &str = "Examples:
   ssbroker jobs cancel 1
   ssbroker jobs cancel --containing newsletter
 
-A running job stops within ten seconds, and may finish before that. To cancel messages that are
-still in their queue, run `ssbroker jobs pause` first.";
+It also cancels delayed jobs, reminders and requeued jobs, and keeps recurring schedules. To cancel
+messages that are still in their queue, run `ssbroker jobs pause` first. It exits with 1 if a
+matching job may be left.
+
+A running job stops within ten seconds, and may finish before that. An HTTP endpoint may go on.";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct QueueArguments {
@@ -86,65 +94,6 @@ pub(super) struct SetArguments {
     target: QueueArguments,
 }
 
-/// The options that select jobs.
-#[derive(Debug, clap::Args)]
-struct FilterArguments {
-    /// Select only jobs of this queue
-    #[arg(long, value_name = "QUEUE")]
-    queue: Option<QueueName>,
-    /// Select jobs whose body contains exactly this text, in UTF-8 or UTF-16
-    #[arg(long, value_name = "TEXT", value_parser = parse_searched)]
-    containing: Option<String>,
-    /// Select jobs whose last error contains this text, in upper or lower case
-    #[arg(long, value_name = "TEXT", value_parser = parse_searched)]
-    error: Option<String>,
-}
-
-/// An empty text is rejected, because an unset variable in a script must not select every job.
-pub(super) fn parse_searched(text: &str) -> Result<String, String> {
-    match text.len() {
-        1..=MAX_SEARCHED_BYTES => Ok(text.to_owned()),
-        _ => Err(format!("the text to search for must have 1 to {MAX_SEARCHED_BYTES} bytes")),
-    }
-}
-
-impl FilterArguments {
-    /// The filter, with its queue spelled as the tables have it.
-    async fn resolve(&self, broker: &Broker) -> Result<JobFilter, CliError> {
-        let queue = match &self.queue {
-            Some(queue) => Some(broker.admin().queue_access(queue).await?),
-            None => None,
-        };
-        if let Some(queue) = queue.as_ref().filter(|queue| queue.hides_jobs) {
-            return Err(lacks_receive(queue));
-        }
-        let name = queue.as_ref().map(|queue| queue.name.clone());
-        if let Some(missing) = queue.as_ref().filter(|queue| queue.is_missing()) {
-            // The jobs of a queue that was dropped or renamed can still be listed and cancelled.
-            let known = broker.admin().job_queues().await?;
-            if !known.iter().any(|it| it.queue.eq_ignore_ascii_case(&missing.name)) {
-                return Err(lacks_receive(missing));
-            }
-        }
-        let (containing, error) = (self.containing.clone(), self.error.clone());
-        Ok(JobFilter { queue: name, containing, error, ..JobFilter::default() })
-    }
-}
-
-/// The error for a queue from which this login cannot receive.
-fn lacks_receive(queue: &QueueAccess) -> CliError {
-    let name = &queue.name;
-    if queue.is_missing() {
-        CliError::not_well(format!("the queue {name} does not exist; `ssbroker queues` lists the queues"))
-    } else if queue.is_visible {
-        CliError::refused(format!("this login lacks the RECEIVE permission on the queue {name}"))
-    } else {
-        CliError::refused(format!(
-            "the queue {name} does not exist, or this login lacks the RECEIVE permission on it"
-        ))
-    }
-}
-
 /// What a change has done, in sentences.
 #[derive(Debug, Default)]
 pub(super) struct Report {
@@ -176,6 +125,7 @@ pub(super) async fn run(command: Command, environment: &Environment) -> Result<E
         Command::Show(arguments) => return list::show(&arguments, environment).await,
         Command::Run(arguments) => return select::run(&arguments, JobChange::Run, environment).await,
         Command::Cancel(arguments) => return select::run(&arguments, JobChange::Cancel, environment).await,
+        Command::Purge(arguments) => return purge::run(&arguments, environment).await,
         Command::Pause(PauseArguments { reason, target }) => {
             (target, JobSettings { paused: Some(true), reason, ..unchanged })
         }

@@ -3,31 +3,32 @@
 use std::collections::BTreeSet;
 
 use super::change::Changing;
-use super::{FilterArguments, Report, backlog, list};
-use crate::admin::jobs::{BodyPart, JOB_BATCH, JobChange, JobFilter, JobOutcome, JobState, JobTable};
+use super::incoming::Incoming;
+use super::{Report, backlog, list};
+use crate::admin::Selector;
+use crate::admin::jobs::{BodyPart, JOB_BATCH, JobChange, JobId, JobOutcome, JobState, JobTable};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
+use crate::cli::selector::{LISTED, SelectorArguments};
 use crate::cli::server::ServerArguments;
 use crate::cli::{progress, terminal};
-use crate::client::{Broker, counted};
-
-/// How many jobs a dry run lists.
-const LISTED: u32 = 100;
+use crate::client::inspect::snapshot::Jobs;
+use crate::client::{Broker, Error, QueueName, counted};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
-    /// Ids, as `jobs list` shows them
+    /// Ids, as `jobs list` or `find` shows them
     #[arg(
         value_name = "ID",
         required_unless_present_any = ["all", "containing", "error"],
         conflicts_with_all = ["all", "containing", "error"]
     )]
-    ids: Vec<i64>,
+    ids: Vec<JobId>,
     /// Select all jobs, or all of --queue
     #[arg(long)]
     all: bool,
     #[command(flatten)]
-    filter: FilterArguments,
+    filter: SelectorArguments,
     /// Confirm --all, --containing or --error, which otherwise only list the jobs
     #[arg(long)]
     yes: bool,
@@ -40,107 +41,236 @@ pub(super) async fn run(
     change: JobChange,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
+    if change == JobChange::Run
+        && let Some(id) = arguments.ids.iter().find(|id| id.is_delayed())
+    {
+        return Err(CliError::usage(format!(
+            "{id} is a delayed message; use `ssbroker schedule run --id {id}`"
+        )));
+    }
     let broker = arguments.server.connect(environment).await?;
-    let table = broker.admin().job_table().await?;
-    let mut filter = arguments.filter.resolve(&broker).await?;
-    if !arguments.ids.is_empty() {
-        return by_ids(&broker, (table, &filter), &arguments.ids, change).await?.print();
-    }
-    let unreached = match change {
-        JobChange::Run => {
-            filter.state = Some(JobState::Waiting);
-            Report::default()
-        }
-        _ => backlog::gather(&broker, &filter, !arguments.yes).await?,
+    let tables = broker.admin().unfinished_tables().await?;
+    let mut command = Selected {
+        broker: &broker,
+        tables: tables.readable,
+        selector: arguments.filter.resolve_for_jobs(&broker).await?,
+        change,
+        changing: Changing::new(&broker, change),
+        queues: BTreeSet::new(),
+        report: Report::default(),
     };
-    if !arguments.yes {
-        return dry_run(&broker, (table, &filter), change, &unreached).await;
+    if !arguments.ids.is_empty() {
+        return command.by_ids(&arguments.ids, tables.denied).await?.print();
     }
-    let mut report = by_filter(&broker, (table, &filter), change).await?;
-    report.notes.extend(unreached.notes);
-    report.failures.extend(unreached.failures);
-    report.print()
+    for error in tables.denied {
+        command.note_unchecked("every table", Err(error.into()))?;
+    }
+    if change == JobChange::Run {
+        command.selector.state = Some(JobState::Waiting);
+    }
+    if arguments.yes { command.by_filter().await?.print() } else { command.dry_run().await }
 }
 
-/// Changes the named jobs. One that is missing is a failure, and does not stop the others.
-async fn by_ids(
-    broker: &Broker,
-    (table, filter): (JobTable, &JobFilter),
-    ids: &[i64],
+/// One run of the command.
+struct Selected<'a> {
+    broker: &'a Broker,
+    tables: Vec<JobTable>,
+    selector: Selector,
     change: JobChange,
-) -> Result<Report, CliError> {
-    let (mut found, mut missing, mut queues) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for id in ids.iter().copied().collect::<BTreeSet<i64>>() {
-        let filter = JobFilter { id: Some(id), ..filter.clone() };
-        match broker.admin().list_jobs((table, &filter), None, 1, BodyPart::Nothing).await?.pop() {
-            Some(job) => {
-                found.push(id);
-                queues.insert(job.queue);
+    changing: Changing<'a>,
+    /// The queues of the changed rows.
+    queues: BTreeSet<String>,
+    /// What was left or not checked.
+    report: Report,
+}
+
+impl Selected<'_> {
+    /// Changes the named jobs. One that is missing is a failure, and does not stop the others.
+    async fn by_ids(mut self, ids: &[JobId], denied: Vec<Error>) -> Result<Report, CliError> {
+        let mut found = Vec::new();
+        if ids.iter().any(JobId::is_delayed) {
+            for jobs in self.queues_to_check().await? {
+                let incoming = Incoming { broker: self.broker, jobs: &jobs, containing: None };
+                found.extend(incoming.cancel_by_id(ids, &mut self.changing, &mut self.report).await?);
             }
-            None => missing.push(id),
+        }
+        for table in self.tables.clone() {
+            let selector =
+                Selector { ids: Some(JobId::numbers_in(ids, &table.place())), ..self.selector.clone() };
+            found.extend(self.change_rows(table, &selector).await?);
+        }
+        let place = self.selector.queue.as_ref().map(|queue| format!(" in {queue}")).unwrap_or_default();
+        let failures = &mut self.report.failures;
+        for id in ids.iter().filter(|id| !found.contains(id)).chain(self.changing.ids(JobOutcome::Gone)) {
+            let fate = if id.is_delayed() {
+                "have been sent, be locked, or not be for a queue of jobs"
+            } else {
+                "have finished or become a dead letter"
+            };
+            failures.push(CliError::not_well(format!("there is no job {id}{place}; it may {fate}")));
+        }
+        if !failures.is_empty() {
+            failures.extend(denied.into_iter().map(CliError::from));
+        }
+        let spared = self.changing.ids(JobOutcome::SystemMessage);
+        failures.extend(spared.map(|id| CliError::not_well(format!("job {id} is not a user message"))));
+        self.finish().await
+    }
+
+    /// Visits the places in the order in which a message passes them, so that none slips through by moving on.
+    async fn by_filter(mut self) -> Result<Report, CliError> {
+        let containing = self.selector.containing.clone();
+        for jobs in self.queues_to_check().await? {
+            let incoming = Incoming { broker: self.broker, jobs: &jobs, containing: containing.as_deref() };
+            let cancelled = incoming.cancel(&mut self.changing, &mut self.report).await;
+            self.note_unchecked(&format!("the delayed messages for {}", jobs.queue), cancelled)?;
+            let reached = backlog::reach(self.broker, &jobs, containing.as_deref(), &mut self.report).await;
+            self.note_unchecked(&format!("the messages in {}", jobs.queue), reached.map_err(CliError::from))?;
+        }
+        for (table, selector) in self.parts().await? {
+            self.change_rows(table, &selector).await?;
+        }
+        if let gone @ 1.. = self.changing.ids(JobOutcome::Gone).count() {
+            self.report.notes.push(format!("Finished or removed meanwhile: {}.", counted(gone, "job")));
+        }
+        self.finish().await
+    }
+
+    async fn dry_run(mut self) -> Result<ExitStatus, CliError> {
+        let containing = self.selector.containing.clone();
+        for jobs in self.queues_to_check().await? {
+            let incoming = Incoming { broker: self.broker, jobs: &jobs, containing: containing.as_deref() };
+            let listed = incoming.preview(&mut self.report).await;
+            self.note_unchecked(&format!("the delayed messages for {}", jobs.queue), listed)?;
+            let seen = backlog::preview(self.broker, &jobs, containing.as_deref(), &mut self.report).await;
+            self.note_unchecked(&format!("the messages in {}", jobs.queue), seen.map_err(CliError::from))?;
+        }
+        let admin = self.broker.admin();
+        let mut jobs = Vec::new();
+        let mut count = 0;
+        for (table, selector) in self.parts().await? {
+            jobs.extend(admin.list_jobs((table, &selector), None, LISTED, BodyPart::Start).await?);
+            count += admin
+                .group_jobs((table, &selector), false, u32::MAX)
+                .await?
+                .iter()
+                .map(|it| it.count)
+                .sum::<u64>();
+        }
+        jobs.truncate(LISTED as usize);
+        list::print(&jobs, false, "no job that has left its queue matches")?;
+        for note in &self.report.notes {
+            terminal::remark(note);
+        }
+        for failure in &self.report.failures {
+            terminal::remark(terminal::chain(failure));
+        }
+        let verb = if self.change == JobChange::Run { "run" } else { "cancel" };
+        let listed =
+            if count > u64::from(LISTED) { format!(", of which {LISTED} are listed") } else { String::new() };
+        terminal::remark(format_args!(
+            "would {verb} {} of the table{listed}; add --yes to confirm",
+            counted(count, "job")
+        ));
+        Ok(ExitStatus::Done)
+    }
+
+    /// The queues whose backlog and delayed messages can match.
+    async fn queues_to_check(&mut self) -> Result<Vec<Jobs>, Error> {
+        // Only a job that has been tried has an error, or waits for another attempt.
+        if self.change == JobChange::Run || self.selector.error.is_some() {
+            return Ok(Vec::new());
+        }
+        let mut queues = self.queues_of_jobs().await?;
+        if let Some(name) = &self.selector.queue {
+            let known = queues.into_iter().find(|it| it.queue == *name);
+            queues = vec![Jobs { queue: name.clone(), ..known.unwrap_or_default() }];
+        } else if queues.is_empty() {
+            let text = "no queue is known to have jobs, so none was checked; name one with --queue";
+            self.report.failures.push(CliError::not_well(text));
+        }
+        let mut existing = Vec::new();
+        for jobs in queues {
+            if !self.broker.admin().queue_access(&QueueName::new(&jobs.queue)?).await?.is_missing() {
+                existing.push(jobs);
+            }
+        }
+        Ok(existing)
+    }
+
+    async fn queues_of_jobs(&self) -> Result<Vec<Jobs>, Error> {
+        Ok(self.broker.admin().job_queues().await?.into_iter().filter(backlog::is_for_jobs).collect())
+    }
+
+    /// The rows to change in each table. A filter does not cancel the retries of ordered messages.
+    async fn parts(&mut self) -> Result<Vec<(JobTable, Selector)>, Error> {
+        let of_jobs = self.queues_of_jobs().await?;
+        let mut parts = Vec::new();
+        let mut spared = 0;
+        for &table in &self.tables {
+            if self.change == JobChange::Run || matches!(table, JobTable::Jobs { .. }) {
+                parts.push((table, self.selector.clone()));
+                continue;
+            }
+            for group in self.broker.admin().group_jobs((table, &self.selector), false, u32::MAX).await? {
+                let part = (table, Selector { queue: Some(group.queue.clone()), ..self.selector.clone() });
+                if of_jobs.iter().all(|jobs| jobs.queue != group.queue) {
+                    spared += group.count;
+                } else if !parts.contains(&part) {
+                    parts.push(part);
+                }
+            }
+        }
+        if spared > 0 {
+            let text = format!(
+                "{} outside the queues of jobs can be cancelled only by id; see `ssbroker jobs list`",
+                counted(spared, "retried or requeued message")
+            );
+            match self.selector.queue {
+                Some(_) => self.report.failures.push(CliError::not_well(text)),
+                None => self.report.notes.push(text),
+            }
+        }
+        Ok(parts)
+    }
+
+    /// Returns the rows that it has found.
+    async fn change_rows(&mut self, table: JobTable, selector: &Selector) -> Result<Vec<JobId>, CliError> {
+        let mut found: Vec<JobId> = Vec::new();
+        let bar = progress::counter("jobs");
+        loop {
+            let after = found.last().map(|id| id.number);
+            let jobs =
+                self.broker.admin().list_jobs((table, selector), after, JOB_BATCH, BodyPart::Nothing).await;
+            let jobs = jobs.map_err(|error| self.changing.stopped(error))?;
+            let ids: Vec<i64> = jobs.iter().map(|job| job.id).collect();
+            found.extend(jobs.iter().map(JobId::of));
+            self.queues.extend(jobs.into_iter().map(|job| job.queue));
+            self.changing.apply_in(table, &ids).await?;
+            bar.inc(ids.len() as u64);
+            if ids.len() < JOB_BATCH as usize {
+                bar.finish_and_clear();
+                return Ok(found);
+            }
         }
     }
-    let mut changing = Changing::new(broker, change);
-    changing.apply(&found).await?;
-    let mut report = changing.finish(&queues).await?;
-    let place = filter.queue.as_ref().map(|queue| format!(" in {queue}")).unwrap_or_default();
-    let missing = missing.into_iter().chain(changing.ids(JobOutcome::Gone));
-    report.failures.extend(missing.map(|id| {
-        CliError::not_well(format!(
-            "there is no job {id}{place}; it may have finished or become a dead letter"
-        ))
-    }));
-    let spared = changing.ids(JobOutcome::SystemMessage);
-    report.failures.extend(spared.map(|id| CliError::not_well(format!("job {id} is not a user message"))));
-    Ok(report)
-}
 
-async fn by_filter(
-    broker: &Broker,
-    selection: (JobTable, &JobFilter),
-    change: JobChange,
-) -> Result<Report, CliError> {
-    let (mut changing, mut queues, mut after) = (Changing::new(broker, change), BTreeSet::new(), None);
-    let bar = progress::counter("jobs");
-    loop {
-        let jobs = broker.admin().list_jobs(selection, after, JOB_BATCH, BodyPart::Nothing).await;
-        let jobs = jobs.map_err(|error| changing.stopped(error))?;
-        let ids: Vec<i64> = jobs.iter().map(|job| job.id).collect();
-        queues.extend(jobs.into_iter().map(|job| job.queue));
-        changing.apply(&ids).await?;
-        bar.inc(ids.len() as u64);
-        if ids.len() < JOB_BATCH as usize {
-            break;
+    /// An error in one place fails the command at its end. Only the loss of the server stops it.
+    fn note_unchecked(&mut self, place: &str, outcome: Result<(), CliError>) -> Result<(), CliError> {
+        match outcome {
+            Err(error) if error.status() != ExitStatus::Unreachable => {
+                let failure = error.after(format_args!("did not check {place}"));
+                self.report.failures.push(failure.with_status(ExitStatus::NotWell));
+                Ok(())
+            }
+            other => other,
         }
-        after = ids.last().copied();
     }
-    bar.finish_and_clear();
-    let mut report = changing.finish(&queues).await?;
-    let gone = changing.ids(JobOutcome::Gone).count();
-    report
-        .notes
-        .extend((gone > 0).then(|| format!("Finished or removed meanwhile: {}.", counted(gone, "job"))));
-    Ok(report)
-}
 
-async fn dry_run(
-    broker: &Broker,
-    selection: (JobTable, &JobFilter),
-    change: JobChange,
-    unreached: &Report,
-) -> Result<ExitStatus, CliError> {
-    let jobs = broker.admin().list_jobs(selection, None, LISTED, BodyPart::Start).await?;
-    let count: u64 =
-        broker.admin().group_jobs(selection, false, u32::MAX).await?.iter().map(|it| it.count).sum();
-    list::print(&jobs, false, "no job that has left its queue matches")?;
-    unreached.notes.iter().for_each(terminal::remark);
-    unreached.failures.iter().for_each(|failure| terminal::remark(terminal::chain(failure)));
-    let verb = if change == JobChange::Run { "run" } else { "cancel" };
-    let listed =
-        if count > u64::from(LISTED) { format!(", of which {LISTED} are listed") } else { String::new() };
-    terminal::remark(format_args!(
-        "would {verb} {} of the table{listed}; add --yes to confirm",
-        counted(count, "job")
-    ));
-    Ok(ExitStatus::Done)
+    async fn finish(self) -> Result<Report, CliError> {
+        let mut report = self.changing.finish(&self.queues).await?;
+        report.notes.extend(self.report.notes);
+        report.failures.extend(self.report.failures);
+        Ok(report)
+    }
 }

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Report, lacks_receive};
+use super::Report;
 use crate::activator::config::{parse_duration, write_duration};
 use crate::admin::jobs::JobSettings;
 use crate::cli::exit::CliError;
+use crate::cli::selector::lacks_receive;
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::{Broker, QueueName, counted};
 use crate::diagnosis::age;

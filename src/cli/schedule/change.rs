@@ -4,7 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::previous::{self, Place, PreviousRun, Subject};
-use crate::admin::search::{FoundMessage, Source};
+use crate::admin;
+use crate::admin::search::FoundMessage;
 use crate::cli::exit::CliError;
 use crate::client::{Broker, Error, ErrorKind, SqlValue, explain_schedule_error};
 
@@ -44,8 +45,8 @@ impl DelayedId {
     /// Returns `None` unless the message is a delayed one without a name.
     pub(in crate::cli) fn of(message: &FoundMessage) -> Option<Self> {
         let source = match message.source {
-            Source::DelayedBySql => "sql",
-            Source::DelayedByLibrary => "lib",
+            admin::Place::DelayedBySql => "sql",
+            admin::Place::DelayedByLibrary => "lib",
             _ => return None,
         };
         Some(Self { source: source.to_owned(), number: message.id? })

@@ -1,4 +1,4 @@
-//! Applies one change to many stored messages, page by page, and reports progress and failures.
+//! Applies one change to many stored messages, and reports progress and failures.
 
 use std::future::Future;
 
@@ -6,30 +6,18 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::{progress, terminal};
 use crate::client::Error;
 
-/// How many messages are listed at once.
-pub(super) const PAGE: u32 = 1_000;
-
-/// Applies `change` to every message that `page` lists. `change` returns whether the message existed. A message that
-/// fails is reported and skipped, and a lost connection stops the command.
+/// Applies `change` to each of these messages. `change` returns whether the message existed. A message that fails is
+/// reported and skipped, and a lost connection stops the command.
 ///
-/// All pages are listed first, because a message that fails again returns to the table with a new number.
-pub(super) async fn change_many<L, C>(
+/// It takes all ids in advance, because a message that fails again returns to the table with a new number.
+pub(super) async fn change_many<C>(
     what: &'static str,
-    mut page: impl FnMut(i64) -> L,
+    ids: Vec<i64>,
     mut change: impl FnMut(i64) -> C,
 ) -> Result<ExitStatus, CliError>
 where
-    L: Future<Output = Result<Vec<i64>, Error>>,
     C: Future<Output = Result<bool, Error>>,
 {
-    let mut ids: Vec<i64> = Vec::new();
-    loop {
-        let next = page(ids.last().copied().unwrap_or(0)).await?;
-        if next.is_empty() {
-            break;
-        }
-        ids.extend(next);
-    }
     let bar = progress::counter(what);
     let (mut done, mut failed) = (0_u64, 0_u64);
     for id in ids {

@@ -1,20 +1,21 @@
 //! `dlq`: the commands for the dead-letter queue.
 
-use std::time::Duration;
-
 use super::Page;
 use super::add_dead_letters::{ADD_EXAMPLES, AddArguments, add};
-use super::change_many::{PAGE, change_many};
+use super::change_many::change_many;
 use super::shown::ShownLetter;
 use crate::activator::Decoding;
-use crate::activator::config::parse_duration;
+use crate::admin::repairs::Start;
+use crate::admin::{Place, Selector};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::messages::{BodyArguments, EncodingArgument};
+use crate::cli::purge::{Purge, selection};
+use crate::cli::selector::{LISTED, SelectorArguments, given_ids};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal, watch};
-use crate::client::{Broker, DeadLetter, DeadLetterCause, DeadLetters, Error, QueueName};
+use crate::client::{Broker, DeadLetter, DeadLetterCause, Error, counted};
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
@@ -33,14 +34,17 @@ pub(in crate::cli) enum Command {
     /// Deliver dead letters again to the consumers of their queue, or send them again with --from
     #[command(after_help = REQUEUE_EXAMPLES)]
     Requeue(RequeueArguments),
-    /// Delete dead letters that are older than a given age
-    #[command(after_help = "Example:\n  ssbroker dlq purge --older-than 30d --yes")]
+    /// Delete dead letters
+    #[command(
+        after_help = "Examples:\n  ssbroker dlq purge --older-than 30d --yes\n  ssbroker dlq purge --containing ann@example.com"
+    )]
     Purge(PurgeArguments),
 }
 
 const REQUEUE_EXAMPLES: &str = "Examples:
   ssbroker dlq requeue 1
   ssbroker dlq requeue --all --queue dbo.OrderQueue --yes
+  ssbroker dlq requeue --cause cancelled --containing spring-sale
 
 A requeued message is delivered again on its old conversation, with its attempts reset, to any
 worker, long worker, feed-mode handler or `ssbroker receive` on its queue. This needs only the
@@ -53,9 +57,11 @@ With --from it is sent again on a new dialog of that service.";
 pub(in crate::cli) struct ListArguments {
     #[command(flatten)]
     page: Page,
-    /// List only dead letters with this cause, such as `refused`
-    #[arg(long, value_parser = cause)]
-    cause: Option<DeadLetterCause>,
+    /// List only these ids
+    #[arg(value_name = "ID")]
+    ids: Vec<i64>,
+    #[command(flatten)]
+    filter: LetterArguments,
     #[command(flatten)]
     server: ServerArguments,
 }
@@ -89,21 +95,17 @@ pub(in crate::cli) struct EditArguments {
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct RequeueArguments {
     /// Ids, as the list shows them
-    #[arg(required_unless_present = "all", conflicts_with = "all")]
+    #[arg(required_unless_present_any = ["all", "containing", "error", "cause"], conflicts_with = "all")]
     ids: Vec<i64>,
-    /// Requeue all dead letters except cancelled jobs, or all that match --queue and --cause
+    /// Select all dead letters that the other options leave; cancelled jobs need --cause
     #[arg(long)]
     all: bool,
-    /// With --all, select only dead letters of this queue
-    #[arg(long, value_name = "QUEUE", requires = "all")]
-    queue: Option<QueueName>,
-    /// With --all, select only dead letters with this cause
-    #[arg(long, requires = "all", value_parser = cause)]
-    cause: Option<DeadLetterCause>,
+    #[command(flatten)]
+    filter: LetterArguments,
     /// Send them again, on new dialogs from this service
     #[arg(long, value_name = "SERVICE")]
     from: Option<String>,
-    /// Confirm --all, which is otherwise a dry run
+    /// Confirm a selection without ids, which is otherwise only listed
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -111,27 +113,50 @@ pub(in crate::cli) struct RequeueArguments {
 }
 
 #[derive(Debug, clap::Args)]
+#[command(group = selection().arg("cause"))]
 pub(in crate::cli) struct PurgeArguments {
-    /// Delete dead letters older than this, such as 30d or 12h
-    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
-    older_than: Duration,
-    /// Select only dead letters of this queue
-    #[arg(long, value_name = "QUEUE")]
-    queue: Option<QueueName>,
-    /// Confirm; without this option the command is a dry run
-    #[arg(long)]
-    yes: bool,
+    #[command(flatten)]
+    purge: Purge,
+    #[command(flatten)]
+    filter: LetterArguments,
     #[command(flatten)]
     server: ServerArguments,
 }
 
-/// Parses a cause from its name in the table.
-fn cause(name: &str) -> Result<DeadLetterCause, &'static str> {
+#[derive(Debug, clap::Args)]
+struct LetterArguments {
+    #[command(flatten)]
+    common: SelectorArguments,
+    /// Select dead letters with this cause, such as `refused` or `cancelled`; `failed` is any but `cancelled`
+    #[arg(long, value_parser = cause)]
+    cause: Option<Cause>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Cause {
+    Exactly(DeadLetterCause),
+    Failed,
+}
+
+fn cause(name: &str) -> Result<Cause, &'static str> {
     match DeadLetterCause::read(name) {
+        _ if name == "failed" => Ok(Cause::Failed),
         DeadLetterCause::Other => {
-            Err("use attempts, refused, retries, timed_out, expired, interrupted or cancelled")
+            Err("use attempts, refused, retries, timed_out, expired, interrupted, cancelled or failed")
         }
-        known => Ok(known),
+        known => Ok(Cause::Exactly(known)),
+    }
+}
+
+impl LetterArguments {
+    async fn resolve(&self, broker: &Broker) -> Result<Selector, CliError> {
+        let mut selector = self.common.resolve(broker).await?;
+        match self.cause {
+            Some(Cause::Exactly(cause)) => selector.cause = Some(cause),
+            Some(Cause::Failed) => selector.other_than.push(DeadLetterCause::Cancelled),
+            None => {}
+        }
+        Ok(selector)
     }
 }
 
@@ -147,34 +172,38 @@ pub(in crate::cli) async fn run(command: Command, environment: &Environment) -> 
 }
 
 async fn list(arguments: &ListArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let letters = arguments.server.connect(environment).await?.dead_letters();
-    let Page { queue, after, max, json } = &arguments.page;
-    let is_listed = |cause| arguments.cause.is_none_or(|wanted| wanted == cause);
-    let found = filtered(&letters, queue.as_ref(), is_listed, *after, to_fetch(*max)).await?;
-    let found = Listing::new(found, *max);
-    let rows: Vec<_> = found.items.iter().map(|letter| ShownLetter::of(letter, Decoding::Detect)).collect();
-    let status = inspect::show(*json, &rows, ShownLetter::HEADING, ShownLetter::cells, "no dead letter");
+    let broker = arguments.server.connect(environment).await?;
+    let Page { after, max, json } = arguments.page;
+    let selector = Selector { ids: given_ids(&arguments.ids), ..arguments.filter.resolve(&broker).await? };
+    let found = broker.admin().list_dead_letters(&selector, Start::After(after), to_fetch(max)).await?;
+    let found = Listing::new(found, max);
+    let status = print(&found.items, json);
     found.note_next_page("dead letters", |letter| letter.id);
+    if !json
+        && selector.cause.is_none()
+        && found.items.iter().any(|it| it.cause == DeadLetterCause::Cancelled)
+    {
+        terminal::remark("--cause failed leaves out the cancelled jobs");
+    }
     status
 }
 
-/// The next dead letters with a selected cause. Reads as many pages as needed to find `max`.
-async fn filtered(
-    letters: &DeadLetters,
-    queue: Option<&QueueName>,
-    is_selected: impl Fn(DeadLetterCause) -> bool,
-    mut after: i64,
-    max: u32,
-) -> Result<Vec<DeadLetter>, Error> {
-    let (mut found, mut size) = (Vec::new(), max);
-    while found.len() < max as usize {
-        let page = letters.list(queue, after, size).await?;
-        let Some(last) = page.last() else { break };
-        (after, size) = (last.id, PAGE);
-        found.extend(page.into_iter().filter(|letter| is_selected(letter.cause)));
+fn print(letters: &[DeadLetter], is_json: bool) -> Result<ExitStatus, CliError> {
+    let rows: Vec<_> = letters.iter().map(|letter| ShownLetter::of(letter, Decoding::Detect)).collect();
+    inspect::show(is_json, &rows, ShownLetter::HEADING, ShownLetter::cells, "no dead letter")
+}
+
+/// Prints the first selected letters, for a dry run.
+async fn preview(broker: &Broker, selector: &Selector) -> Result<(), CliError> {
+    let letters = broker.admin().list_dead_letters(selector, Start::After(0), LISTED).await?;
+    if !letters.is_empty() {
+        print(&letters, false)?;
     }
-    found.truncate(max as usize);
-    Ok(found)
+    Ok(())
+}
+
+async fn selects_any(broker: &Broker, selector: &Selector) -> Result<bool, Error> {
+    Ok(!broker.admin().list_dead_letters(selector, Start::After(0), 1).await?.is_empty())
 }
 
 async fn show(arguments: &ShowArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
@@ -203,31 +232,32 @@ async fn edit(arguments: &EditArguments, environment: &Environment) -> Result<Ex
 
 async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    if !arguments.all {
+    let from = arguments.from.as_deref();
+    let mut selector =
+        Selector { ids: given_ids(&arguments.ids), ..arguments.filter.resolve(&broker).await? };
+    if selector.ids.is_none() && arguments.filter.cause.is_none() {
+        if selects_any(&broker, &Selector { cause: Some(DeadLetterCause::Cancelled), ..selector.clone() })
+            .await?
+        {
+            terminal::remark("cancelled jobs are skipped; --cause cancelled selects them");
+        }
+        selector.other_than.push(DeadLetterCause::Cancelled);
+    }
+    let selected = broker.admin().selected_ids(&Place::DeadLetters, &selector).await?;
+    if selector.ids.is_some() {
         for id in &arguments.ids {
-            if !requeue_one(&broker, *id, arguments.from.as_deref()).await? {
+            if !selected.contains(id) || !requeue_one(&broker, *id, from).await? {
                 return Err(missing(*id));
             }
             terminal::remark(format_args!("dead letter {id} requeued"));
         }
         return Ok(ExitStatus::Done);
     }
-    let letters = broker.dead_letters();
-    let queue = arguments.queue.as_ref();
-    let is_cancelled = |cause| cause == DeadLetterCause::Cancelled;
-    let is_selected = |cause| arguments.cause.map_or(!is_cancelled(cause), |wanted| wanted == cause);
-    if arguments.cause.is_none() && !filtered(&letters, queue, is_cancelled, 0, 1).await?.is_empty() {
-        terminal::remark("cancelled jobs are skipped; --cause cancelled selects them");
-    }
     if !arguments.yes {
-        let found = filtered(&letters, queue, is_selected, 0, PAGE).await?;
-        return would_do("requeue", found.len());
+        preview(&broker, &selector).await?;
+        return would_do("requeue", selected.len());
     }
-    let page = async |after| {
-        let found = filtered(&letters, queue, is_selected, after, PAGE).await?;
-        Ok(found.iter().map(|letter| letter.id).collect())
-    };
-    change_many("dead letters requeued", page, |id| requeue_one(&broker, id, arguments.from.as_deref())).await
+    change_many("dead letters requeued", selected, |id| requeue_one(&broker, id, from)).await
 }
 
 /// Requeues in one transaction, so the message is either still a dead letter or already requeued.
@@ -242,54 +272,50 @@ async fn requeue_one(broker: &Broker, id: i64, from: Option<&str>) -> Result<boo
 
 async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    let letters = broker.dead_letters();
-    let (queue, age) = (arguments.queue.as_ref(), arguments.older_than);
+    let queue = arguments.filter.common.queue.as_ref();
+    let mut selector = arguments.purge.narrow(arguments.filter.resolve(&broker).await?);
+    let is_by_age = Selector { queue: None, older_than: None, ..selector.clone() } == Selector::default();
+    if !is_by_age && selector.cause.is_none_or(|cause| cause == DeadLetterCause::Requeued) {
+        let requeued = Selector { cause: Some(DeadLetterCause::Requeued), ..selector.clone() };
+        if let count @ 1.. = broker.admin().selected_ids(&Place::DeadLetters, &requeued).await?.len() {
+            let letters = counted(count, "requeued letter");
+            terminal::remark(format_args!(
+                "skipping {letters}; cancel such a letter first, with `ssbroker jobs cancel`"
+            ));
+        }
+    }
+    selector.other_than.push(DeadLetterCause::Requeued);
     let mut watches = Vec::new();
     for (watch, its_queue) in watch::queues_with_dead_letters(&broker, queue).await? {
-        if !watches.contains(&watch) && count_purged(&letters, Some(&its_queue), age).await? > 0 {
+        let events = Selector { queue: Some(its_queue.quoted()), ..selector.clone() };
+        if !watches.contains(&watch) && selects_any(&broker, &events).await? {
             watches.push(watch);
         }
     }
-    if arguments.yes {
-        terminal::remark(format_args!("{} dead letters removed", letters.purge(queue, age).await?));
-    } else {
-        let count = count_purged(&letters, queue, age).await?;
-        terminal::remark(format_args!("would remove {count}; add --yes to confirm"));
+    if !arguments.purge.yes {
+        preview(&broker, &selector).await?;
     }
+    let status = match selector.older_than {
+        // Routine cleaning needs no ids, so one statement deletes many rows.
+        Some(age) if is_by_age && arguments.purge.yes => {
+            let removed = broker.dead_letters().purge(queue, age).await?;
+            terminal::remark(format_args!("{removed} dead letters removed"));
+            Ok(ExitStatus::Done)
+        }
+        _ => arguments.purge.run(&broker, &Place::DeadLetters, &selector, "dead letters").await,
+    };
     for name in watches {
         terminal::remark(format_args!(
             "they include events of the watch {name}. A copy lacks those that came after the last reload, until `{}`",
             watch::reload_command(&name)
         ));
     }
-    Ok(ExitStatus::Done)
-}
-
-/// How many dead letters a purge would remove.
-async fn count_purged(
-    letters: &DeadLetters,
-    queue: Option<&QueueName>,
-    age: Duration,
-) -> Result<usize, Error> {
-    let is_purged = |letter: &&DeadLetter| {
-        let parked = letter.parked.to_system_time();
-        let is_old = parked.is_some_and(|at| at.elapsed().unwrap_or_default() >= age);
-        is_old && letter.cause != DeadLetterCause::Requeued
-    };
-    let (mut after, mut count) = (0, 0);
-    loop {
-        let page = letters.list(queue, after, PAGE).await?;
-        let Some(last) = page.last() else { break };
-        after = last.id;
-        count += page.iter().filter(is_purged).count();
-    }
-    Ok(count)
+    status
 }
 
 /// Reports what `--yes` would do.
 pub(super) fn would_do(verb: &str, count: usize) -> Result<ExitStatus, CliError> {
-    let more = if count < PAGE as usize { "" } else { " or more" };
-    terminal::remark(format_args!("would {verb} {count}{more}; add --yes to confirm"));
+    terminal::remark(format_args!("would {verb} {count}; add --yes to confirm"));
     Ok(ExitStatus::Done)
 }
 

@@ -7,11 +7,14 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal};
-use crate::client::ErrorKind;
+use crate::client::{ErrorKind, QueueName};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  ssbroker retries --queue dbo.OrderQueue")]
 pub(in crate::cli) struct RetriesArguments {
+    /// List only messages of this queue
+    #[arg(long, value_name = "QUEUE")]
+    queue: Option<QueueName>,
     #[command(flatten)]
     page: Page,
     #[command(flatten)]
@@ -36,15 +39,26 @@ pub(in crate::cli) async fn retries(
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    let Page { queue, after, max, json } = &arguments.page;
-    let jobs = broker.admin().failed_jobs(queue.as_ref(), *after, to_fetch(*max)).await?;
+    let Page { after, max, json } = &arguments.page;
+    let queue = &arguments.queue;
+    // A hidden table of jobs would look like a missing one.
+    let has_jobs = match broker.admin().job_table().await {
+        Ok(_) => true,
+        Err(error) if error.kind() == ErrorKind::ObjectMissing => false,
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            terminal::remark(format_args!("this list lacks the jobs: {error}"));
+            false
+        }
+        Err(error) => return Err(error.into()),
+    };
+    let jobs = if has_jobs {
+        broker.admin().failed_jobs(queue.as_ref(), *after, to_fetch(*max)).await?
+    } else {
+        Vec::new()
+    };
     let retries = match broker.scheduled_retries(queue.as_ref(), *after, to_fetch(*max)).await {
         // Jobs do not need that table.
-        Err(error)
-            if error.kind() == ErrorKind::ObjectMissing && broker.admin().job_table().await.is_ok() =>
-        {
-            Vec::new()
-        }
+        Err(error) if error.kind() == ErrorKind::ObjectMissing && has_jobs => Vec::new(),
         retries => retries?,
     };
     let mut rows: Vec<_> =

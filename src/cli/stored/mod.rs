@@ -17,14 +17,9 @@ pub(super) use drain::{DrainArguments, drain};
 pub(super) use later::{RequestsArguments, RetriesArguments, requests, retries};
 pub(super) use unsent::{Command as UnsentCommand, run as unsent};
 
-use crate::client::QueueName;
-
 /// Which part of a table is listed.
 #[derive(Debug, clap::Args)]
 struct Page {
-    /// List only messages of this queue
-    #[arg(long, value_name = "QUEUE")]
-    queue: Option<QueueName>,
     /// List only rows after this id
     #[arg(long, value_name = "ID", default_value_t = 0)]
     after: i64,

@@ -1,14 +1,19 @@
-//! `unsent`: lists and resends messages that were never delivered.
+//! `unsent`: lists, resends and deletes messages that were never delivered.
 
-use super::change_many::{PAGE, change_many};
+use super::Page;
+use super::change_many::change_many;
 use super::dead_letters::would_do;
 use super::shown::ShownUnsent;
+use crate::admin::repairs::Start;
+use crate::admin::{Place, Selector};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
+use crate::cli::purge::{Purge, selection};
+use crate::cli::selector::{LISTED, TextArguments};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal};
-use crate::client::{Broker, DialogPool, Error, PoolOptions, counted};
+use crate::client::{Broker, DialogPool, Error, PoolOptions, UnsentMessage, counted};
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
@@ -18,19 +23,28 @@ pub(in crate::cli) enum Command {
     /// Send unsent messages again, in order; those that fail again return to the list
     #[command(after_help = "Examples:\n  ssbroker unsent resend 1\n  ssbroker unsent resend --all --yes")]
     Resend(ResendArguments),
+    /// Delete unsent messages; none of ssbroker's roles permits this
+    #[command(after_help = "Example:\n  ssbroker unsent purge --containing ann@example.com --yes")]
+    Purge(PurgeArguments),
 }
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ListArguments {
-    /// List only rows after this id
-    #[arg(long, value_name = "ID", default_value_t = 0)]
-    after: i64,
-    /// Maximum number of rows
-    #[arg(long, value_name = "NUMBER", default_value_t = 100)]
-    max: u32,
-    /// Print one JSON object per line
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    texts: TextArguments,
+    #[command(flatten)]
+    page: Page,
+    #[command(flatten)]
+    server: ServerArguments,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(group = selection())]
+pub(in crate::cli) struct PurgeArguments {
+    #[command(flatten)]
+    purge: Purge,
+    #[command(flatten)]
+    texts: TextArguments,
     #[command(flatten)]
     server: ServerArguments,
 }
@@ -53,33 +67,45 @@ pub(in crate::cli) struct ResendArguments {
 pub(in crate::cli) async fn run(command: Command, environment: &Environment) -> Result<ExitStatus, CliError> {
     match command {
         Command::List(arguments) => list(&arguments, environment).await,
+        Command::Purge(arguments) => purge(&arguments, environment).await,
         Command::Resend(arguments) => resend(&arguments, environment).await,
     }
 }
 
 async fn list(arguments: &ListArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let unsent = arguments.server.connect(environment).await?.unsent();
-    let found = Listing::new(unsent.list(arguments.after, to_fetch(arguments.max)).await?, arguments.max);
-    let rows: Vec<_> = found.items.iter().map(ShownUnsent::of).collect();
-    let status =
-        inspect::show(arguments.json, &rows, ShownUnsent::HEADING, ShownUnsent::cells, "no unsent message");
+    let broker = arguments.server.connect(environment).await?;
+    let Page { after, max, json } = arguments.page;
+    let found =
+        broker.admin().list_unsent(&arguments.texts.selector(), Start::After(after), to_fetch(max)).await?;
+    let found = Listing::new(found, max);
+    let status = print(&found.items, json);
     found.note_next_page("unsent messages", |message| message.id);
     status
 }
 
+fn print(messages: &[UnsentMessage], is_json: bool) -> Result<ExitStatus, CliError> {
+    let rows: Vec<_> = messages.iter().map(ShownUnsent::of).collect();
+    inspect::show(is_json, &rows, ShownUnsent::HEADING, ShownUnsent::cells, "no unsent message")
+}
+
+async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
+    let broker = arguments.server.connect(environment).await?;
+    let selector = arguments.purge.narrow(arguments.texts.selector());
+    if !arguments.purge.yes {
+        print(&broker.admin().list_unsent(&selector, Start::After(0), LISTED).await?, false)?;
+    }
+    arguments.purge.run(&broker, &Place::Unsent, &selector, "unsent messages").await
+}
+
 async fn resend(arguments: &ResendArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    let unsent = broker.unsent();
+    let all = async || broker.admin().selected_ids(&Place::Unsent, &Selector::default()).await;
     if arguments.all && !arguments.yes {
-        return would_do("send", unsent.list(0, PAGE).await?.len());
+        return would_do("send", all().await?.len());
     }
     let resender = Resender::new(&broker)?;
     let sent = if arguments.all {
-        let page = async |after| {
-            let found = unsent.list(after, PAGE).await?;
-            Ok(found.iter().map(|message| message.id).collect())
-        };
-        change_many("messages sent", page, |id| resender.send(id)).await
+        change_many("messages sent", all().await?, |id| resender.send(id)).await
     } else {
         resend_each(&resender, &arguments.ids).await
     };

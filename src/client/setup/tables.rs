@@ -19,7 +19,7 @@ pub enum Table {
     DeadLetters,
     /// `ssbroker.pool_dialogs` (`sql/06-shared-pool.sql`): for dialog pools that several processes share.
     SharedPool,
-    /// `ssbroker.unsent`, `ssbroker.sent_messages` and two procedures (`sql/07-sending.sql`): for repairing
+    /// `ssbroker.unsent`, `ssbroker.sent_messages` and procedures (`sql/07-sending.sql`): for repairing
     /// dialogs and for sends under an identifier.
     Sending,
     /// `ssbroker.delayed_messages` (`sql/08-delayed-messages.sql`): for sending later.

@@ -393,6 +393,8 @@ async fn a_requeued_letter_that_waits_in_the_table_is_not_deleted_with_the_other
     assert_eq!(server.run(&["dlq", "requeue", "1"]).await.code, Some(0));
     let console = Console::start(&server).await;
     assert!(!console.shows("/dead-letters", &["hopeless"]).await.contains("repaired"));
+    server.batch(r"UPDATE ssbroker.dead_letters SET message_body = CAST('Z\u00fcrich' AS varbinary(99)) WHERE id = 2").await;
+    console.shows("/dead-letters/confirm?action=delete&q=Z%C3%BCrich", &["Delete 1 dead letter?"]).await;
     console.shows("/dead-letters/confirm?action=delete", &["Delete 2 dead letters?"]).await;
     let fields = [("action", "delete"), ("id", "1-2")];
     console.submit("/dead-letters/change", &fields, "Deleted 1 dead letter, and skipped 1").await;

@@ -112,14 +112,17 @@ async fn deleting_a_dead_event_makes_the_watch_stale_unless_a_reload_has_replace
     assert_eq!(stage.state().await, "healthy");
 
     stage.sql("DELETE FROM dbo.Orders WHERE id = 1;").await;
-    reject(&stage, QUEUE, 1).await;
-    assert!(command(&stage, "dlq purge --older-than 0s").await.1.contains("events of the watch Orders"));
-    let (_, said) = command(&stage, "dlq purge --older-than 0s --yes").await;
-    assert!(said.contains("1 dead letters removed"), "{said}");
-    assert_eq!(stage.state().await, STALE);
-    follow(&stage, &said).await;
-    assert_eq!(stage.in_order(QUEUE, 3).await[0], "t");
-    assert_eq!(stage.state().await, "healthy");
+    for purge in ["dlq purge --older-than 0s", "dlq purge --containing seq"] {
+        reject(&stage, QUEUE, 1).await;
+        assert!(command(&stage, purge).await.1.contains("events of the watch Orders"));
+        let (_, said) = command(&stage, &format!("{purge} --yes")).await;
+        assert!(said.contains("1 dead letters removed"), "{said}");
+        assert_eq!(stage.state().await, STALE);
+        follow(&stage, &said).await;
+        assert_eq!(stage.in_order(QUEUE, 3).await[0], "t");
+        assert_eq!(stage.state().await, "healthy");
+        stage.sql("UPDATE dbo.Orders SET n = n + 1 WHERE id = 2;").await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

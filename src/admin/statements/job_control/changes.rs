@@ -57,8 +57,7 @@ pub(crate) fn change_jobs(ids: &[i64], change: JobChange) -> Statement<'static> 
         .fill(&[("is_user_message", &is_user_message()), ("change", step.text())]);
     let (cause, reason) = change.cause_and_reason();
     Statement::new(text)
-        .bind_length(ids.len())
-        .bind_binary("@ids", ids.iter().flat_map(|id| id.to_be_bytes()).collect())
+        .bind_ids(ids)
         .bind_int("@stops_running", i32::from(change == JobChange::Cancel))
         .bind_value("@cause", "nvarchar(32)", Some(cause))
         .bind_value("@reason", "nvarchar(100)", Some(reason))

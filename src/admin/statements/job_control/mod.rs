@@ -5,11 +5,12 @@
 
 pub(crate) mod backlog;
 pub(crate) mod changes;
+pub(crate) mod incoming;
 pub(crate) mod lists;
 
+use crate::client::statements::Statement;
 use crate::client::statements::template::template;
-use crate::client::statements::{Argument, Statement};
-use crate::client::values::{END_OF_STREAM, MessageTypeName, SqlValue};
+use crate::client::values::{END_OF_STREAM, MessageTypeName};
 
 /// The most rows that one request changes.
 pub(crate) const JOB_BATCH: u32 = 1_000;
@@ -22,23 +23,6 @@ pub(crate) struct JobSettings {
     pub(crate) max_running: Option<i32>,
     pub(crate) rate: Option<String>,
     pub(crate) keep_seconds: Option<i32>,
-}
-
-impl Statement<'_> {
-    /// Adds a parameter that may be NULL.
-    fn bind_value(
-        self,
-        name: &'static str,
-        declaration: &'static str,
-        value: Option<impl Into<SqlValue>>,
-    ) -> Self {
-        self.bind(name, declaration, Argument::Value(value.map_or(SqlValue::Null, Into::into)))
-    }
-
-    /// Adds `@queue`, a quoted name.
-    fn bind_queue_name(self, queue: &str) -> Self {
-        self.bind_value("@queue", "nvarchar(300)", Some(queue))
-    }
 }
 
 /// A condition that holds unless the server or a sender's `end_of_stream` has made the message.
@@ -81,16 +65,18 @@ pub(crate) fn set_jobs(queue: &str, settings: &JobSettings) -> Statement<'static
 
 #[cfg(test)]
 pub(super) fn examples() -> Vec<Statement<'static>> {
-    use lists::{BodyPart, JobFilter, JobState, JobTable};
+    use super::selector::Selector;
+    use lists::{BodyPart, JobState, JobTable};
 
     let (queue, text) = ("[dbo].[a ]]queue]", || Some("text".to_owned()));
-    let filter = JobFilter {
-        id: Some(1),
+    let filter = Selector {
+        ids: Some(vec![1]),
         queue: Some(queue.to_owned()),
         state: Some(JobState::Due),
         containing: text(),
         error: text(),
         either: text(),
+        ..Selector::default()
     };
     let mut all = vec![
         super::later::failed_jobs(None, 0, 50),
@@ -102,16 +88,19 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         changes::change_jobs(&[1], changes::JobChange::Cancel),
         changes::waiting_ends(queue),
         backlog::count(queue, Some("text"), 9),
+        incoming::access(),
+        incoming::list(queue, Some("a/b"), 9, 9),
+        incoming::cancel(queue, Vec::new()),
         backlog::groups(queue, 9),
         backlog::move_groups(queue, &[]),
         backlog::sample_activity(queue),
     ];
-    all.extend(backlog::INCOMING.map(|place| backlog::count_incoming(place, queue, None)));
+    all.extend(super::places::INCOMING.map(|place| incoming::count(&place, queue, None)));
     for table in
         [JobTable::Jobs { has_holder: true }, JobTable::Finished, JobTable::Retries, JobTable::Requeued]
     {
         all.push(lists::list(table, &filter, Some(1), 50, BodyPart::Start));
-        all.push(lists::group(table, &JobFilter::default(), true, 50));
+        all.push(lists::group(table, &Selector::default(), true, 50));
     }
     all
 }

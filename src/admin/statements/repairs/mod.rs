@@ -1,9 +1,11 @@
-//! The texts with which the console reads and changes dead letters, unsent messages and retries.
+//! The texts with which an operator reads and changes dead letters, unsent messages and retries.
 //!
 //! An operator acts on a page that may be minutes old. So each change includes the state that the row had then, and
 //! changes nothing if another session has requeued or edited the row since.
 
 use super::job_control::changes::JobChange;
+use super::places::Place;
+use super::selector::Selector;
 use crate::client::statements::template::template;
 use crate::client::statements::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
@@ -19,10 +21,10 @@ pub(crate) enum StoredTable {
 }
 
 impl StoredTable {
-    fn name(self) -> &'static str {
+    pub(crate) fn place(self) -> Place {
         match self {
-            Self::DeadLetters => "[ssbroker].[dead_letters]",
-            Self::Unsent => "[ssbroker].[unsent]",
+            Self::DeadLetters => Place::DeadLetters,
+            Self::Unsent => Place::Unsent,
         }
     }
 
@@ -43,17 +45,38 @@ fn with_id(text: String, id: i64) -> Statement<'static> {
     Statement::new(text).bind("@id", "bigint", bigint(id))
 }
 
-/// The rows with an id below `before`, newest first and without their bodies.
-pub(crate) fn newest(table: StoredTable, before: i64, limit: u32) -> Statement<'static> {
+/// Where a list continues.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Start {
+    /// Above this id, oldest first.
+    After(i64),
+    /// Below this id, newest first.
+    Before(i64),
+}
+
+/// The selected rows, without their bodies.
+pub(crate) fn list(table: StoredTable, selector: &Selector, start: Start, limit: u32) -> Statement<'static> {
     let columns = match table {
         StoredTable::DeadLetters => {
             "parked, queue_name, service_name, service_contract_name, conversation_group_id, attempts, cause"
         }
         StoredTable::Unsent => "noted, from_service_name, to_service_name, contract_name, error_code",
     };
-    Statement::look(template!("sql/newest.sql").fill(&[("table", table.name()), ("columns", columns)]))
-        .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
-        .bind("@before", "bigint", bigint(before))
+    let (last, follows, direction) = match start {
+        Start::After(id) => (id, ">", "ASC"),
+        Start::Before(id) => (id, "<", "DESC"),
+    };
+    let place = table.place();
+    let query = |selected: &str| {
+        Statement::look(template!("sql/list_stored.sql").fill(&[
+            ("table", place.name()),
+            ("columns", columns),
+            ("follows", follows),
+            ("selected", selected),
+            ("direction", direction),
+        ]))
+    };
+    selector.apply(&place, query).bind_limit(limit).bind("@last", "bigint", bigint(last))
 }
 
 /// The `id` and the `start` of the body of these rows. There must be at least one.
@@ -63,7 +86,7 @@ pub(crate) fn previews(table: StoredTable, ids: &[i64]) -> Statement<'static> {
         "SELECT m.id, SUBSTRING(m.message_body, 1, {PREVIEW_BYTES}) AS start FROM (VALUES ({})) AS wanted (id) JOIN \
          {} AS m WITH (READPAST, READCOMMITTEDLOCK) ON m.id = wanted.id;",
         names.join("), ("),
-        table.name()
+        table.place().name()
     ));
     names
         .into_iter()
@@ -74,7 +97,9 @@ pub(crate) fn previews(table: StoredTable, ids: &[i64]) -> Statement<'static> {
 pub(crate) fn delete(table: StoredTable, id: i64) -> Statement<'static> {
     match table {
         StoredTable::DeadLetters => crate::client::statements::discard_dead_letter(id, true),
-        StoredTable::Unsent => with_id(format!("DELETE FROM {} WHERE {};", table.name(), table.row()), id),
+        StoredTable::Unsent => {
+            with_id(format!("DELETE FROM {} WHERE {};", table.place().name(), table.row()), id)
+        }
     }
 }
 
@@ -86,7 +111,8 @@ pub(crate) fn requeue(id: i64) -> Statement<'static> {
 pub(crate) fn replace_body<'a>(table: StoredTable, id: i64, old: &'a Body, new: &'a Body) -> Statement<'a> {
     let bytes =
         |body: &'a Body| if body.is_empty() { Argument::NoBytes } else { Argument::Bytes(body.as_bytes()) };
-    let text = template!("sql/replace_body.sql").fill(&[("table", table.name()), ("row", table.row())]);
+    let text =
+        template!("sql/replace_body.sql").fill(&[("table", table.place().name()), ("row", table.row())]);
     Statement::new(text).bind("@id", "bigint", bigint(id)).bind("@old", "varbinary(max)", bytes(old)).bind(
         "@new",
         "varbinary(max)",
@@ -145,7 +171,7 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
     let body = Body::empty();
     let of_table = |table| {
         [
-            newest(table, 9, 50),
+            list(table, &Selector::default(), Start::Before(9), 50),
             previews(table, &[1, 2]),
             delete(table, 1),
             replace_body(table, 1, &body, &body).into_owned(),

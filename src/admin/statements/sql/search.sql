@@ -1,4 +1,4 @@
--- Up to @matches messages whose body contains a text, among the first @rows of a table or queue. It takes no locks.
+-- Up to @matches messages whose body or error contains a text, among the first @rows of a table or queue. It takes no locks.
 SELECT TOP (@matches) $(columns), CAST(DATALENGTH(m.message_body) AS bigint) AS stored_bytes,
     SUBSTRING(m.message_body, 1, @bytes) AS body
 FROM (SELECT TOP (@rows) * FROM $(source) WITH (NOLOCK) $(selection)) AS m

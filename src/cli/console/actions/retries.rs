@@ -80,7 +80,7 @@ async fn change_jobs(
     tally.changed += changing.changed();
     tally.left += ids.len() - changing.changed();
     let changed = changing.ids(JobOutcome::Changed).chain(changing.ids(JobOutcome::Stopped));
-    task.log_changed(ids, &changed.collect());
+    task.log_changed(ids, &changed.map(|id| id.number).collect());
     changing.finish(queues).await
 }
 

@@ -5,7 +5,8 @@ use maud::{Markup, html};
 
 use super::parts::{self, database_field, empty, loaded, moment, paged_table, reason};
 use super::{frame, queue};
-use crate::admin::search::{Found, FoundMessage, Source};
+use crate::admin::Place;
+use crate::admin::search::{Found, FoundMessage};
 use crate::cli::console::job_list::RowKey;
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
@@ -39,7 +40,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let content = html! {
         header.page {
             h1 { (TITLE) }
-            p { "Searches the bodies wherever a message can be in this database, as " code { "ssbroker find" } " does." }
+            p { "Searches the bodies and errors wherever a message can be in this database, as " code { "ssbroker find" } " does." }
         }
         (form(&visit, text))
         @match &found {
@@ -95,19 +96,17 @@ fn place(visit: &Visit, message: &FoundMessage) -> (String, String) {
         (format!("{noun} {id}"), visit.link("/retries/job", &[("id", RowKey(table, id).to_string())]))
     };
     match &message.source {
-        Source::Schedules => {
+        Place::Schedules => {
             let name = parts::first_line(message.name.as_deref().unwrap_or_default());
             (format!("Schedule {name}"), visit.to("/schedules"))
         }
-        Source::DelayedBySql | Source::DelayedByLibrary => ("Delayed".to_owned(), visit.to("/schedules")),
-        Source::PumpLog | Source::Transmission => {
-            ("Waiting to be sent".to_owned(), visit.to("/") + "#waiting")
-        }
-        Source::Unsent => stored("Unsent message", Store::Unsent),
-        Source::Queue(name) => ("In its queue".to_owned(), visit.link("/queue", &[("name", name)])),
-        Source::Retries => job("Retry", waiting::Source::Retries),
-        Source::Jobs => job("Job", waiting::Source::Jobs),
-        Source::DeadLetters => stored("Dead letter", Store::DeadLetters),
-        Source::History => job("Finished job", waiting::Source::Jobs),
+        Place::DelayedBySql | Place::DelayedByLibrary => ("Delayed".to_owned(), visit.to("/schedules")),
+        Place::PumpLog | Place::Transmission => ("Waiting to be sent".to_owned(), visit.to("/") + "#waiting"),
+        Place::Unsent => stored("Unsent message", Store::Unsent),
+        Place::Queue(name) => ("In its queue".to_owned(), visit.link("/queue", &[("name", name)])),
+        Place::Retries => job("Retry", waiting::Source::Retries),
+        Place::Jobs => job("Job", waiting::Source::Jobs),
+        Place::DeadLetters => stored("Dead letter", Store::DeadLetters),
+        Place::History => job("Finished job", waiting::Source::Jobs),
     }
 }

@@ -8,7 +8,8 @@ use super::parts::{
     self, empty, loaded, moment, number, paged, properties, reason, search_form, table, tick,
 };
 use super::{frame, job_queues, problem, queue};
-use crate::admin::jobs::{BodyPart, Job, JobFilter, JobState, JobTable};
+use crate::admin::Selector;
+use crate::admin::jobs::{BodyPart, Job, JobState, JobTable};
 use crate::admin::later::DelayedMessage;
 use crate::cli::console::job_list::{self, Cause, RowKey, Selection, Summary};
 use crate::cli::console::problems::{Health, Page};
@@ -182,7 +183,7 @@ fn change_links(visit: &Visit, selection: &Selection, is_for_all: bool) -> Marku
 }
 
 fn cause_row(visit: &Visit, selection: &Selection, cause: &Cause) -> Markup {
-    let filter = JobFilter { queue: Some(cause.queue.clone()), ..selection.filter.clone() };
+    let filter = Selector { queue: Some(cause.queue.clone()), ..selection.filter.clone() };
     let selection = Selection { filter, pattern: Some(cause.pattern.clone()) };
     html! {
         th.wide scope="row" { a href=(visit.link("/retries", &selection.to_fields())) { (reason(cause.label.as_str())) } }

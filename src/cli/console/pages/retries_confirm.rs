@@ -8,7 +8,8 @@ use maud::{Markup, html};
 use super::parts::{self, SAMPLE, and_more, confirmation, hidden_fields, number, reason, table};
 use super::retries::{GROUPS, TITLE, cells};
 use super::{frame, job_queues, missing, queue};
-use crate::admin::jobs::{BodyPart, Job, JobChange, JobFilter, JobState};
+use crate::admin::Selector;
+use crate::admin::jobs::{BodyPart, Job, JobChange, JobState};
 use crate::cli::console::actions::retries::change_of;
 use crate::cli::console::ids::Ids;
 use crate::cli::console::job_list::{self, Cause, Selection};
@@ -53,7 +54,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
                 p {
                     (consequence)
                     @if running > 0 { " This includes " (counted(number(running), "running job")) ". A worker or feed-mode handler is interrupted within ten seconds, but an HTTP endpoint may finish its job." }
-                    @if change == JobChange::Cancel { " Messages that are delayed or waiting to be sent are not included." }
+                    @if change == JobChange::Cancel { " Messages that are delayed or waiting to be sent are not included; " code { "ssbroker jobs cancel" } " covers them." }
                     @if *has_more { " There are more, which need another round." }
                 }
                 (summary(&visit, rows, sample))
@@ -77,12 +78,8 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
 
 async fn count(visit: &Visit, change: JobChange) -> Result<Counted, CliError> {
     let (broker, selection) = (visit.broker(), Selection::from_fields(&visit.query)?);
-    let read = async |table, id, body| {
-        broker
-            .admin()
-            .list_jobs((table, &JobFilter { id: Some(id), ..JobFilter::default() }), None, 1, body)
-            .await
-    };
+    let read =
+        async |table, id, body| broker.admin().list_jobs((table, &Selector::of_id(id)), None, 1, body).await;
     let (mut rows, mut has_more) = (Vec::new(), false);
     for table in job_list::tables(visit).await? {
         if visit.query.get("ticked").is_some() {

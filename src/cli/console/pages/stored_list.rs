@@ -37,7 +37,7 @@ pub(in crate::cli::console) async fn page(visit: Visit, store: Store) -> Respons
     let content = html! {
         header.page {
             h1 { (store.title()) }
-            (search_form(&visit, "Reason, type, service…", &group))
+            (search_form(&visit, "Body, reason, type…", &group))
             p { (store.either(
                 "Messages that a handler rejected or that failed too often, and cancelled jobs.",
                 "Messages whose dialog failed before they were delivered.",
@@ -80,7 +80,7 @@ fn results(visit: &Visit, store: Store, filter: &Filter, found: &Found, previews
         }
         @if found.messages.is_empty() {
             @if is_partial || *filter != Filter::default() {
-                (empty("Nothing matches", &html! { "A search covers every field except the body." }))
+                (empty("Nothing matches", &html! { "A search covers every field. In the body, case matters." }))
             } @else {
                 (empty(&format!("No {}s", store.noun()), &html! { "When there are some, you can edit them here and deliver them again." }))
             }

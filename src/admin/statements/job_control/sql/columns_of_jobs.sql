@@ -1,3 +1,3 @@
 -- The columns that only a row of ssbroker.work_items has in a list.
-attempts, last_reason AS error, due, stored, message_enqueue_time AS sent, lost_leases,
+attempts, due, stored, message_enqueue_time AS sent, lost_leases,
 DATALENGTH(message_body) AS body_length

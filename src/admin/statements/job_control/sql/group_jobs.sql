@@ -4,7 +4,7 @@ SELECT TOP (@limit) queue_name, state, error, COUNT_BIG(*) AS count
 FROM (
     SELECT id, queue_name, $(state) AS state, $(error) COLLATE Latin1_General_BIN2 AS error
     FROM $(table) AS w WITH (NOLOCK)
-    WHERE $(condition)
+    WHERE $(condition) AND $(selected)
 ) AS jobs
 GROUP BY queue_name, state, error
 -- If every error has its own text, the limit leaves a sample of both old and new jobs.

@@ -9,6 +9,14 @@ IF EXISTS (
     WHERE queue_name = @queue AND paused IS NOT NULL AND consumer_seen IS NOT NULL
 )
 BEGIN
+    -- Jobs are taken by their due times. So each level of priority is due a millisecond before @base, which all moved
+    -- messages share. An urgent one then also overtakes those of an earlier batch or command.
+    DECLARE @base datetime2(3) = SYSUTCDATETIME();
+    SET @base = ISNULL((
+        SELECT TOP (1) DATEADD(millisecond, priority, due) FROM [ssbroker].[work_items] WITH (NOLOCK)
+        WHERE queue_name = @queue AND due <= @base AND lease IS NULL AND last_reason IS NULL
+        ORDER BY due, id
+    ), @base);
     BEGIN TRANSACTION;
     SAVE TRANSACTION ssb_before_move;
     BEGIN TRY

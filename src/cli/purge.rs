@@ -1,0 +1,94 @@
+//! What `dlq purge`, `jobs purge` and `unsent purge` have in common.
+
+use std::time::Duration;
+
+use super::exit::{CliError, ExitStatus};
+use super::selector::{LISTED, given_ids};
+use super::{progress, terminal};
+use crate::activator::config::parse_duration;
+use crate::admin::jobs::JOB_BATCH;
+use crate::admin::{Place, Selector};
+use crate::client::Broker;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Purge {
+    /// Ids, as the list shows them
+    #[arg(value_name = "ID", conflicts_with = "all")]
+    ids: Vec<i64>,
+    /// Select all messages that the other options leave
+    #[arg(long)]
+    all: bool,
+    /// Select messages that are older than this, such as 30d or 12h
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    older_than: Option<Duration>,
+    /// Confirm; without this option the command only lists the messages
+    #[arg(long)]
+    pub(super) yes: bool,
+}
+
+/// The options of which a purge needs one, so that it never deletes everything by default.
+pub(super) fn selection() -> clap::ArgGroup {
+    clap::ArgGroup::new("selection")
+        .args(["ids", "all", "older_than", "containing", "error"])
+        .required(true)
+        .multiple(true)
+}
+
+impl Purge {
+    pub(super) fn narrow(&self, selector: Selector) -> Selector {
+        Selector { ids: given_ids(&self.ids), older_than: self.older_than, ..selector }
+    }
+
+    /// Deletes the selected rows, or counts them in a dry run. `what` is their name in the plural.
+    pub(super) async fn run(
+        &self,
+        broker: &Broker,
+        place: &Place,
+        selector: &Selector,
+        what: &'static str,
+    ) -> Result<ExitStatus, CliError> {
+        let ids = broker.admin().selected_ids(place, selector).await?;
+        if self.yes {
+            remove(broker, place, selector, &ids, what).await?;
+        } else {
+            let listed = if ids.len() > LISTED as usize {
+                format!(", of which {LISTED} are listed")
+            } else {
+                String::new()
+            };
+            terminal::remark(format_args!("would remove {}{listed}; add --yes to confirm", ids.len()));
+        }
+        let missing: Vec<String> =
+            self.ids.iter().filter(|id| ids.binary_search(id).is_err()).map(i64::to_string).collect();
+        if missing.is_empty() {
+            return Ok(ExitStatus::Done);
+        }
+        Err(CliError::not_well(format!("not among the selected {what}: {}", missing.join(", "))))
+    }
+}
+
+async fn remove(
+    broker: &Broker,
+    place: &Place,
+    selector: &Selector,
+    ids: &[i64],
+    what: &'static str,
+) -> Result<(), CliError> {
+    let bar = progress::counter(what);
+    let mut removed = 0;
+    for batch in ids.chunks(JOB_BATCH as usize) {
+        removed += broker.admin().purge(place, selector, batch).await.map_err(|error| {
+            CliError::from(error)
+                .after(format_args!("stopped after at least {removed} of {} {what}", ids.len()))
+        })?;
+        bar.inc(batch.len() as u64);
+    }
+    bar.finish_and_clear();
+    terminal::remark(format_args!("{removed} {what} removed"));
+    if let moved @ 1.. = (ids.len() as u64).saturating_sub(removed) {
+        terminal::remark(format_args!(
+            "another session has meanwhile requeued, sent or removed {moved} more"
+        ));
+    }
+    Ok(())
+}
