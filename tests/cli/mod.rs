@@ -33,10 +33,12 @@ mod queues;
 #[cfg(unix)]
 mod readers;
 pub(crate) mod scripts;
+mod selecting;
 mod send_lines;
 mod setup;
 mod setup_waits;
 mod stored;
+mod teams;
 mod terminal_text;
 mod text_files;
 pub(crate) mod verify;

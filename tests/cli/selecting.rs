@@ -1,0 +1,201 @@
+//! The selector of `jobs`, `dlq` and `unsent`: searching, cancelling in every place, and erasing.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+
+use serde_json::{Value, json};
+use ssbroker::{Broker, Delivery, HandlerResult, Message};
+
+use super::at_server::{AtServer, Ended};
+use super::jobs::{add_jobs, start_with_jobs};
+use super::teams::{PASSWORD, run_as, start_with_teams};
+use crate::support::until;
+
+const CONSUMER: &str = "red_consumer";
+
+async fn expect(server: &AtServer, login: &str, line: &str, code: i32) -> Ended {
+    let ended = run_as(server, login, line).await;
+    assert_eq!(ended.code, Some(code), "{line}: {ended:?}");
+    ended
+}
+
+/// One key of each row that the owner gets.
+async fn column(server: &AtServer, line: &str, key: &str) -> Value {
+    let ended = expect(server, "sa", &format!("{line} --json"), 0).await;
+    ended.out.lines().map(|row| serde_json::from_str::<Value>(row).unwrap()[key].clone()).collect()
+}
+
+/// Resumes the queue, and returns its first jobs in the order in which one handler gets them.
+async fn first_jobs(server: &AtServer, count: usize) -> Vec<Message> {
+    expect(server, CONSUMER, "jobs resume dbo.red", 0).await;
+    let seen = Arc::new(Mutex::new(Vec::new()));
+    let shared = seen.clone();
+    let handler = move |delivery: Delivery| {
+        shared.lock().unwrap().push(delivery.message().clone());
+        async { HandlerResult::Ok(()) }
+    };
+    let worker = server.owner.worker("dbo.red", handler).jobs(1);
+    let worker = tokio::spawn(worker.run_until(std::future::pending::<()>()));
+    until("the jobs have run", || seen.lock().unwrap().len() >= count).await;
+    worker.abort();
+    seen.lock().unwrap()[..count].to_vec()
+}
+
+#[tokio::test]
+async fn a_text_matches_the_escapes_of_each_json_library() {
+    let server = start_with_jobs().await;
+    for body in [
+        r#"N'{"a":"ü/+😀"}'"#,
+        r#"'{"a":"\u00fc/+\ud83d\ude00"}'"#,
+        r#"N'{"a":"ü\/+😀"}'"#,
+        r#"'{"a":"\u00fc\/+\ud83d\ude00"}'"#,
+        r#"N'{"a":"\u00FC/\u002B\uD83D\uDE00"}'"#,
+        r#"N'{"a":"C:\\\"ü/+😀\"!"}'"#,
+        r#"'{"a":"\u00dc/+\ud83d\ude00"}'"#,
+    ] {
+        add_jobs(&server, &format!("VALUES ({body}, N'no')")).await;
+    }
+    for (text, ids) in [
+        ("ü/+😀", json!([1, 2, 3, 4, 5, 6])),
+        ("\"ü/+😀\"", json!([1, 2, 3, 4, 5])),
+        ("\"a\":\"ü/", json!([1, 2, 3, 4, 5])),
+        ("C:\\\"ü", json!([6])),
+    ] {
+        assert_eq!(column(&server, &format!("jobs list --containing {text}"), "id").await, ids, "{text}");
+        assert_eq!(column(&server, &format!("find {text}"), "id").await, ids, "{text}");
+    }
+    expect(&server, "sa", &format!("find {}", "<".repeat(1_000)), 2).await;
+}
+
+#[tokio::test]
+async fn only_find_searches_stack_traces_and_first_errors() {
+    let server = start_with_jobs().await;
+    add_jobs(&server, "VALUES (N'x', N'KeyError\nStack trace:\nin smtp.py'), (N'x', N'failed:\nSMTP')").await;
+    server.batch("UPDATE ssbroker.work_items SET first_reason = N'ann' WHERE id = 2").await;
+    assert_eq!(column(&server, "find smtp.py", "id").await, json!([1]));
+    assert_eq!(column(&server, "find ann", "id").await, json!([2]));
+    assert_eq!(column(&server, "jobs list --error smtp", "id").await, json!([2]));
+    expect(&server, "sa", "jobs cancel --all --yes", 0).await;
+    assert_eq!(column(&server, "dlq list --error smtp", "id").await, json!([2]));
+}
+
+#[tokio::test]
+async fn a_bare_id_is_a_job_and_a_prefix_names_another_table() {
+    let server = start_with_teams(&["red"]).await;
+    assert_eq!(column(&server, "jobs list", "id").await, json!([1, "requeued-2", "retries-1"]));
+    expect(&server, CONSUMER, "jobs cancel 2", 1).await;
+    assert_eq!(expect(&server, CONSUMER, "jobs cancel retries-1 lib-1", 0).await.out, "Cancelled 2 jobs.\n");
+    assert_eq!(column(&server, "jobs list", "id").await, json!([1, "requeued-2"]));
+    assert_eq!(column(&server, "find requeued", "job_id").await, json!(["requeued-2"]));
+}
+
+#[tokio::test]
+async fn a_consumer_cancels_in_every_place_and_can_undo_it() {
+    let server = start_with_teams(&["red"]).await;
+    let listed = expect(&server, CONSUMER, "jobs cancel --containing sale", 0).await;
+    assert!(listed.out.contains("sale reminder") && listed.err.contains("3 delayed jobs"), "{listed:?}");
+    let ended = expect(&server, CONSUMER, "jobs cancel --containing sale --yes", 0).await;
+    assert!(ended.out == "Cancelled 7 jobs.\n" && ended.err.contains("\"yearly\""), "{ended:?}");
+    assert_eq!(column(&server, "schedule list", "name").await, json!(["yearly"]));
+    assert_eq!(column(&server, "dlq list --cause failed", "id").await, json!([1]));
+
+    expect(&server, CONSUMER, "dlq requeue --cause cancelled --containing sale --yes", 0).await;
+    let jobs = first_jobs(&server, 7).await;
+    // A webhook-id consists of these two.
+    let ids: BTreeSet<_> = jobs.iter().map(|job| (job.conversation, job.sequence_number)).collect();
+    let bodies: BTreeSet<_> = jobs.iter().map(|job| job.body.to_text().unwrap()).collect();
+    assert_eq!((ids.len(), bodies.len()), (7, 7));
+}
+
+#[tokio::test]
+async fn a_cancellation_fails_if_it_leaves_a_match_or_cannot_check() {
+    let server = start_with_teams(&["red"]).await;
+    let mut open = server.owner.begin().await.unwrap();
+    open.execute("UPDATE ssbroker.delayed_messages SET order_key = N'x' WHERE id = 1", &[]).await.unwrap();
+    let ended = expect(&server, CONSUMER, "jobs cancel --all --yes", 1).await;
+    assert!(ended.err.contains("1 delayed message") && ended.err.contains("1 pending message"), "{ended:?}");
+    open.commit().await.unwrap();
+
+    // As in schema version 4.
+    server.batch("DROP PROCEDURE ssbroker.incoming_jobs").await;
+    for login in [CONSUMER, "sa"] {
+        let ended = expect(&server, login, "jobs cancel --containing library --yes", 1).await;
+        assert!(ended.err.contains("setup upgrade"), "{ended:?}");
+    }
+    expect(&server, "sa", "jobs cancel --containing other --yes", 0).await;
+}
+
+#[tokio::test]
+async fn a_filter_spares_ordered_queues_and_messages_for_another_database() {
+    let server = start_with_teams(&["red"]).await;
+    server.batch("UPDATE ssbroker.delayed_messages SET broker_instance = NEWID()").await;
+    assert_eq!(
+        expect(&server, "sa", "jobs cancel --containing library --yes", 0).await.out,
+        "Cancelled 0 jobs.\n"
+    );
+    server.batch("DELETE ssbroker.job_queues; DELETE ssbroker.work_items").await;
+    for line in ["jobs cancel --all --yes", "jobs cancel --all --queue dbo.red --yes"] {
+        assert_eq!(expect(&server, "sa", line, 1).await.out, "Cancelled 0 jobs.\n");
+    }
+}
+
+#[tokio::test]
+async fn the_procedure_reaches_only_the_callers_queue() {
+    let server = start_with_teams(&["red", "blue"]).await;
+    let red = Broker::connect(&server.connection_of(CONSUMER, PASSWORD)).await.unwrap();
+    let list = "EXEC ssbroker.incoming_jobs N'dbo.blue'";
+    assert!(red.batch(list).await.unwrap_err().to_string().contains("RECEIVE"));
+    let rows = server.batch(list).await.into_rows();
+    let keys: Vec<u8> =
+        rows.iter().filter_map(|row| row.get::<Option<Vec<u8>>>(7).unwrap()).flatten().collect();
+    // A reminder that was replaced after the listing stays too.
+    server.batch("UPDATE ssbroker_internal.schedules SET message_body = 0x01").await;
+    for (broker, queue, count) in [(&red, "dbo.red", 0), (&server.owner, "dbo.blue", 2)] {
+        let values = [queue.into(), keys.as_slice().into()];
+        let results = broker.execute("EXEC ssbroker.incoming_jobs @P1, @P2", &values).await.unwrap();
+        assert_eq!(results.first_row().unwrap().get::<i32>(0).unwrap(), count);
+    }
+}
+
+#[tokio::test]
+async fn priorities_survive_several_cancellations() {
+    let server = start_with_teams(&["red"]).await;
+    expect(&server, CONSUMER, "jobs cancel --containing other --yes", 0).await;
+    assert_eq!(column(&server, "find backlog", "place").await, json!(["queue"]));
+    for level in [5, 1, 9, 7] {
+        let send = format!(
+            "CREATE SERVICE s{level} ON QUEUE dbo.red ([DEFAULT]);
+            CREATE BROKER PRIORITY p{level} FOR CONVERSATION SET (LOCAL_SERVICE_NAME = s{level}, PRIORITY_LEVEL = {level});
+            DECLARE @h uniqueidentifier;
+            BEGIN DIALOG @h FROM SERVICE red_web TO SERVICE 's{level}' WITH ENCRYPTION = OFF;
+            SEND ON CONVERSATION @h (N'mail');
+            SEND ON CONVERSATION @h (N'sale');"
+        );
+        server.batch(&send).await;
+        expect(&server, CONSUMER, "jobs cancel --containing sale --yes", 0).await;
+    }
+    let order = server.batch("SELECT priority FROM ssbroker.work_items ORDER BY due, id").await.into_rows();
+    assert_eq!(order.iter().map(|row| row.get::<i32>(0).unwrap()).collect::<Vec<_>>(), [9, 7, 5, 1]);
+    assert_eq!(first_jobs(&server, 1).await[0].priority, 9);
+}
+
+#[tokio::test]
+async fn a_purge_lists_until_it_is_confirmed_and_deletes_only_its_selection() {
+    let server = start_with_teams(&["red", "blue"]).await;
+    for (group, text) in [("dlq", "dead"), ("jobs", "finished"), ("unsent", "unsent")] {
+        let services = async || column(&server, &format!("find {text}"), "service").await;
+        for wrong in ["--yes", "--queue dbo.red --yes", "--containing= --yes", "1 --all --yes"] {
+            expect(&server, "sa", &format!("{group} purge {wrong}"), 2).await;
+        }
+        expect(&server, "sa", &format!("{group} purge 999 --yes"), 1).await;
+        let purge = format!("{group} purge --containing red-secret");
+        expect(&server, "sa", &format!("{purge} --older-than 1h --yes"), 0).await;
+        assert_eq!(expect(&server, "sa", &purge, 0).await.out.lines().count(), 2);
+        assert_eq!(services().await.as_array().unwrap().len(), 2);
+        let ended = expect(&server, "sa", &format!("{purge} --yes"), 0).await;
+        assert!(ended.err.lines().last().unwrap().starts_with("1 "), "{ended:?}");
+        assert_eq!(services().await, json!(["blue"]));
+    }
+    assert!(expect(&server, "sa", "dlq purge 2 3 --yes", 1).await.err.contains("1 requeued letter"));
+    assert_eq!(column(&server, "dlq list", "id").await, json!([2, 4]));
+}
