@@ -5,6 +5,7 @@ mod citations;
 mod client_layers;
 mod scripts;
 mod source;
+pub(crate) mod statements;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -423,14 +424,18 @@ fn is_test(name: &str) -> bool {
 }
 
 fn rust_files(place: &Path) -> Vec<PathBuf> {
+    files_ending_in(place, "rs")
+}
+
+fn files_ending_in(place: &Path, extension: &str) -> Vec<PathBuf> {
     if place.is_file() {
         return vec![place.to_owned()];
     }
     let entries = fs::read_dir(place).unwrap_or_else(|error| panic!("{}: {error}", place.display()));
     let mut files: Vec<PathBuf> = entries
         .map(|entry| entry.expect("folder is readable").path())
-        .flat_map(|path| if path.is_dir() { rust_files(&path) } else { vec![path] })
-        .filter(|path| path.extension().is_some_and(|extension| extension == "rs"))
+        .flat_map(|path| if path.is_dir() { files_ending_in(&path, extension) } else { vec![path] })
+        .filter(|path| path.extension().is_some_and(|it| it == extension))
         .collect();
     files.sort();
     files
