@@ -1,5 +1,6 @@
 //! Tests the shapes of the statements, and checks all of them with Microsoft's parser.
 
+mod golden;
 mod texts;
 
 use std::io::Write as _;

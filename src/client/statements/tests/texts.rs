@@ -454,7 +454,7 @@ fn consuming_texts() -> Vec<String> {
     statements.iter().map(|statement| statement.text().to_owned()).collect()
 }
 
-fn received() -> Message {
+pub(super) fn received() -> Message {
     Message {
         kind: crate::client::values::MessageKind::User,
         conversation: ConversationHandle::from_uuid(uuid::Uuid::from_u128(2)),
