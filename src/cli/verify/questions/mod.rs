@@ -6,6 +6,7 @@ mod cost;
 mod locks;
 mod pump;
 mod row_counts;
+mod security;
 mod server;
 
 use super::Step;
@@ -67,7 +68,7 @@ macro_rules! questions {
 }
 
 pub(super) fn all() -> Vec<Question> {
-    use Area::{Activator, Procedure, Receiving, Sending, Trigger};
+    use Area::{Activator, Procedure, Receiving, Roles, Sending, Tracking, Trigger};
 
     let mut all = questions! { &WITHOUT_PUMP;
         "queue after one rollback of five RECEIVEs" => pump::rollback_of_five,
@@ -115,10 +116,19 @@ pub(super) fn all() -> Vec<Question> {
         "language of transmission_status in a German session" => server::german_status;
         "message committed before an error of class 20" => server::commit_before_a_fatal_error;
         "classes of the errors 40020, 40143, 40166, 40197 and 40540" => server::classes_of_reconfiguration;
+        "rows that UPDATE and DELETE with READPAST change" => pump::readpast_in_changes,
+            needs("2, 2", &[Receiving, Procedure, Trigger, Tracking]);
+        "database of IS_MEMBER in a security predicate" => security::predicate_from_another_database,
+            needs("that of the table", &[Roles]);
+        "principal_id of an initiator" => security::principal_of_dialog;
+        "pending body of a secured dialog without a route" => security::pending_body_of_secured_dialog,
+            needs("as sent", &[Sending]);
     };
-    all.extend(
-        questions! { &ROW_VERSIONS; "READPAST on a queue, READ_COMMITTED_SNAPSHOT on" => locks::readpast; },
-    );
+    all.extend(questions! { &ROW_VERSIONS;
+        "READPAST on a queue, READ_COMMITTED_SNAPSHOT on" => locks::readpast;
+        "rows that UPDATE and DELETE with READPAST change, optimized locking on" => pump::changes_with_optimized_locking,
+            needs_if_available("2, 2", &[Receiving, Procedure, Trigger, Tracking]);
+    });
     all.extend(questions! { &SNAPSHOT;
         "change of level in a SNAPSHOT transaction" => pump::level_within_snapshot,
             needs("no error", &[Procedure, Trigger]);

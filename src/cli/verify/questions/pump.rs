@@ -95,7 +95,29 @@ pub(super) async fn readpast_on_a_table(scratch: &Scratch) -> Outcome<String> {
         .await
 }
 
+/// Leases, the pump's log and an operator's commands change rows in these ways.
+pub(super) async fn readpast_in_changes(scratch: &Scratch) -> Outcome<String> {
+    scratch
+        .run("CREATE TABLE dbo.t_# (id int NOT NULL PRIMARY KEY, n int NULL); INSERT INTO dbo.t_# (id) VALUES (1), (2), (3);")
+        .await?;
+    let change = "SET LOCK_TIMEOUT 500;
+        UPDATE dbo.t_# WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET n = 2; SELECT @@ROWCOUNT;
+        DELETE FROM dbo.t_# WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK); SELECT @@ROWCOUNT;";
+    let lock = "UPDATE dbo.t_# SET n = 1 WHERE id = 2;";
+    beside_transaction(scratch, lock, async |writer| writer.attempt(change).await).await
+}
+
 pub(super) async fn readpast_with_optimized_locking(scratch: &Scratch) -> Outcome<String> {
+    optimize_locking(scratch).await?;
+    readpast_on_a_table(scratch).await
+}
+
+pub(super) async fn changes_with_optimized_locking(scratch: &Scratch) -> Outcome<String> {
+    optimize_locking(scratch).await?;
+    readpast_in_changes(scratch).await
+}
+
+async fn optimize_locking(scratch: &Scratch) -> Outcome {
     for option in ["ACCELERATED_DATABASE_RECOVERY", "OPTIMIZED_LOCKING"] {
         // Older servers cannot parse these options.
         let error = scratch
@@ -106,7 +128,7 @@ pub(super) async fn readpast_with_optimized_locking(scratch: &Scratch) -> Outcom
             return Err(Problem::Skipped(format!("the option {option} cannot be set ({error})")));
         }
     }
-    readpast_on_a_table(scratch).await
+    Ok(())
 }
 
 /// The procedure sends itself one message and exits, as the pump does now and then.
