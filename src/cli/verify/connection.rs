@@ -70,6 +70,18 @@ impl Connection {
         Ok(show(&results.map_err(|error| Problem::from(error).with_sql(&sql))?.into_rows()))
     }
 
+    /// Runs a batch as the library runs an application's, so that the session then needs a reset.
+    pub(super) async fn run_as_users_sql(&self, sql: &str) -> Outcome {
+        let sql = self.statement(sql);
+        let results = self.session.lock().await.run_user_batch(&sql).await;
+        results.map(drop).map_err(|error| Problem::from(error).with_sql(&sql))
+    }
+
+    /// Resets the session with its next request, if it needs that.
+    pub(super) async fn reset(&self) {
+        self.session.lock().await.clear_user_state().await;
+    }
+
     /// Like `run`, but returns a server error as a result, such as `error 208`.
     pub(super) async fn attempt(&self, sql: &str) -> Outcome<String> {
         self.run(sql)

@@ -26,6 +26,8 @@ pub(super) const ENABLE_BROKER: &str =
     "IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
     ALTER DATABASE CURRENT SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE;";
 const PERMISSION_DENIED: u32 = 262;
+/// Servers before SQL Server 2019 have no UTF-8 collations.
+const INVALID_COLLATION: u32 = 448;
 /// Azure SQL Managed Instance rejects SINGLE_USER and DISABLE_BROKER with this error.
 pub(super) const OPTION_NOT_SUPPORTED: u32 = 5008;
 /// An activated procedure can take a single-user database before the DROP does.
@@ -163,6 +165,10 @@ impl Databases {
             Err(error) if error.server_number() == Some(PERMISSION_DENIED) => {
                 self.current = None;
                 return Err(self.missing_permission().await);
+            }
+            Err(error) if error.server_number() == Some(INVALID_COLLATION) => {
+                self.current = None;
+                return Ok((name, Err(Problem::Absent(format!("the server rejects {}", setup.create)))));
             }
             Err(error) if error.is_unreachable() => return Err(error.into()),
             Err(error) => {

@@ -2,11 +2,12 @@
 //!
 //! `checks` and `questions` define what is run, and `databases` creates and drops the databases. `scratch` and
 //! `connection` are a check's tools, `sentinel` detects a lost server, and `report` presents the result and the
-//! verdicts.
+//! verdicts. `not_tried` lists the rest of the product.
 
 mod checks;
 mod connection;
 mod databases;
+mod not_tried;
 mod problem;
 mod questions;
 mod report;

@@ -3,6 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::checks::{Area, Check};
+use super::not_tried::NOT_TRIED;
 use super::problem::{Outcome, Problem};
 use super::questions::Question;
 
@@ -10,15 +11,6 @@ use super::questions::Question;
 const NOT_ASKED: &str = "not asked";
 /// The text shown as the edition of the emulator, which reports itself as Developer Edition.
 pub(super) const EMULATOR: &str = "the ssbroker emulator, not SQL Server";
-
-/// What no check tries. The verdicts say nothing about these.
-const NOT_TRIED: [&str; 5] = [
-    "delivery between servers, with its endpoints, routes and certificates",
-    "the activator's feed-mode handlers, HTTP delivery and active/standby pairs",
-    "failover, restores and restarts of the server",
-    "ssbroker.send on a MARS connection",
-    "the console, the scaler and the .NET package",
-];
 
 #[derive(serde::Serialize)]
 pub(super) struct Server {

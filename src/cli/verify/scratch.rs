@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::process::{Output, Stdio};
 
 use super::connection::{Connection, WAIT_TIMEOUT};
-use super::problem::{Outcome, Problem};
+use super::problem::{Outcome, Problem, same};
 use crate::cli::script;
 use crate::cli::server::CONNECTION;
-use crate::client::{Body, Broker, BrokerOptions, MessageKind, Receiver, Sender};
+use crate::client::{Batch, Body, Broker, BrokerOptions, MessageKind, Receiver, Sender};
 
 /// The services of a check: `a_#` sends to `b_#`.
 pub(super) const SERVICES: &str = "CREATE QUEUE [qa_#]; CREATE SERVICE [a_#] ON QUEUE [qa_#] ([DEFAULT]);
@@ -18,6 +18,19 @@ pub(super) const BEGIN_DIALOG: &str = "DECLARE @h uniqueidentifier; BEGIN DIALOG
 /// Leaves a message of `@h` in the transmission queue.
 pub(super) const SEND_NOWHERE: &str = "DECLARE @h uniqueidentifier;
     BEGIN DIALOG @h FROM SERVICE [a_#] TO SERVICE N'nowhere_#' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h (0x01);";
+/// Creates the contract `c_#`, which `b_#` does not accept.
+pub(super) const REJECTED_CONTRACT: &str = "CREATE CONTRACT [c_#] ([DEFAULT] SENT BY ANY);";
+/// Ends the conversations of `b_#`, as a hand-written target does.
+pub(super) const END_TARGETS: &str = "DECLARE @h uniqueidentifier;
+    WHILE 1 = 1
+    BEGIN
+        SET @h = (SELECT TOP (1) conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE far_service = N'a_#' AND state = 'CO');
+        IF @h IS NULL BREAK;
+        END CONVERSATION @h;
+    END;";
+/// Counts the endpoints of both services that are not closed.
+pub(super) const OPEN_ENDPOINTS: &str = "SELECT COUNT(*) FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE far_service IN (N'a_#', N'b_#') AND state <> 'CD';";
 
 /// A check's scratch database. It dereferences to its first session.
 pub(super) struct Scratch {
@@ -96,6 +109,34 @@ impl Scratch {
         let bodies = self.inbox(&self.broker, queue).await?.take(count).await?;
         bodies.iter().map(|body| Ok(body.to_text()?)).collect()
     }
+
+    /// Receives these texts, in this order.
+    pub(super) async fn expect_messages(&self, queue: &str, texts: &[&str]) -> Outcome {
+        same("the messages", &self.receive(queue, texts.len()).await?, &texts)
+    }
+
+    pub(super) async fn expect_in_any_order(&self, queue: &str, texts: &[&str]) -> Outcome {
+        let mut received = self.receive(queue, texts.len()).await?;
+        received.sort();
+        let mut expected = texts.to_vec();
+        expected.sort_unstable();
+        same("the sorted messages", &received, &expected)
+    }
+
+    /// Sends texts on one dialog to the empty queue `qb_#`, and waits until they are there.
+    pub(super) async fn enqueue(&self, texts: &[&str]) -> Outcome {
+        let sender = self.sender(&self.broker).key("one");
+        for text in texts {
+            sender.send("DEFAULT", Body::utf8(*text)).await?;
+        }
+        self.wait_for("SELECT COUNT(*) FROM [qb_#] WITH (NOLOCK) WHERE status = 1;", &texts.len().to_string())
+            .await
+    }
+}
+
+pub(super) async fn next_batch(receiver: &mut Receiver) -> Outcome<Batch> {
+    let missing = || Problem::failed("a message", format!("none within {} seconds", WAIT_TIMEOUT.as_secs()));
+    receiver.next_within(WAIT_TIMEOUT).await?.ok_or_else(missing)
 }
 
 /// Reads the messages of a queue with the library's receiver.

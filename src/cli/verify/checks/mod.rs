@@ -2,12 +2,18 @@
 
 pub(super) mod activator;
 mod column_types;
+mod commands;
+mod consumers;
 mod contention;
 mod deferred;
 mod installation;
 mod job_limits;
+mod pools;
 mod pump;
+mod pump_dialogs;
 mod receiving;
+mod requests;
+mod resets;
 mod roles;
 mod schedules;
 mod sending;
@@ -17,8 +23,10 @@ mod writers;
 
 use super::Step;
 use super::databases::Setup;
+use Area::{Activator, Commands, Installation, Procedure, Receiving, Roles, Sending, Tracking, Trigger};
 
 const CASE_SENSITIVE: Setup = Setup { create: "COLLATE Latin1_General_CS_AS", ..Setup::SHARED };
+const UTF_8: Setup = Setup { create: "COLLATE Latin1_General_100_CI_AS_SC_UTF8", ..Setup::OWN };
 /// The lowest compatibility level of SQL Server 2016 to 2025.
 const LOWEST_LEVEL: Setup = Setup { option: Some("COMPATIBILITY_LEVEL = 100"), ..Setup::SHARED };
 const SNAPSHOT: Setup = Setup { option: Some("ALLOW_SNAPSHOT_ISOLATION ON"), ..Setup::OWN };
@@ -27,8 +35,18 @@ const ROW_VERSIONS: Setup = Setup { option: Some("READ_COMMITTED_SNAPSHOT ON"), 
 const TWO_DATABASES: Setup = Setup { has_peer: true, ..Setup::OWN };
 
 /// These checks run again in the databases with other settings.
-const MAIN: [&str; 6] =
-    ["send-plain", "worker", "procedure", "schedules", "trigger-changes", "tracking-changes"];
+const MAIN: [&str; 10] = [
+    "send-plain",
+    "worker",
+    "jobs",
+    "jobs-limits",
+    "long-worker",
+    "commands-jobs",
+    "procedure",
+    "schedules",
+    "trigger-changes",
+    "tracking-changes",
+];
 
 /// These also run at the lowest level, because their T-SQL converts values.
 const CONVERTING: [&str; 3] = ["trigger-types", "trigger-filter", "tracking-types"];
@@ -44,10 +62,11 @@ pub(super) enum Area {
     Trigger,
     Tracking,
     Roles,
+    Commands,
 }
 
 impl Area {
-    pub(super) const ALL: [Self; 8] = [
+    pub(super) const ALL: [Self; 9] = [
         Self::Installation,
         Self::Sending,
         Self::Receiving,
@@ -56,6 +75,7 @@ impl Area {
         Self::Trigger,
         Self::Tracking,
         Self::Roles,
+        Self::Commands,
     ];
 
     /// Those that depend on the pump.
@@ -72,6 +92,7 @@ impl Area {
             Self::Trigger => "Watches with a trigger",
             Self::Tracking => "Watches with change tracking",
             Self::Roles => "The database roles",
+            Self::Commands => "Finding, cancelling and repairing messages",
         }
     }
 }
@@ -84,24 +105,39 @@ pub(super) struct Check {
     pub(super) run: Step,
 }
 
-/// All checks. Those that share a database follow each other.
-pub(super) fn all() -> Vec<Check> {
-    use Area::{Activator, Installation, Procedure, Receiving, Roles, Sending, Tracking, Trigger};
-    use column_types::{CLR, COMMON, JSON, LARGE, VECTOR};
-    use writers::{IMPLICIT, PLAIN, ROW_LIMIT, SERIALIZABLE};
+fn of_areas(id: &str, areas: &[Area], setup: &'static Setup, run: Step) -> Check {
+    Check { id: id.to_owned(), areas: areas.to_vec(), setup, run }
+}
 
-    let of_areas =
-        |id: &str, areas: &[Area], setup, run| Check { id: id.to_owned(), areas: areas.to_vec(), setup, run };
-    let check = |id, area, setup, run| of_areas(id, &[area], setup, run);
-    let shared = |id, area, run| check(id, area, &Setup::SHARED, run);
-    let own = |id, area, run| check(id, area, &Setup::OWN, run);
-    with_repetitions(vec![
+fn check(id: &str, area: Area, setup: &'static Setup, run: Step) -> Check {
+    of_areas(id, &[area], setup, run)
+}
+
+fn shared(id: &str, area: Area, run: Step) -> Check {
+    check(id, area, &Setup::SHARED, run)
+}
+
+/// All checks. Those that share a database follow each other. A check with a database of its own separates the groups,
+/// because the commands and the pump slow down as the objects of earlier checks pile up.
+pub(super) fn all() -> Vec<Check> {
+    with_repetitions([of_programs(), of_database_objects(), of_commands(), in_own_databases()].concat())
+}
+
+fn of_programs() -> Vec<Check> {
+    vec![
         shared("send-plain", Sending, |it| Box::pin(sending::plain(it))),
         shared("send-keyed", Sending, |it| Box::pin(sending::keyed(it))),
         shared("send-delayed", Sending, |it| Box::pin(sending::delayed(it))),
         shared("send-in-transaction", Sending, |it| Box::pin(sending::in_transaction(it))),
         shared("send-direct-and-driver", Sending, |it| Box::pin(sending::direct_and_driver(it))),
         shared("send-shared-dialogs", Sending, |it| Box::pin(topologies::shared_dialogs(it))),
+        shared("send-batches", Sending, |it| Box::pin(pools::batches(it))),
+        shared("send-delivery", Sending, |it| Box::pin(pools::delivery(it))),
+        shared("send-once", Sending, |it| Box::pin(pools::once(it))),
+        shared("send-pool-in-table", Sending, |it| Box::pin(pools::in_table(it))),
+        shared("send-end-of-stream", Sending, |it| Box::pin(pools::end_of_stream(it))),
+        shared("send-rejected", Sending, |it| Box::pin(pools::rejected(it))),
+        shared("send-ending-target", Sending, |it| Box::pin(pools::ending_target(it))),
         of_areas("restricted-users", Area::LIBRARY, &Setup::SHARED, |it| {
             Box::pin(topologies::restricted_users(it))
         }),
@@ -113,20 +149,44 @@ pub(super) fn all() -> Vec<Check> {
         shared("deferred-statements", Receiving, |it| Box::pin(deferred::statements(it))),
         shared("end-guard", Receiving, |it| Box::pin(receiving::end_guard(it))),
         shared("savepoints", Receiving, |it| Box::pin(receiving::savepoints(it))),
+        shared("session-reset", Receiving, |it| Box::pin(resets::keep_savepoints(it))),
+        shared("receiver", Receiving, |it| Box::pin(consumers::receiver(it))),
+        shared("retries", Receiving, |it| Box::pin(consumers::retries(it))),
+        shared("end-by-handler", Receiving, |it| Box::pin(consumers::endings(it))),
+        shared("long-worker", Receiving, |it| Box::pin(consumers::long_worker(it))),
+        shared("jobs-switching", Receiving, |it| Box::pin(consumers::switching(it))),
+        shared("jobs-beside-requester", Receiving, |it| Box::pin(requests::beside_jobs(it))),
+        shared("request-concurrent", Receiving, |it| Box::pin(requests::concurrent(it))),
+        shared("request-late-reply", Receiving, |it| Box::pin(requests::late_reply(it))),
+        shared("request-remembered", Receiving, |it| Box::pin(requests::remembered(it))),
         shared("activator", Activator, |it| Box::pin(activator::launches_a_handler(it))),
+        check("send-due", Sending, &Setup::EMPTY, |it| Box::pin(pools::due(it))),
+    ]
+}
+
+fn of_database_objects() -> Vec<Check> {
+    use column_types::{CLR, COMMON, JSON, LARGE, VECTOR};
+    use writers::{IMPLICIT, PLAIN, ROW_LIMIT, SERIALIZABLE};
+
+    vec![
         shared("procedure", Procedure, |it| Box::pin(sending::procedure(it))),
         shared("schedules", Procedure, |it| Box::pin(schedules::run(it))),
+        of_areas("pump-idle-dialog", Area::PUMP, &Setup::SHARED, |it| Box::pin(pump_dialogs::idle(it))),
+        shared("pump-unsent", Procedure, |it| Box::pin(pump_dialogs::unsent(it))),
+        shared("pump-separate", Procedure, |it| Box::pin(pump_dialogs::separate(it))),
         shared("role-sender", Roles, |it| Box::pin(roles::sender(it))),
         shared("role-consumer", Roles, |it| Box::pin(roles::consumer(it))),
         shared("role-monitor", Roles, |it| Box::pin(roles::monitor(it))),
         shared("trigger-changes", Trigger, |it| Box::pin(watches::changes(it, "trigger"))),
         shared("trigger-order", Trigger, |it| Box::pin(watches::order(it))),
+        shared("trigger-nested", Trigger, |it| Box::pin(watches::nested(it))),
         shared("trigger-filter", Trigger, |it| Box::pin(watches::filter(it))),
         shared("trigger-types", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", COMMON))),
         shared("trigger-types-clr", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", CLR))),
         shared("trigger-types-json", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", JSON))),
         shared("trigger-types-vector", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", VECTOR))),
         shared("tracking-changes", Tracking, |it| Box::pin(watches::changes(it, "tracking"))),
+        shared("tracking-to-trigger", Tracking, |it| Box::pin(watches::switch_capture(it))),
         shared("tracking-types", Tracking, |it| Box::pin(column_types::arrive(it, "tracking", COMMON))),
         shared("tracking-types-large", Tracking, |it| Box::pin(column_types::arrive(it, "tracking", LARGE))),
         shared("tracking-types-clr", Tracking, |it| Box::pin(column_types::arrive(it, "tracking", CLR))),
@@ -146,10 +206,29 @@ pub(super) fn all() -> Vec<Check> {
         shared("trigger-writer-rowcount", Trigger, |it| {
             Box::pin(writers::unnoticed(it, "trigger", &[ROW_LIMIT]))
         }),
+    ]
+}
+
+fn of_commands() -> Vec<Check> {
+    vec![
+        check("commands-find-utf8", Commands, &UTF_8, |it| Box::pin(commands::find(it))),
+        shared("commands-jobs", Commands, |it| Box::pin(commands::jobs(it))),
+        shared("commands-cancel-mailing", Commands, |it| Box::pin(commands::cancel_mailing(it))),
+        shared("commands-dead-letters", Commands, |it| Box::pin(commands::dead_letters(it))),
+        shared("commands-find", Commands, |it| Box::pin(commands::find(it))),
+        shared("commands-schedules", Commands, |it| Box::pin(commands::schedules(it))),
+        shared("commands-doctor", Commands, |it| Box::pin(commands::doctor(it))),
+    ]
+}
+
+fn in_own_databases() -> Vec<Check> {
+    vec![
         check("trigger-writer-snapshot", Trigger, &SNAPSHOT, |it| {
             Box::pin(writers::unnoticed(it, "trigger", &[writers::SNAPSHOT]))
         }),
-        own("trigger-writer-broker-disabled", Trigger, |it| Box::pin(writers::with_disabled_broker(it))),
+        check("trigger-writer-broker-disabled", Trigger, &Setup::OWN, |it| {
+            Box::pin(writers::with_disabled_broker(it))
+        }),
         check("trigger-order-row-versions", Trigger, &ROW_VERSIONS, |it| Box::pin(watches::order(it))),
         of_areas("jobs-contention", &[Receiving, Roles], &Setup::OWN, |it| Box::pin(contention::jobs(it))),
         of_areas("jobs-contention-row-versions", &[Receiving, Roles], &ROW_VERSIONS, |it| {
@@ -162,8 +241,11 @@ pub(super) fn all() -> Vec<Check> {
             Box::pin(topologies::two_databases(it))
         }),
         check("install", Installation, &Setup::EMPTY, |it| Box::pin(installation::twice_and_removed(it))),
-        check("upgrade", Installation, &Setup::EMPTY, |it| Box::pin(installation::upgrade(it))),
-    ])
+        check("upgrade", Installation, &Setup::EMPTY, |it| Box::pin(installation::upgrade_first(it))),
+        check("upgrade-previous", Installation, &Setup::EMPTY, |it| {
+            Box::pin(installation::upgrade_previous(it))
+        }),
+    ]
 }
 
 /// Adds the checks that run again in the databases with other settings.

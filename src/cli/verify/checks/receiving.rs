@@ -7,10 +7,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::super::connection::WAIT_TIMEOUT;
 use super::super::problem::{Outcome, Problem, same};
-use super::super::scratch::{BEGIN_DIALOG, SEND_NOWHERE, Scratch};
+use super::super::scratch::{BEGIN_DIALOG, OPEN_ENDPOINTS, SEND_NOWHERE, Scratch};
 use super::sending::TYPE;
 use crate::client::{
-    Body, Broker, Handler, HandlerError, HandlerResult, OwnedDelivery as Delivery, Worker, with_state,
+    Body, Broker, Handler, HandlerError, HandlerResult, OwnedDelivery as Delivery, Result, StopReason,
+    Worker, with_state,
 };
 
 /// More than the five rollbacks that disable a queue.
@@ -51,8 +52,16 @@ pub(super) async fn beside<T>(
     worker: Worker<impl Handler>,
     work: impl Future<Output = Outcome<T>>,
 ) -> Outcome<T> {
+    beside_task(|stop| worker.run(stop.cancelled_owned()), work).await
+}
+
+/// Like `beside`, for any kind of worker. `run` gets the token that stops it.
+pub(super) async fn beside_task<T, F: Future<Output = Result<StopReason>>>(
+    run: impl FnOnce(CancellationToken) -> F,
+    work: impl Future<Output = Outcome<T>>,
+) -> Outcome<T> {
     let stop = CancellationToken::new();
-    let mut worker = std::pin::pin!(worker.run(stop.cancelled()));
+    let mut worker = Box::pin(run(stop.clone()));
     let outcome = tokio::select! {
         outcome = work => outcome,
         ended = &mut worker => return Err(Problem::failed("a running worker", format!("it stopped: {:?}", ended?))),
@@ -151,9 +160,7 @@ pub(super) async fn request_and_reply(scratch: &Scratch) -> Outcome<String> {
         let request =
             scratch.broker.request(scratch.name("a_#"), scratch.name("b_#"), TYPE, question.clone());
         same("the reply", &request.timeout(WAIT_TIMEOUT).send().await?.body, &question)?;
-        let open = "SELECT COUNT(*) FROM sys.conversation_endpoints WITH (NOLOCK)
-            WHERE far_service IN (N'a_#', N'b_#') AND state <> 'CD';";
-        scratch.wait_for(open, "0").await
+        scratch.wait_for(OPEN_ENDPOINTS, "0").await
     };
     beside_worker(scratch, &scratch.broker, echo, ask).await?;
     Ok("a request gets its reply, and both sides end the conversation".to_owned())

@@ -16,7 +16,7 @@ const KEYS: usize = 160;
 const NOT_SYSADMIN: [u32; 2] = [5011, 15247];
 
 /// Creates a user who may send from `a_#` to `b_#`.
-async fn create_sender(scratch: &Scratch, user: &str) -> Outcome {
+pub(super) async fn create_sender(scratch: &Scratch, user: &str) -> Outcome {
     let sql = format!(
         "CREATE USER [{user}] WITHOUT LOGIN; ALTER ROLE ssbroker_sender ADD MEMBER [{user}]; GRANT RECEIVE ON [qa_#] TO [{user}];
          GRANT REFERENCES ON CONTRACT::[DEFAULT] TO [{user}]; GRANT SEND ON SERVICE::[b_#] TO [{user}];"

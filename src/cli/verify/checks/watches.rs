@@ -174,3 +174,32 @@ pub(super) async fn filter(scratch: &Scratch) -> Outcome<String> {
     scratch.command("watch remove t_# --yes").await?;
     Ok("a row enters and leaves a condition on exact numbers, dates, times and GUIDs".to_owned())
 }
+
+pub(super) async fn switch_capture(scratch: &Scratch) -> Outcome<String> {
+    scratch.run("CREATE TABLE dbo.t_# (id int NOT NULL PRIMARY KEY, n int NOT NULL);").await?;
+    let events = Events::of_new_watch(scratch, "tracking").await?;
+    let mut copy = TableCopy { scratch, events, rows: BTreeMap::new() };
+    scratch.run("INSERT INTO dbo.t_# VALUES (1, 0), (2, 0);").await?;
+    scratch.command("watch add dbo.t_# --yes --capture trigger").await?;
+    copy.follow("UPDATE dbo.t_# SET n = 1 WHERE id = 2;").await?;
+    same("whether the watch is stale", &is_stale(scratch).await?, &false)?;
+    scratch.command("watch remove t_# --yes").await?;
+    Ok("a copy misses no change when its watch switches from change tracking to a trigger".to_owned())
+}
+
+pub(super) async fn nested(scratch: &Scratch) -> Outcome<String> {
+    if scratch
+        .run("SELECT CAST(value_in_use AS int) FROM sys.configurations WHERE name = N'nested triggers';")
+        .await?
+        == "0"
+    {
+        return Err(Problem::Absent("the server option `nested triggers` is off".to_owned()));
+    }
+    scratch.run("CREATE TABLE dbo.t_# (id int NOT NULL PRIMARY KEY); CREATE TABLE dbo.source_# (id int NOT NULL);").await?;
+    scratch.run("CREATE TRIGGER dbo.r_# ON dbo.source_# AFTER INSERT AS INSERT INTO dbo.t_# SELECT id FROM inserted;").await?;
+    let mut events = Events::of_new_watch(scratch, "trigger").await?;
+    scratch.run("INSERT INTO dbo.source_# VALUES (7);").await?;
+    same("the inserted row", &events.take(1).await?[0]["after"]["id"], &7)?;
+    scratch.command("watch remove t_# --yes").await?;
+    Ok("a change that the trigger of another table makes arrives".to_owned())
+}

@@ -1,0 +1,15 @@
+//! What no check tries. The verdicts say nothing about these features.
+
+/// The parentheses name the statement files that a full run never sends, and the procedures that it never calls.
+/// `tests/cli/verify/coverage.rs` compares them with a recording of a run.
+pub(super) const NOT_TRIED: [&str; 9] = [
+    "delivery between servers, with its endpoints, routes and certificates",
+    "reroute, bench, activator init, and the scripts of `setup print` other than `tables`",
+    "the activator's feed-mode handlers, HTTP delivery and active/standby pairs",
+    "failover, restores and restarts of the server",
+    "releasing jobs after a lost response (release_unanswered.sql)",
+    "ssbroker.send on a MARS connection, and an outbox on the application's own connection",
+    "propagating OpenTelemetry traces (validated_types.sql)",
+    "TestBroker, which always uses the emulator (lease_conversation.sql)",
+    "the console, the scaler and the .NET package",
+];
