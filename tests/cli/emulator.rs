@@ -16,7 +16,15 @@ impl Drop for Running {
 }
 
 pub(super) fn start(arguments: &[&str], password: Option<&str>) -> (Running, String, Option<String>) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    start_with(Command::new(env!("CARGO_BIN_EXE_ssbroker")), arguments, password)
+}
+
+/// Like `start`, for a command that has the program and its environment.
+pub(super) fn start_with(
+    mut command: Command,
+    arguments: &[&str],
+    password: Option<&str>,
+) -> (Running, String, Option<String>) {
     command.arg("emulator").args(["--listen", "127.0.0.1:0"]).args(arguments);
     command.stdout(Stdio::piped()).stderr(Stdio::piped()).env_remove("SSBROKER_EMULATOR_PASSWORD");
     if let Some(password) = password {

@@ -1,5 +1,8 @@
 //! `ssbroker verify` on the emulator: it passes, it can fail, and it leaves nothing behind.
 
+#[cfg(unix)]
+mod coverage;
+
 use serde_json::Value;
 use ssbroker::client::Broker;
 use ssbroker_emulator::{Fault, Trigger};
@@ -17,8 +20,12 @@ pub(crate) struct Verification {
 }
 
 fn command(server: &Embedded, arguments: &[&str]) -> Command {
+    command_at(&server.emulator.connection_string("master"), arguments)
+}
+
+fn command_at(connection: &str, arguments: &[&str]) -> Command {
     let mut command = without_server(&[&["verify"], arguments].concat());
-    command.env("SSBROKER_CONNECTION", server.emulator.connection_string("master"));
+    command.env("SSBROKER_CONNECTION", connection);
     command
 }
 
@@ -27,14 +34,31 @@ async fn master(server: &Embedded) -> Broker {
 }
 
 async fn scratch_databases(server: &Embedded) -> i32 {
-    master(server).await.batch(SCRATCH).await.unwrap().first_row().unwrap().get(0).unwrap()
+    scratch_databases_at(&server.emulator.connection_string("master")).await
+}
+
+async fn scratch_databases_at(connection: &str) -> i32 {
+    Broker::connect(connection)
+        .await
+        .unwrap()
+        .batch(SCRATCH)
+        .await
+        .unwrap()
+        .first_row()
+        .unwrap()
+        .get(0)
+        .unwrap()
 }
 
 impl Verification {
     pub(crate) async fn run(server: &Embedded, arguments: &[&str]) -> Self {
-        let ended = Ended::from(command(server, arguments).arg("--json").output().await.unwrap());
+        Self::run_at(&server.emulator.connection_string("master"), arguments).await
+    }
+
+    async fn run_at(connection: &str, arguments: &[&str]) -> Self {
+        let ended = Ended::from(command_at(connection, arguments).arg("--json").output().await.unwrap());
         let last = ended.out.lines().last().unwrap_or_else(|| panic!("{ended:?}"));
-        assert_eq!(scratch_databases(server).await, 0, "{ended:?}");
+        assert_eq!(scratch_databases_at(connection).await, 0, "{ended:?}");
         Self { report: serde_json::from_str(last).unwrap(), ended }
     }
 
@@ -61,10 +85,19 @@ impl Verification {
 #[cfg(unix)]
 #[tokio::test]
 #[ignore = "slow"]
-async fn no_check_fails_and_microsofts_parser_accepts_every_statement() {
-    let (server, folder) = (Embedded::start().await, tempfile::tempdir().unwrap());
+async fn a_full_run_passes_lists_what_it_never_tries_and_satisfies_microsofts_parser() {
+    const PASSWORD: &str = "Ch0sen-by-me";
+    // An emulator in this process would also record the other tests.
+    let recording = tempfile::tempdir().unwrap();
+    let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    program.env(coverage::RECORDING, recording.path());
+    let (_emulator, address, _) = super::emulator::start_with(program, &[], Some(PASSWORD));
+    let server = address.replace(':', ",");
+    let connection =
+        format!("Server=tcp:{server};User ID=sa;Password={PASSWORD};TrustServerCertificate=true");
+    let folder = tempfile::tempdir().unwrap();
     let [saved, transcript] = ["saved", "sql"].map(|name| folder.path().join(name).display().to_string());
-    let run = Verification::run(&server, &["--save", &saved, "--transcript", &transcript]).await;
+    let run = Verification::run_at(&connection, &["--save", &saved, "--transcript", &transcript]).await;
     run.assert_passed();
     assert_eq!(run.with_result("skipped"), SKIPPED, "{}", run.ended.err);
     let verdicts =
@@ -78,7 +111,7 @@ async fn no_check_fails_and_microsofts_parser_accepts_every_statement() {
 
     let saved = std::fs::read_to_string(saved).unwrap();
     assert!(saved.contains("# version\t") && saved.contains("# worker\tpassed\n"), "{saved}");
-    assert!(!saved.contains(server.emulator.password()) && !saved.contains("127.0.0.1"), "{saved}");
+    assert!(!saved.contains(PASSWORD) && !saved.contains("127.0.0.1"), "{saved}");
     let batch = |line: &str| {
         format!("{}\nGO\n", serde_json::from_str::<Value>(line).unwrap()["sql"].as_str().unwrap())
     };
@@ -90,12 +123,56 @@ async fn no_check_fails_and_microsofts_parser_accepts_every_statement() {
     let script: String = transcript.lines().filter(|line| !is_probe(line)).map(batch).collect();
     assert!(script.contains("MERGE") && script.contains("geography"));
     super::scripts::assert_sql_2016(&script);
+
+    let not_tried: Vec<&str> =
+        run.report["not_tried"].as_array().unwrap().iter().filter_map(Value::as_str).collect();
+    coverage::assert_rest_is_listed(recording.path(), &not_tried).await;
+}
+
+/// The published crate has no `tests`, so it needs copies.
+#[test]
+fn the_upgrade_starts_from_the_scripts_of_the_previous_release() {
+    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+    for name in ["tables.sql", "watch-orders.sql", "subscribe-search.sql"] {
+        let read = |folder: &str| std::fs::read(root.join(folder).join(name)).unwrap();
+        let released = read("tests/released/schedules_and_history/written/sql");
+        assert!(read("src/cli/verify/checks/version_4") == released, "{name} differs");
+    }
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_command_that_succeeds_and_does_nothing_fails_its_check() {
+    let run =
+        Verification::run(&Embedded::start().await, &["--only", "commands-", "--program", "true"]).await;
+    assert_eq!(
+        (run.with_result("passed").len(), run.with_result("failed").len()),
+        (0, 6),
+        "{}",
+        run.ended.err
+    );
+}
+
+/// A worker survives the loss of a savepoint, so only a direct probe shows it.
+#[tokio::test]
+async fn a_savepoint_that_is_lost_in_a_reset_makes_workers_unsafe() {
+    let server = Embedded::start().await;
+    let rollback = Trigger::statement().containing("ROLLBACK TRANSACTION before_handling");
+    let planned = server.emulator.faults().plan(rollback, Fault::error(6401));
+    let run = Verification::run(&server, &["--only", "session-reset"]).await;
+    assert_eq!(planned.struck(), 1, "{}", run.ended.err);
+    assert_eq!(run.verdict_on("Workers, requests and ending conversations"), "not safe to use");
 }
 
 /// The checks that are skipped because the emulator lacks the feature.
 #[cfg(unix)]
-const SKIPPED: [&str; 4] =
-    ["trigger-types-clr", "tracking-types-clr", "trigger-writer-rowcount", "trigger-writer-snapshot"];
+const SKIPPED: [&str; 5] = [
+    "trigger-types-clr",
+    "tracking-types-clr",
+    "trigger-writer-rowcount",
+    "commands-find-utf8",
+    "trigger-writer-snapshot",
+];
 
 #[tokio::test]
 #[ignore = "slow"]
@@ -148,7 +225,7 @@ async fn a_writer_notices_the_trigger_of_b631b5d9() {
     use std::os::unix::fs::PermissionsExt;
 
     let (server, folder) = (Embedded::start().await, tempfile::tempdir().unwrap());
-    let old = include_str!("../../src/cli/verify/checks/version_1/watch-orders.sql");
+    let old = include_str!("../../../src/cli/verify/checks/version_1/watch-orders.sql");
     let trigger = old.split("\nGO\n").find(|batch| batch.contains("CREATE OR ALTER TRIGGER")).unwrap();
     let (script, wrapper) = (folder.path().join("trigger.sql"), folder.path().join("wrapper"));
     std::fs::write(&script, trigger.replace("Orders", "t_1")).unwrap();
