@@ -12,7 +12,7 @@ use super::daemon::program;
 use super::endpoint::{Answer, Endpoint};
 use super::operation::cli;
 use super::process::{FINISH_ALL, Process};
-use super::site::{status, warning};
+use super::site::{status, until, warning};
 use crate::pump::stage::Stage;
 use crate::support::{DEADLINE, Embedded, InDatabase, poll, run_script};
 
@@ -141,13 +141,7 @@ impl Deployment {
             url = endpoint.url(),
             program = program().display(),
         );
-        let activators = [(); 2].map(|()| {
-            let mut activator = Process::configured(&connection, &rest);
-            let text = fs::read_to_string(activator.file("activator.toml")).unwrap();
-            activator.replace("activator.toml", &text.replace("//notify", "//mail/notifications"));
-            activator.start();
-            activator
-        });
+        let activators = [(); 2].map(|()| start_activator(&connection, &rest));
         for activator in &activators {
             activator.ready().await;
         }
@@ -216,6 +210,15 @@ impl Deployment {
             self.stage.has(0, &format!("{rows} WITH (NOLOCK)")).await;
         }
     }
+}
+
+/// Starts an activator whose first notification service is that of `mail`.
+fn start_activator(connection: &str, rest: &str) -> Process {
+    let mut activator = Process::configured(connection, rest);
+    let text = fs::read_to_string(activator.file("activator.toml")).unwrap();
+    activator.replace("activator.toml", &text.replace("//notify", "//mail/notifications"));
+    activator.start();
+    activator
 }
 
 /// Runs the script of `activator init`, and returns it.
@@ -302,5 +305,28 @@ async fn without_a_fault_no_warning_is_raised_through_backlogs_idle_time_and_a_d
         // The log has every warning, however brief.
         assert!(!activator.log().contains("to fix it"), "{}", activator.log());
         assert!(!activator.file("alerts").exists());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn objects_that_init_leaves_out_are_no_warning_and_no_damage() {
+    let endpoint = Endpoint::start(|_| Answer::status(204));
+    let url = endpoint.url();
+    let http = format!("kind = \"http\"\nhttp = {{ url = \"{url}\" }}");
+    let cases: [(&[&str], String); 4] = [
+        (&["--url", &url], http.clone()),
+        (&["--minimal", "--url", &url], http.clone()),
+        (&["--minimal", "--jobs", "--url", &url], http + "\njobs = true"),
+        (&["--minimal", "--kind", "launch", "--", "sh"], "command = \"sh\"".to_owned()),
+    ];
+    for (options, keys) in cases {
+        let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
+        let connection = stage.login("ea").await;
+        init(&stage, "mail", options).await;
+        let on = r#"{ database = "Shop", schema = "dbo", queue = "mail_queue" }"#;
+        let activator = start_activator(&connection, &format!("[[app]]\nname = \"mail\"\non = {on}\n{keys}"));
+        let warnings = until(activator.state(), "mail", |app| app.depth.map(|_| app.warnings.clone())).await;
+        assert_eq!(warnings, [], "{options:?}");
+        assert_eq!(stage.succeed(&["setup", "upgrade"]).await, "", "{options:?}");
     }
 }

@@ -51,6 +51,20 @@ async fn every_dropped_index_is_found_and_comes_back_as_the_scripts_define_it() 
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_disabled_index_is_rebuilt_by_its_fix_and_by_an_upgrade() {
+    let stage = Stage::start().await;
+    let disable = "ALTER INDEX ix_outgoing_hold ON ssbroker_internal.outgoing DISABLE;";
+    stage.sql(disable).await;
+    stage.sql(stage.finding("index-unusable").await.unwrap()["cure"].as_str().unwrap()).await;
+    assert_eq!(stage.finding("index-unusable").await, None);
+    stage.sql(disable).await;
+    stage.sql(&send("waiting", ", @key = N'k'")).await;
+    stage.succeed(&["setup", "upgrade", "--yes"]).await;
+    assert_eq!(stage.count("sys.indexes WHERE is_disabled = 1").await, 0);
+    assert_eq!(stage.receive("dbo.Inbox", 1).await, ["waiting"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_pump_without_its_role_is_named_and_repaired() {
     let stage = Stage::start().await;
     stage.sql(&send("waiting", ", @after_seconds = 30")).await;
