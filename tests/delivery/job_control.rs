@@ -58,7 +58,7 @@ fn exceeded_limits(control: Control, tally: &Tally, pauses: &[(Instant, Instant)
         }
         Control::Rate => {
             let most = starts.iter().map(|first| count((*first, *first + Duration::from_secs(2)))).max()?;
-            (!(2 * PER_SECOND..=2 * PER_SECOND + 2).contains(&most))
+            (!(2 * PER_SECOND..=2 * PER_SECOND + 3).contains(&most))
                 .then(|| format!("{most} starts in two seconds"))
         }
         Control::Pause => {

@@ -52,7 +52,8 @@ async fn a_paused_consumer_polls_beside_a_backlog_and_is_not_drained() {
 
 #[tokio::test(start_paused = true)]
 async fn three_replicas_reach_their_rate_and_do_not_exceed_it() {
-    for (rate, jobs, expected, peak) in [("50/s", 300, 5.9, 55), ("10/s", 41, 4.0, 11), ("30/m", 11, 20.0, 1)]
+    for (rate, jobs, expected, peak) in
+        [("50/s", 300, 5.88, 56), ("10/s", 41, 3.9, 12), ("30/m", 11, 20.0, 1)]
     {
         let (shop, calls) = (shop().await, Calls::default());
         shop.set(&format!("@rate = N'{rate}'")).await;
@@ -72,6 +73,20 @@ async fn three_replicas_reach_their_rate_and_do_not_exceed_it() {
             );
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_network_does_not_lower_a_rate() {
+    let shop = shop().await;
+    let calls = Calls::default();
+    shop.set("@rate = N'10/s'").await;
+    shop.send_jobs("job", 41).await;
+    let (broker, link) = shop.replica_behind_link().await;
+    link.delay(30..=30, 0);
+    let _worker = spawn(broker.worker(QUEUE, with_state(calls.clone(), note)).jobs(8));
+    calls.until(41).await;
+    let took = calls.all()[40].0 - calls.all()[0].0;
+    assert!(took.as_secs_f64() < 4.1, "{took:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -12,11 +12,11 @@ BEGIN
     IF @free < @wanted
         SET @wanted = CASE WHEN @free < 0 THEN 0 ELSE @free END;
 
-    -- The rate is a token bucket that holds the starts of a tenth of a second, and at least one. A full bucket adds to
-    -- the starts of the first second. A smaller one would overflow between two takes, which are at least 50 ms apart.
+    -- The rate is a token bucket that holds one start and those of a tenth of a second, so a take may come that late without
+    -- lowering the rate. A full bucket adds to the starts of the first second, which would be too much for a low rate.
     IF @paused IS NULL AND @per_second IS NOT NULL
     BEGIN
-        DECLARE @burst float = CASE WHEN @per_second > 10 THEN @per_second / 10 ELSE 1 END;
+        DECLARE @burst float = CASE WHEN @per_second >= 5 THEN 1 + @per_second / 10 ELSE 1 END;
         IF @clock > @refilled
             SET @tokens += @per_second * DATEDIFF_BIG(millisecond, @refilled, @clock) / 1000;
         IF @tokens IS NULL OR @tokens > @burst
