@@ -9,7 +9,7 @@ use ssbroker::{Broker, Delivery, HandlerResult, Message};
 use super::at_server::{AtServer, Ended};
 use super::jobs::{add_jobs, start_with_jobs};
 use super::teams::{PASSWORD, run_as, start_with_teams};
-use crate::support::until;
+use crate::support::{Backend, until};
 
 const CONSUMER: &str = "red_consumer";
 
@@ -142,7 +142,7 @@ async fn a_filter_spares_ordered_queues_and_messages_for_another_database() {
 #[tokio::test]
 async fn the_procedure_reaches_only_the_callers_queue() {
     let server = start_with_teams(&["red", "blue"]).await;
-    let red = Broker::connect(&server.connection_of(CONSUMER, PASSWORD)).await.unwrap();
+    let red = Broker::connect(&server.backend.connection_of(CONSUMER, PASSWORD)).await.unwrap();
     let list = "EXEC ssbroker.incoming_jobs N'dbo.blue'";
     assert!(red.batch(list).await.unwrap_err().to_string().contains("RECEIVE"));
     let rows = server.batch(list).await.into_rows();

@@ -6,7 +6,7 @@ use clap::CommandFactory;
 use serde_json::Value;
 
 use super::at_server::{AtServer, Ended, without_server};
-use crate::support::run_script;
+use crate::support::{Backend, run_script};
 
 pub(super) const PASSWORD: &str = "Just-enough-1";
 
@@ -65,8 +65,11 @@ const FOREIGN: &[&str] = &[
 
 pub(super) async fn start_with_teams(teams: &[&str]) -> AtServer {
     let tables = Ended::from(without_server(&["setup", "print", "tables"]).output().await.unwrap());
-    let server = AtServer::start(&tables.out).await;
+    let server = AtServer::on_any_server(&tables.out).await;
     for team in teams {
+        for role in ["consumer", "sender", "monitor"] {
+            server.batch(&server.backend.create_user(&format!("{team}_{role}"), PASSWORD)).await;
+        }
         run_script(&server.owner, &include_str!("teams.sql").replace("TEAM", team)).await;
     }
     server
@@ -78,7 +81,7 @@ pub(super) async fn run_as(server: &AtServer, login: &str, line: &str) -> Ended 
     if login == "sa" {
         return server.run(&words).await;
     }
-    server.sqlcmd_style(&words, login, PASSWORD).output().await.unwrap().into()
+    server.run_as(&words, login, PASSWORD).await
 }
 
 /// The lines of an answer in any order, without the ids and times that differ between two databases.

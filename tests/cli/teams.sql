@@ -1,14 +1,8 @@
--- A team with a paused queue of jobs, a login for each role, and a message in every place. TEAM stands for its name.
+-- A team with a paused queue of jobs, a member of each role, and a message in every place. TEAM stands for its name.
 CREATE QUEUE dbo.TEAM;
 CREATE QUEUE dbo.TEAM_web;
 CREATE SERVICE TEAM ON QUEUE dbo.TEAM ([DEFAULT]);
 CREATE SERVICE TEAM_web ON QUEUE dbo.TEAM_web;
-CREATE LOGIN TEAM_consumer WITH PASSWORD = N'Just-enough-1';
-CREATE LOGIN TEAM_sender WITH PASSWORD = N'Just-enough-1';
-CREATE LOGIN TEAM_monitor WITH PASSWORD = N'Just-enough-1';
-CREATE USER TEAM_consumer;
-CREATE USER TEAM_sender;
-CREATE USER TEAM_monitor;
 ALTER ROLE ssbroker_consumer ADD MEMBER TEAM_consumer;
 ALTER ROLE ssbroker_sender ADD MEMBER TEAM_sender;
 ALTER ROLE ssbroker_monitor ADD MEMBER TEAM_monitor;

@@ -3,7 +3,7 @@
 use ssbroker::{Delivery, HandlerError, HandlerResult, with_state};
 use tokio::time::sleep;
 
-use super::{Calls, DONE, HOUR, JOBS, QUEUE, Shop, seconds, shop, spawn, store, text};
+use super::{Calls, DONE, HOUR, JOBS, QUEUE, Shop, seconds, shop, shop_on_any_server, spawn, store, text};
 use crate::support::run_script;
 
 const ROLES: &str = include_str!("../../../sql/18-roles.sql");
@@ -86,7 +86,7 @@ async fn a_member_that_cannot_use_the_procedure_changes_its_rows_directly() {
 
 #[tokio::test(start_paused = true)]
 async fn the_procedure_changes_no_row_without_its_lease() {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     let calls = Calls::default();
     shop.create_roles().await;
     shop.send_jobs("job", 2).await;
@@ -102,7 +102,7 @@ async fn the_procedure_changes_no_row_without_its_lease() {
 }
 
 async fn shop_with_released_predicate() -> Shop {
-    let shop = shop().await;
+    let shop = shop_on_any_server().await;
     shop.run(RELEASED_PREDICATE).await;
     shop.run(
         "CREATE SECURITY POLICY ssbroker.work_items_by_queue
