@@ -61,7 +61,11 @@ fn microsofts_parser_accepts_every_printed_script() {
     ];
     let mut scripts = std::collections::BTreeSet::new();
     for topic in topics {
-        let printed = options.map(|more| print(&format!("{topic} {names} {more}")));
+        let printed = match topic {
+            // These scripts cover a whole database, and take no names.
+            "restored" => vec![print("restored"), print("restored --copy A")],
+            _ => Vec::from(options.map(|more| print(&format!("{topic} {names} {more}")))),
+        };
         assert!(printed.iter().any(|(is_success, _)| *is_success), "{topic}: {printed:?}");
         scripts.extend(printed.into_iter().filter(|(is_success, _)| *is_success).map(|(_, script)| script));
     }
