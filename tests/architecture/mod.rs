@@ -273,7 +273,18 @@ const ACTIVATOR_MODULES: &[(&str, &[&str])] = &[
     ("http_client", &["text"]),
     (
         "http",
-        &["config", "feed", "http_client", "inbox", "launch", "monitoring", "supervisor", "tasks", "text"],
+        &[
+            "config",
+            "connections",
+            "feed",
+            "http_client",
+            "inbox",
+            "launch",
+            "monitoring",
+            "supervisor",
+            "tasks",
+            "text",
+        ],
     ),
     ("alerts", &["config", "http_client", "platform", "process", "monitoring", "text"]),
     (

@@ -74,6 +74,7 @@ fn told(output: &Output) -> (i32, String) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_that_is_as_it_should_be_exits_0() {
     let place = Place::new().await;
+    place.run("CREATE SERVICE [//orders] ON QUEUE dbo.Orders ([DEFAULT]);").await;
     let (code, text) = place.check(ORDERS).await;
     assert!(code == 0 && text.contains("no problems were found on the servers"), "{code}\n{text}");
 }
@@ -227,6 +228,7 @@ async fn who_cannot_be_reached_or_logged_in_to_exits_3_and_an_unreadable_file_2(
 #[tokio::test(flavor = "multi_thread")]
 async fn c132_a_name_with_a_dead_address_is_reached_by_the_command_line() {
     let place = Place::new().await;
+    place.run("CREATE SERVICE [//orders] ON QUEUE dbo.Orders ([DEFAULT]);").await;
     let Some(twofold) = Twofold::beside(place.embedded.emulator.address()).await else { return };
     let there = place.embedded.emulator.connection_string("Sales");
     for connection in twofold.connection_strings(&there) {

@@ -40,9 +40,10 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
     ("schedule-failing", |it| it["schedules"] = json!([{"name": "report", "error": "no"}])),
     ("schedule-overdue", |it| it["schedules"] = json!([{"name": "report", "seconds": 60}])),
     ("schedule-skipped", |it| it["schedules"] = json!([{"name": "report", "skipped": 3}])),
-    ("index-unusable", |it| {
-        it["indexes"] = json!([{"table": "ssbroker.leases", "is_primary_key": true, "is_disabled": true}])
-    }),
+    (
+        "index-unusable",
+        |it| it["indexes"] = json!([{"table": "ssbroker.leases", "name": "pk_leases", "is_primary_key": true, "is_disabled": true}]),
+    ),
     ("objects-outdated", |it| it["installed"] = json!([{"name": "ssbroker.send", "version": 1}])),
     ("objects-foreign-control", |it| {
         it["controllers"] = json!([{"securable": "SCHEMA::[ssbroker]", "principal": "app"}]);
