@@ -50,7 +50,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.app }} has dead letters."
-          description: "`ssbroker dlq list` shows why they failed. Fix the cause and run `ssbroker dlq requeue`, or `ssbroker dlq purge`."
+          description: "`ssbroker dlq list --cause failed` shows why they failed. Fix the cause and run `ssbroker dlq requeue`, or `ssbroker dlq purge`."
 
       - alert: ConsumerPaused
         expr: ssbroker_activator_warning{id="consumer-paused"} > 0
@@ -74,7 +74,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Jobs of {{ $labels.app }} have been failing for more than an hour."
-          description: "`ssbroker retries` shows their last errors. By default they become dead letters after a day."
+          description: "`ssbroker jobs list` shows their last errors. By default they become dead letters after a day."
 
       - alert: JobsPostponed
         expr: ssbroker_activator_warning{id="jobs-postponed"} > 0
@@ -82,7 +82,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Jobs of {{ $labels.app }} have been tried 100 times without finishing."
-          description: "`ssbroker retries` shows why their handler postpones them."
+          description: "`ssbroker jobs list` shows why their handler postpones them."
 
       - alert: WatchStale
         expr: ssbroker_activator_warning{id="watch-stale"} > 0

@@ -268,7 +268,7 @@ impl AppBoard {
             id: "dead-letters",
             text: format!("queue {on} has {count} {letters} in ssbroker.dead_letters"),
             cure: format!(
-                "see why with `ssbroker dlq list` in database {}, then run `ssbroker dlq requeue` or \
+                "see why with `ssbroker dlq list --cause failed` in database {}, then run `ssbroker dlq requeue` or \
                  `ssbroker dlq purge`{after_purge}",
                 on.database
             ),
