@@ -55,21 +55,19 @@ fn applications(visit: &Visit, status: &Status) -> Markup {
     let row = |app: &AppStatus| {
         let ((health, text), [handled, failed]) = (state(app), rates(visit, status, app));
         html! {
-            th scope="row" { a href=(address(visit, app)) { (app.name) } }
+            th scope="row" { a href=(address(visit, app)) { (app.name) } span.preview { (app.kind) } }
             td { (badge(health, text)) }
-            td { (app.kind) }
             td { (queue_link(visit, app)) }
             td.number data-label="Running" { (app.running) " of " (app.max) }
             td.number data-label="Waiting" { (known(app.depth)) }
             td.number data-label="Handled/min" { (handled) }
             td.number data-label="Failed/min" { (failed) }
-            td.actions { (pause_or_resume(visit, app)) }
+            td.actions { (pause_of_queue(visit, app).unwrap_or_else(|| pause_or_resume(visit, app))) }
         }
     };
     let headings = [
         "Application",
         "State",
-        "Kind",
         "Queue",
         "#Running",
         "#Waiting",
@@ -129,6 +127,7 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
         div #application data-live {
             header.page {
                 h1 { (app.name) } (badge(health, text)) (pause_or_resume(&visit, app))
+                @if let Some(link) = pause_of_queue(&visit, app) { (link) }
                 p { "A handler of kind " code { (app.kind) } " for " (queue_link(&visit, app)) "." }
             }
             (tiles([
@@ -175,14 +174,13 @@ fn queue_link(visit: &Visit, app: &AppStatus) -> Markup {
 fn pause_or_resume(visit: &Visit, app: &AppStatus) -> Markup {
     let (label, path) =
         if app.paused { ("Resume", "/application/resume") } else { ("Pause here", "/application/pause") };
-    // Only the pause of a queue holds for all replicas.
-    let queue = visit.seen().queue_of_application(&app.queue);
-    let of_jobs =
-        queue.filter(|queue| app.jobs_running.is_some() && !queue.is_paused() && visit.can_change());
-    html! {
-        @if let Some(queue) = of_jobs {
-            a.button href=(visit.link("/retries/settings", &[("queue", &queue.row.queue)])) { "Pause everywhere…" }
-        }
-        (post_button(visit, path, &[("name", app.name.clone())], label, false))
-    }
+    post_button(visit, path, &[("name", app.name.clone())], label, false)
+}
+
+/// For a running application of jobs, the link to the pause of its queue, which holds for all replicas.
+fn pause_of_queue(visit: &Visit, app: &AppStatus) -> Option<Markup> {
+    let queue = visit.seen().queue_of_application(&app.queue)?;
+    let applies = app.jobs_running.is_some() && !app.paused && !queue.is_paused() && visit.can_change();
+    let settings = visit.link("/retries/settings", &[("queue", &queue.row.queue)]);
+    applies.then(|| html! { a.button href=(settings) { "Pause queue…" } })
 }
