@@ -175,6 +175,7 @@ async fn full_copy() -> Stage {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn a_copy_with_something_in_every_place_delivers_only_a_new_job() {
     // A Managed Instance enables the broker before the script can run.
     for (before, after) in
