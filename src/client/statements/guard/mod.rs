@@ -5,7 +5,7 @@ mod shared_dialogs;
 use super::template::{Template, template};
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, ErrorBody, QueueName, SqlValue};
-use shared_dialogs::check_shared;
+use shared_dialogs::{CHECK_ALL_SHARED, check_shared};
 
 /// Why a conversation is to be ended. Under every rule it stays open while messages would be deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,6 +124,7 @@ pub(crate) fn end_each_guarded(
 ) -> Statement<'static> {
     let (declare, check_shared) = check_shared(rule);
     let text = template!("sql/end_each_guarded.sql").fill(&[
+        ("check_all_shared", if check_shared.is_empty() { "" } else { CHECK_ALL_SHARED.text() }),
         ("declare_shared", declare),
         ("assumed_state", rule.assumed_state()),
         ("check_shared", &check_shared),

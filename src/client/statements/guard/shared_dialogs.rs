@@ -10,6 +10,12 @@ static DECLARE_INITIATOR: &Template = template!("sql/declare_initiator.sql", rea
 static READ_INITIATOR: &Template =
     template!("sql/read_initiator.sql", pool_mark = GroupMark::PoolDialog.sql_prefix());
 
+/// Saves the check of each dialog of a batch in the usual case.
+pub(super) static CHECK_ALL_SHARED: &Template = template!(
+    "sql/check_all_shared.sql",
+    initiators = template!("sql/unpooled_initiators.sql", pool_mark = GroupMark::PoolDialog.sql_prefix())
+);
+
 /// The declarations, and the statements that keep a shared dialog open. Both are empty under a rule
 /// that may end such a dialog.
 pub(super) fn check_shared(rule: &EndRule) -> (&'static str, String) {

@@ -7,7 +7,9 @@ SET NOCOUNT ON;
 DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
     @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
 $(declare_shared)
-DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint;
+DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @is_none_shared bit = 0;
+-- check_all_shared.sql, or nothing without check_shared.sql
+$(check_all_shared)
 
 -- An empty transmission queue, which is the usual case, saves a count for each conversation.
 IF IS_MEMBER(N'db_owner') = 1
@@ -23,7 +25,11 @@ BEGIN
         @sent = NULL,
         @pending = @all_pending,
         @found = NULL;
-    $(check_shared)
+    IF @is_none_shared = 0
+    BEGIN
+        SET @may_be_shared = 0;
+        $(check_shared)
+    END;
     $(check_waiting)
     IF @outcome = 'active'
     BEGIN
