@@ -21,6 +21,7 @@
 //! `shared.rs` holds the `state.rs` that all readers of one consumer share, and `health.rs` and `stats.rs` report it.
 //! `in_flight.rs` keeps two readers from trying one message. `absent_requesters.rs` decides when the replies of a
 //! disconnected requester may be taken over. `time_limit.rs` measures a handler's time.
+#![warn(clippy::match_bool, clippy::needless_for_each)]
 
 mod absent_requesters;
 mod batch_run;

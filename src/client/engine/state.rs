@@ -44,6 +44,13 @@ pub(super) struct State {
     pub(super) has_new_rows: bool,
 }
 
+/// What a long worker may do next.
+pub(super) enum NextItem {
+    Take(ItemOrder),
+    /// It is paused until its next probe.
+    NotBefore(Instant),
+}
+
 impl State {
     /// Whether readers may only probe.
     pub(super) fn is_paused(&self) -> bool {
@@ -111,15 +118,15 @@ impl State {
         !is_gone
     }
 
-    /// Returns which work item a long worker may take now, or `Err` with the time of the next check.
-    pub(super) fn admit_work_item(&mut self, now: Instant) -> Result<ItemOrder, Instant> {
-        let Some(probes) = self.outage.next_probes() else { return Ok(ItemOrder::Oldest) };
+    /// Returns which work item a long worker may take now.
+    pub(super) fn admit_work_item(&mut self, now: Instant) -> NextItem {
+        let Some(probes) = self.outage.next_probes() else { return NextItem::Take(ItemOrder::Oldest) };
         // The rarer probe goes first, because the caller cannot say that no untried item is left.
         match probes.into_iter().rev().find(|(probe, _)| self.outage.admit(*probe, now) == Admission::AsProbe)
         {
-            Some((Probe::Failed, _)) => Ok(ItemOrder::LongestDue),
-            Some((Probe::Untried { is_newest }, _)) => Ok(ItemOrder::Untried { is_newest }),
-            None => Err(probes[0].1.min(probes[1].1)),
+            Some((Probe::Failed, _)) => NextItem::Take(ItemOrder::LongestDue),
+            Some((Probe::Untried { is_newest }, _)) => NextItem::Take(ItemOrder::Untried { is_newest }),
+            None => NextItem::NotBefore(probes[0].1.min(probes[1].1)),
         }
     }
 }

@@ -95,7 +95,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         let verdict = engine.settings.retries.decide(facts, random_fraction());
         state.failed.record(
             message.key(),
-            (&facts, &verdict),
+            &facts,
+            &verdict,
             &attempt.reason,
             is_from_queue(self.selection),
             now,

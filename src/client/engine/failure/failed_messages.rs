@@ -84,7 +84,8 @@ impl FailedMessages {
     pub(crate) fn record(
         &mut self,
         key: MessageKey,
-        (facts, verdict): (&Facts, &Verdict),
+        facts: &Facts,
+        verdict: &Verdict,
         reason: &str,
         is_in_queue: bool,
         now: Instant,

@@ -10,6 +10,7 @@ use tracing::Instrument as _;
 use uuid::Uuid;
 
 use super::super::shared::Engine;
+use super::super::state::NextItem;
 use super::super::stats::count;
 use super::answer::{read_answer, read_schema};
 use super::board::{Answer, Purpose, Request, Terms, Wanted};
@@ -96,8 +97,8 @@ impl Exchanges {
                 count = 1;
             }
             match state.admit_work_item(now) {
-                Ok(admitted) => order = admitted,
-                Err(until) => {
+                NextItem::Take(admitted) => order = admitted,
+                NextItem::NotBefore(until) => {
                     count = 0;
                     next_check = until;
                 }

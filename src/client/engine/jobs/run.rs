@@ -318,7 +318,7 @@ impl<C: Consumer> Attempt<'_, C> {
         let is_postponement = retries::is_postponement(failure);
         // The row has no count for this attempt, so only this process can include it in `attempt()`.
         if !(verdict.is_counted || (is_postponement && row.postponements.is_some())) {
-            state.failed.record(key, (&facts, &verdict), reason, false, now);
+            state.failed.record(key, &facts, &verdict, reason, false, now);
         }
         if is_postponement {
             tracing::debug!(queue, job = row.key.0, conversation = %key.0, sequence = key.1, reason, "a job was postponed");

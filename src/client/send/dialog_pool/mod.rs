@@ -20,6 +20,7 @@
 //! conversation, its EndDialog arrives on our reply queue, and the reader of that queue ends our side and notifies the
 //! pool with [`DialogPool::on_end_dialog`]. Ending first ourselves would lose delivery errors and keep the target's
 //! endpoint until the end of its lifetime (specification section 3.6).
+#![warn(clippy::match_bool, clippy::needless_for_each)]
 
 mod closing;
 mod destination;
