@@ -84,6 +84,40 @@ async fn a_batch_of_many_conversations_ends_only_those_that_nobody_shares() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn one_shared_dialog_is_found_wherever_it_stands_in_a_batch() {
+    // The owner's batches look up all their dialogs at once. They have 1, 8 and then up to 64 conversations.
+    for (tables, uses_pump) in [(&TABLES[..0], false), (&TABLES[..], false), (&TABLES[..], true)] {
+        for shared in [1, 9, 25, 49] {
+            let shop = Shop::start(tables).await;
+            for position in 0..50 {
+                if position != shared {
+                    shop.admin
+                        .dialog("web", "orders")
+                        .begin()
+                        .await
+                        .unwrap()
+                        .send("DEFAULT", "own")
+                        .await
+                        .unwrap();
+                } else if uses_pump {
+                    shop.run("EXEC ssbroker.send N'web', N'orders', N'shared', @key = N'1'").await;
+                    until_number(&shop.admin, "SELECT COUNT(*) FROM Orders", |queued| queued > shared).await;
+                } else {
+                    shop.admin.sender("web", "orders").send("DEFAULT", "shared").await.unwrap();
+                }
+            }
+            let only_ends = |delivery: Delivery| async move { delivery.end().await };
+            drain(shop.admin.worker("dbo.Orders", only_ends)).await.unwrap();
+            assert_eq!(
+                shop.count(&format!("{FINISHED} AND is_initiator = 1")).await,
+                49,
+                "{shared}, {uses_pump}"
+            );
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn end_with_error_dead_letters_only_its_own_message() {
     for has_role in [false, true] {
         let shop = Shop::start(&TABLES).await;
