@@ -89,7 +89,7 @@ impl Session {
         Ok(())
     }
 
-    async fn change_isolation(&mut self, level: IsolationLevel) -> Result<()> {
+    pub(super) async fn change_isolation(&mut self, level: IsolationLevel) -> Result<()> {
         let timeout = self.start()?;
         self.hand_back().await?;
         let request = driver_requests::batch(&mut self.driver, level.statement(), &self.arrival);

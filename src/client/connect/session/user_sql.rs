@@ -133,7 +133,8 @@ impl Session {
                  `Broker::begin`",
             ));
         }
-        self.use_isolation(level).await?;
+        // The session may seem to have that level, but whether a reset keeps it is not measured.
+        Box::pin(self.change_isolation(level)).await?;
         self.user_isolation = level;
         Ok(())
     }
