@@ -224,7 +224,7 @@ impl FeedTotals {
             ),
             cure: format!(
                 "see the log; to keep and requeue such messages, create the dead-letter table with {CREATE_TABLES} \
-                 or sql/05-dead-letters.sql, and grant the activator's login access to the schema ssbroker"
+                 or sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer"
             ),
         })
     }

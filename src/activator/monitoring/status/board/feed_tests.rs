@@ -55,6 +55,13 @@ fn pages_without_a_login_quote_no_handler() {
 }
 
 #[test]
+fn unreadable_dead_letters_suggest_the_role() {
+    let board = board();
+    start(&board, 1).dead_lettered(1, "no customer");
+    assert!(board.status().apps[0].warnings[0].cure.ends_with("the role ssbroker_consumer"));
+}
+
+#[test]
 fn a_handler_that_is_stopped_for_a_cancelled_job_has_not_failed() {
     let board = board();
     start(&board, 1).lose_job();
