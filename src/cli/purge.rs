@@ -8,7 +8,7 @@ use super::{progress, terminal};
 use crate::activator::config::parse_duration;
 use crate::admin::jobs::JOB_BATCH;
 use crate::admin::{Place, Selector};
-use crate::client::Broker;
+use crate::client::{Broker, QueueName};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Purge {
@@ -48,6 +48,14 @@ impl Purge {
         what: &'static str,
     ) -> Result<ExitStatus, CliError> {
         let ids = broker.admin().selected_ids(place, selector).await?;
+        // A misspelt queue must not pass for an erasure. Routine cleaning by age may outlive its queue.
+        if ids.is_empty()
+            && self.older_than.is_none()
+            && let Some(queue) = &selector.queue
+            && broker.admin().queue_access(&QueueName::new(queue)?).await?.is_missing()
+        {
+            return Err(CliError::not_well(format!("no {what} are selected; check the name in --queue")));
+        }
         if self.yes {
             remove(broker, place, selector, &ids, what).await?;
         } else {

@@ -37,7 +37,7 @@ pub(super) struct SelectorArguments {
 impl SelectorArguments {
     /// The selector, with its queue spelled as the tables have it. The queue may have been dropped.
     pub(super) async fn resolve(&self, broker: &Broker) -> Result<Selector, CliError> {
-        let queue = self.access(broker).await?;
+        let queue = check_access(broker, self.queue.as_ref()).await?;
         if let Some(missing) = queue.as_ref().filter(|queue| queue.is_missing()) {
             terminal::remark(lacks_receive(missing));
         }
@@ -46,7 +46,7 @@ impl SelectorArguments {
 
     /// Like `resolve`, but a queue that does not exist is an error unless it has left jobs or settings behind.
     pub(super) async fn resolve_for_jobs(&self, broker: &Broker) -> Result<Selector, CliError> {
-        let queue = self.access(broker).await?;
+        let queue = check_access(broker, self.queue.as_ref()).await?;
         if let Some(missing) = queue.as_ref().filter(|queue| queue.is_missing()) {
             let known = broker.admin().job_queues().await?;
             if !known.iter().any(|it| it.queue.eq_ignore_ascii_case(&missing.name)) {
@@ -55,13 +55,16 @@ impl SelectorArguments {
         }
         Ok(Selector { queue: queue.map(|queue| queue.name), ..self.texts.selector() })
     }
+}
 
-    /// Fails if row-level security would make the queue look empty.
-    async fn access(&self, broker: &Broker) -> Result<Option<QueueAccess>, CliError> {
-        let Some(queue) = &self.queue else { return Ok(None) };
-        let access = broker.admin().queue_access(queue).await?;
-        if access.hides_jobs { Err(lacks_receive(&access)) } else { Ok(Some(access)) }
-    }
+/// Fails if row-level security would make the queue look empty.
+pub(super) async fn check_access(
+    broker: &Broker,
+    queue: Option<&QueueName>,
+) -> Result<Option<QueueAccess>, CliError> {
+    let Some(queue) = queue else { return Ok(None) };
+    let access = broker.admin().queue_access(queue).await?;
+    if access.hides_jobs { Err(lacks_receive(&access)) } else { Ok(Some(access)) }
 }
 
 /// The ids of a command line, which restrict nothing if there are none.

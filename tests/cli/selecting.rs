@@ -199,3 +199,29 @@ async fn a_purge_lists_until_it_is_confirmed_and_deletes_only_its_selection() {
     assert!(expect(&server, "sa", "dlq purge 2 3 --yes", 1).await.err.contains("1 requeued letter"));
     assert_eq!(column(&server, "dlq list", "id").await, json!([2, 4]));
 }
+
+#[tokio::test]
+async fn a_purge_fails_for_a_misspelt_queue_but_reaches_a_dropped_one() {
+    let server = start_with_teams(&["red"]).await;
+    for (group, table) in [("dlq", "dead_letters"), ("jobs", "finished_jobs")] {
+        let purge = format!("{group} purge --queue dbo.gone --containing secret --yes");
+        expect(&server, "sa", &purge, 1).await;
+        expect(&server, "sa", &format!("{group} purge --queue dbo.gone --older-than 1d --yes"), 0).await;
+        server.batch(&format!("UPDATE ssbroker.{table} SET queue_name = N'[dbo].[gone]'")).await;
+        let ended = expect(&server, "sa", &purge, 0).await;
+        assert!(ended.err.lines().last().unwrap().starts_with("1 "), "{ended:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_message_that_is_left_out_does_not_seem_to_be_gone() {
+    let server = start_with_teams(&["red"]).await;
+    for (line, code, text) in [
+        ("jobs list lib-1", 2, "is a delayed message"),
+        ("dlq requeue 1 --containing other", 1, "does not match"),
+        ("dlq purge --all --yes", 0, "skipping 1 requeued letter"),
+    ] {
+        let ended = expect(&server, CONSUMER, line, code).await;
+        assert!(ended.err.contains(text), "{ended:?}");
+    }
+}

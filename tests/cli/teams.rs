@@ -47,6 +47,7 @@ const COMMANDS: &[(&str, &str)] = &[
 /// These name the other team's messages, and must fail for every role.
 const FOREIGN: &[&str] = &[
     "jobs list --queue dbo.blue",
+    "retries --queue dbo.blue",
     "jobs show 2",
     "jobs show requeued-4",
     "jobs run 2 retries-2",

@@ -53,10 +53,21 @@ fn parse_state(word: &str) -> Result<JobState, &'static str> {
     JobState::from_word(word).ok_or("use running, due, waiting or finished")
 }
 
+/// A delayed message is in none of the tables that these commands read, so it would seem to be gone.
+fn reject_delayed(id: &JobId) -> Result<(), CliError> {
+    if id.is_delayed() {
+        return Err(CliError::usage(format!(
+            "{id} is a delayed message, which `ssbroker find --json` shows"
+        )));
+    }
+    Ok(())
+}
+
 pub(super) async fn list(
     arguments: &ListArguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
+    arguments.ids.iter().try_for_each(reject_delayed)?;
     let is_history = arguments.state == Some(JobState::Finished);
     if is_history && arguments.filter.texts.error.is_some() {
         return Err(CliError::usage(
@@ -110,11 +121,7 @@ pub(super) async fn show(
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     let id = &arguments.id;
-    if id.is_delayed() {
-        return Err(CliError::usage(format!(
-            "{id} is a delayed message, which `ssbroker find --json` shows"
-        )));
-    }
+    reject_delayed(id)?;
     let broker = arguments.server.connect(environment).await?;
     let job = match id.place {
         Place::Retries => broker.admin().job(JobTable::Retries, id.number).await?,

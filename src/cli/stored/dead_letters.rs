@@ -246,6 +246,9 @@ async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Res
     let selected = broker.admin().selected_ids(&Place::DeadLetters, &selector).await?;
     if selector.ids.is_some() {
         for id in &arguments.ids {
+            if !selected.contains(id) && selects_any(&broker, &Selector::of_id(*id)).await? {
+                return Err(CliError::not_well(format!("dead letter {id} does not match the other options")));
+            }
             if !selected.contains(id) || !requeue_one(&broker, *id, from).await? {
                 return Err(missing(*id));
             }
@@ -274,7 +277,8 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
     let broker = arguments.server.connect(environment).await?;
     let queue = arguments.filter.common.queue.as_ref();
     let mut selector = arguments.purge.narrow(arguments.filter.resolve(&broker).await?);
-    let is_by_age = Selector { queue: None, older_than: None, ..selector.clone() } == Selector::default();
+    let is_by_age = selector.older_than.is_some()
+        && Selector { queue: None, older_than: None, ..selector.clone() } == Selector::default();
     if !is_by_age && selector.cause.is_none_or(|cause| cause == DeadLetterCause::Requeued) {
         let requeued = Selector { cause: Some(DeadLetterCause::Requeued), ..selector.clone() };
         if let count @ 1.. = broker.admin().selected_ids(&Place::DeadLetters, &requeued).await?.len() {
