@@ -100,15 +100,23 @@ pub(crate) fn is_in_database(options: &BrokerOptions, database: &str) -> bool {
     options.database().is_some_and(|own| own.to_lowercase() == database.to_lowercase())
 }
 
-/// The connections through which to look for a queue of `database`. If a server has any to that database, its others
-/// are left out, because they may be those of other tenants.
-pub(crate) fn nearest(mut connections: Vec<ConnectionString>, database: &str) -> Vec<ConnectionString> {
+/// The connections of each server, in the order in which to try them for a queue of `database`. Those to that database
+/// come first, because the others may be those of other tenants.
+pub(crate) fn by_server(
+    mut connections: Vec<ConnectionString>,
+    database: &str,
+) -> Vec<Vec<ConnectionString>> {
     let parse = |it: &ConnectionString| BrokerOptions::from_connection_string(it.expose()).ok();
-    let direct: Vec<_> =
-        connections.iter().filter_map(parse).filter(|it| is_in_database(it, database)).collect();
-    let is_detour = |it: BrokerOptions| {
-        !is_in_database(&it, database) && direct.iter().any(|direct| is_same_server(direct, &it))
-    };
-    connections.retain(|it| !parse(it).is_some_and(is_detour));
-    connections
+    connections.sort_by_cached_key(|it| !parse(it).is_some_and(|options| is_in_database(&options, database)));
+    let mut servers: Vec<Vec<ConnectionString>> = Vec::new();
+    for connection in connections {
+        let known = servers.iter().position(|server| {
+            parse(&server[0]).zip(parse(&connection)).is_some_and(|(one, other)| is_same_server(&one, &other))
+        });
+        match known {
+            Some(at) => servers[at].push(connection),
+            None => servers.push(vec![connection]),
+        }
+    }
+    servers
 }

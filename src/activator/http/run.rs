@@ -20,7 +20,7 @@ use crate::activator::tasks::guarded;
 use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
 use crate::client::engine::Engine;
-use crate::client::{self, Error, QueueName, as_in_catalog, random_fraction};
+use crate::client::{self, Error, ErrorKind, QueueName, as_in_catalog, random_fraction};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -63,6 +63,8 @@ enum Lookup {
     Duplicate,
     /// The server does not have the application's queue, or is excluded, for this reason.
     Elsewhere(String),
+    /// The login may not receive from the queue, or cannot see it.
+    Denied,
 }
 
 impl Run {
@@ -88,15 +90,15 @@ impl Run {
     pub(super) async fn deliver(self: Arc<Self>, connections: Vec<ConnectionString>) {
         let Signals { stop, ended, .. } = &self.signals;
         let _ended = ended.drop_guard_ref();
-        let connections = crate::activator::connections::nearest(connections, &self.app.on.database);
+        let connections = crate::activator::connections::by_server(connections, &self.app.on.database);
         let (app, board) = (&self.app.name, &self.resources.board);
         let (mut servers, mut followed, is_only) = (JoinSet::new(), Vec::new(), connections.len() == 1);
-        for connection in connections.into_iter().filter(|_| !stop.is_cancelled()) {
+        for of_server in connections.into_iter().filter(|_| !stop.is_cancelled()) {
             let (id, progress) = (LaunchId::random(), Arc::new(FeedProgress::default()));
             board.follow(app, id, Arc::clone(&progress));
             progress.set_gone(None);
             followed.push(id);
-            servers.spawn(Arc::clone(&self).serve(connection, progress, is_only));
+            servers.spawn(Arc::clone(&self).serve(of_server, progress, is_only));
         }
         tokio::select! {
             () = async { while servers.join_next().await.is_some() {} } => {}
@@ -153,22 +155,27 @@ impl Run {
         self.resources.events.report(Event::Paused { app }, Receipt::none()).await;
     }
 
-    /// Reads the queue on the server of this connection. `is_only` says that there is no other server.
+    /// Reads the queue on the server of these connections. `is_only` says that there is no other server.
     async fn serve(
         self: Arc<Self>,
-        connection: ConnectionString,
+        connections: Vec<ConnectionString>,
         progress: Arc<FeedProgress>,
         is_only: bool,
     ) {
         let mut failures = 0;
         let source = loop {
-            match self.signals.stop.run_until_cancelled(self.look_up(&connection)).await {
+            match self.signals.stop.run_until_cancelled(self.choose(&connections, is_only)).await {
                 None | Some(Ok(Lookup::Duplicate)) => return progress.set_unreadable(None),
                 Some(Ok(Lookup::Found(engine, pool))) => {
                     break Source { engine, progress, pool, busy: watch::Sender::new(0) };
                 }
                 Some(Ok(Lookup::Elsewhere(reason))) if is_only => {
                     self.cannot_receive(&progress, reason, failures)
+                }
+                Some(Ok(Lookup::Denied)) => {
+                    let reason =
+                        format!("the queue {} is missing, or no login has RECEIVE on it", self.app.on);
+                    self.cannot_receive(&progress, reason, failures);
                 }
                 // The listener reports a server that cannot be reached, which may not even have this queue.
                 Some(Err(error)) if is_only || !error.is_unreachable() => {
@@ -193,7 +200,27 @@ impl Run {
         while readers.join_next().await.is_some() {}
     }
 
-    async fn look_up(&self, connection: &ConnectionString) -> client::Result<Lookup> {
+    /// Tries the connections of one server until one may receive. Otherwise returns the first obstacle.
+    async fn choose(&self, connections: &[ConnectionString], is_only: bool) -> client::Result<Lookup> {
+        let has_choice = !is_only || connections.len() > 1;
+        let mut obstacle = None;
+        for connection in connections {
+            let lookup = self.look_up(connection, has_choice).await;
+            let is_final = match &lookup {
+                Ok(lookup) => matches!(lookup, Lookup::Found(..) | Lookup::Duplicate),
+                // The other connections have the same address.
+                Err(error) => error.kind() == ErrorKind::Connect && error.server().is_none(),
+            };
+            if is_final {
+                return lookup;
+            }
+            obstacle = obstacle.or(Some(lookup));
+        }
+        obstacle.unwrap_or(Ok(Lookup::Denied))
+    }
+
+    /// Without a choice of logins the permission is not checked, because the reader's own error says more.
+    async fn look_up(&self, connection: &ConnectionString, has_choice: bool) -> client::Result<Lookup> {
         let (on, server) = (&self.app.on, self.resources.pools.get(connection, None));
         let Some(database) = server.broker().await?.inspect_database(Some(&on.database)).await? else {
             return Ok(Lookup::Elsewhere(format!("the server has no database {}", on.database)));
@@ -205,10 +232,22 @@ impl Run {
                 database.server_name
             )));
         }
+        let source = (name, database.broker_id);
+        if self.sources.lock().unwrap_or_else(PoisonError::into_inner).contains(&source) {
+            return Ok(Lookup::Duplicate);
+        }
+        // Another tenant's login would leave a failed login in the server's log at each try.
+        if has_choice && !database.is_accessible && database.state == "ONLINE" {
+            return Ok(Lookup::Denied);
+        }
         let pool = self.resources.pools.get(connection, Some(&database.database));
         let queue = QueueName::in_schema(&*on.schema, &*on.queue)?;
-        let queue = as_in_catalog(pool.broker().await?.sessions(), queue).await?;
-        if !self.sources.lock().unwrap_or_else(PoisonError::into_inner).insert((name, database.broker_id)) {
+        let broker = pool.broker().await?;
+        let queue = as_in_catalog(broker.sessions(), queue).await?;
+        if has_choice && broker.admin().has_permission(&queue.quoted(), "RECEIVE").await? != Some(true) {
+            return Ok(Lookup::Denied);
+        }
+        if !self.sources.lock().unwrap_or_else(PoisonError::into_inner).insert(source) {
             return Ok(Lookup::Duplicate);
         }
         let mut settings = engine_settings(&self.settings, self.app.max, queue);

@@ -6,10 +6,10 @@ use ssbroker::activator::status::PairRole;
 use ssbroker::client::Table;
 use tokio_util::sync::CancellationToken;
 
-use super::stage::{APP, Stage};
+use super::stage::{APP, Stage, application};
 use crate::activator::daemon::{Daemon, parse};
 use crate::activator::endpoint::{Answer, Endpoint};
-use crate::activator::site::{cured, order, status, until, warning};
+use crate::activator::site::{config_text, cured, login, order, status, until, warning};
 
 /// An endpoint that answers only once the token is cancelled.
 fn slow_endpoint() -> (Endpoint, CancellationToken) {
@@ -136,4 +136,20 @@ async fn the_queue_is_read_on_every_server_that_has_it_unless_strict_server_excl
     texts.sort();
     assert_eq!(texts, ["far", "near"]);
     daemon.stop().await;
+}
+
+#[tokio::test]
+async fn of_several_logins_on_a_server_one_that_may_receive_delivers() {
+    for database in ["Sales", "master"] {
+        let stage = Stage::new().await;
+        let endpoint = Endpoint::start(|_| Answer::status(200));
+        let restricted = login(&stage.site).await;
+        let owner = stage.site.embedded.emulator.connection_string(database);
+        let second = format!("[[notification]]\nname = \"//second\"\nconnection = {owner:?}");
+        let text = config_text(&stage.state(), &restricted, &application(&endpoint.url(), &second));
+        stage.send(&["one"]).await;
+        let daemon = Daemon::start(parse(&text));
+        endpoint.requests(1).await;
+        daemon.stop().await;
+    }
 }
