@@ -46,6 +46,12 @@ impl Admin<'_> {
         Ok(row.get::<Option<i32>>("id")?.map(|_| is_granted))
     }
 
+    /// Whether another activator may listen in the connection's database. The server does not show on which queue a
+    /// session waits, so any other receiver with this program's name counts.
+    pub(crate) async fn may_have_other_listener(self) -> Result<bool> {
+        is_set(&self.only_row(&Statement::look(texts::SEVERAL_RECEIVERS)).await?, "are_several")
+    }
+
     /// The connection's database, and the login's user in it.
     pub(crate) async fn database_user(self) -> Result<(String, String)> {
         let row = self.only_row(&Statement::look(texts::DATABASE_USER)).await?;

@@ -146,6 +146,28 @@ async fn a_notification_that_never_came_is_made_good_and_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_notification_that_another_activator_may_have_got_is_not_called_lost() {
+    let site = Site::new(&["Orders"]).await;
+    let states = [TempDir::new().unwrap(), TempDir::new().unwrap()];
+    let app = shell("Orders", "exec sleep 300", "");
+    let daemons = states.each_ref().map(|state| site.daemon(state.path(), &app));
+    let listeners =
+        "SELECT COUNT(*) AS n FROM sys.dm_exec_requests WHERE wait_type = N'BROKER_RECEIVE_WAITFOR';";
+    super::shared_queue::until(&site, listeners, 2).await;
+    // To each activator, this looks like a slow handler of the other.
+    site.embedded.emulator.faults().drop_event_notifications(1);
+    site.send("Orders", 1).await;
+    for (daemon, state) in daemons.iter().zip(&states) {
+        daemon.launched(1).await;
+        let warnings = until(state.path(), "Orders", |app| {
+            (app.monitor_state.as_deref() == Some("NOTIFIED")).then(|| app.warnings.clone())
+        })
+        .await;
+        assert!(warnings.iter().all(|warning| warning.id != "notification-lost"), "{warnings:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_dropped_event_notification_is_named_and_its_queue_is_read_all_the_same() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
     let _daemon = site.daemon(state.path(), &reader("Orders", ""));

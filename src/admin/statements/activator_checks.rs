@@ -51,3 +51,9 @@ pub(crate) fn ownership(queue: &QueueName) -> Statement<'static> {
     ))
     .bind("@queue", "nvarchar(300)", Argument::Value(queue.quoted().into()))
 }
+
+/// Whether several sessions of this program wait for a message in this database. It needs VIEW SERVER STATE. Returns
+/// one row: `are_several`.
+pub(crate) const SEVERAL_RECEIVERS: &str = "SELECT CASE WHEN COUNT(*) > 1 THEN 1 ELSE 0 END AS are_several FROM \
+     sys.dm_exec_requests AS r WITH (NOLOCK) JOIN sys.dm_exec_sessions AS s WITH (NOLOCK) ON s.session_id = r.session_id \
+     WHERE r.wait_type = N'BROKER_RECEIVE_WAITFOR' AND r.database_id = DB_ID() AND s.program_name = APP_NAME();";

@@ -42,6 +42,7 @@ fn activator_texts() -> Vec<String> {
         activator_checks::object_permission("ssbroker.runs", "INSERT").text().to_owned(),
         activator_checks::ownership(&queue).text().to_owned(),
         activator_checks::DATABASE_USER.to_owned(),
+        activator_checks::SEVERAL_RECEIVERS.to_owned(),
         queues::depths("other ] database", false).text().to_owned(),
         queues::depths("other ] database", true).text().to_owned(),
         stored_messages::summary("other ] database").text().to_owned(),

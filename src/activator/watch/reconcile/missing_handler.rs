@@ -114,6 +114,11 @@ impl MissingHandler {
         self.futile = 0;
     }
 
+    /// Records that another activator may have got the notification, and its handler may still be starting.
+    pub(super) fn saw_other_listener(&mut self) {
+        self.lost = false;
+    }
+
     /// Whether messages were found for which no notification came.
     pub(super) fn is_lost(&self) -> bool {
         self.lost

@@ -44,7 +44,7 @@ use crate::activator::text::errors;
 use crate::activator::watch::reenabling::Reenabling;
 use crate::activator::watch::roster::Roster;
 use crate::admin::queue_snapshot::SessionsOfPoll;
-use crate::client::{self, Broker, Error, ErrorKind, QueueLocation, ServiceName};
+use crate::client::{self, Broker, Error, ErrorKind, MonitorState, QueueLocation, ServiceName};
 use depths::DepthPoll;
 use missing_handler::NextStep;
 use std::sync::Arc;
@@ -323,6 +323,13 @@ impl Reconciler {
             NextStep::LookAgain(at) => Ok(at),
             NextStep::Launch => {
                 let Some(target) = queue.target.clone() else { return Ok(far) };
+                // An error leaves the question open, and must not prevent the launch.
+                if queue.missing_handler.is_lost()
+                    && look.monitor == Some(Some(MonitorState::Notified))
+                    && broker.admin().may_have_other_listener().await.unwrap_or(true)
+                {
+                    queue.missing_handler.saw_other_listener();
+                }
                 let event = Event::Reconcile { listener: self.parts.index, target };
                 // Sending fails only if the event loop has ended. No receipt is needed, because the next poll shows the
                 // result.
