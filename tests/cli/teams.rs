@@ -156,3 +156,12 @@ fn no_command_is_left_out() {
         }
     }
 }
+
+#[tokio::test]
+async fn doctor_says_that_it_has_not_checked_jobs_whose_table_is_hidden() {
+    let server = start_with_teams(&["red"]).await;
+    for (login, is_hidden) in [("red_sender", true), ("red_monitor", false)] {
+        let ended = run_as(&server, login, "doctor").await;
+        assert_eq!(ended.out.contains("jobs: membership in ssbroker_monitor"), is_hidden, "{ended:?}");
+    }
+}

@@ -168,11 +168,18 @@ impl<'a> Taking<'a> {
         self.united("blockers", selects.collect()).await
     }
 
-    /// Counts the jobs, if the part `kept` shows that they or their settings have rows.
+    /// Counts the jobs, if the part `kept` shows that they or their settings have rows. A hidden table counts as unread.
     async fn jobs(&mut self, seen: &Snapshot) -> Result<()> {
         if seen.kept.iter().any(|it| ["work_items", "job_queues"].contains(&it.name.as_str()) && it.rows > 0)
         {
             self.several(&[("jobs", &jobs::overview::counts())]).await?;
+        } else if !seen.server.sees_definitions && seen.kept.iter().all(|it| it.name != "work_items") {
+            match self.execute(&Statement::look_in_english(jobs::overview::PROBE)).await? {
+                Ok(_) => {}
+                Err(error) if error.kind() == ErrorKind::ObjectMissing => {}
+                Err(error) if is_rejection(&error) => self.note_unread("jobs", &error),
+                Err(error) => return Err(error),
+            }
         }
         Ok(())
     }

@@ -12,6 +12,10 @@ pub(crate) fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> Strin
     )
 }
 
+/// Its error tells a table of jobs that is missing from one that is hidden, which the catalog cannot.
+pub(crate) const PROBE: &str =
+    "IF SCHEMA_ID(N'ssbroker') IS NOT NULL SELECT TOP (0) id FROM [ssbroker].[work_items] WITH (NOLOCK);";
+
 /// The columns of the view `ssbroker.job_counts`, without `finished_last_minute`, which reads the history.
 const COUNTS: &str = "queue, running, running_seconds, waiting, due, due_seconds, failing, postponed, paused_seconds, \
                       pause_reason, max_running, rate_count, rate_seconds, keep_seconds, consumer_seconds";

@@ -497,6 +497,7 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
         jobs::note_consumer(&queue, JobSchema::History),
         jobs::note_idle_consumers("it's] db", std::slice::from_ref(&queue)),
         Statement::new(jobs::overview::counts()),
+        Statement::new(jobs::overview::PROBE),
         exchange(Rows::Jobs(JobSchema::History), None),
         exchange(Rows::Jobs(JobSchema::History), Some(&takes[0])),
         exchange(Rows::Jobs(JobSchema::Version3), Some(&takes[1])),
