@@ -1,0 +1,160 @@
+SET NOCOUNT ON;
+DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
+    @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
+DECLARE @owner nchar(8) = (
+    SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8)
+        FROM sys.databases WITH (NOLOCK)
+        WHERE database_id = DB_ID()
+);
+DECLARE
+    @initiator uniqueidentifier,
+    @reads_pump int = CASE WHEN OBJECT_ID(N'ssbroker_internal.dialogs', N'U') IS NOT NULL
+    THEN HAS_PERMS_BY_NAME(N'ssbroker_internal.dialogs', N'OBJECT', N'SELECT') END;
+DECLARE
+    @is_shared bit,
+    @is_known bit,
+    @conversation uniqueidentifier,
+    @own_state char(2),
+    @far_broker nvarchar(128),
+    @far_procedure nvarchar(300),
+    @asks_procedure int = CASE WHEN ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
+    THEN HAS_PERMS_BY_NAME(N'ssbroker.is_shared_dialog', N'OBJECT', N'EXECUTE') END;
+SET @state = 'CO';
+SELECT @is_shared = 0, @conversation = NULL, @initiator = NULL, @own_state = NULL, @far_broker = NULL,
+    @far_procedure = NULL, @is_known = 0;
+SELECT @conversation = conversation_id, @own_state = state, @far_broker = UPPER(far_broker_instance)
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
+SELECT
+    @initiator = conversation_handle,
+    @is_shared = CASE WHEN CONVERT(nchar(36), conversation_group_id) LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%'
+    THEN 1 ELSE 0 END
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_id = @conversation AND is_initiator = 1;
+IF @is_shared = 0 AND @reads_pump = 1
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
+    SET @is_shared = 1;
+IF @initiator IS NOT NULL AND (@reads_pump = 1 OR SCHEMA_ID(N'ssbroker_internal') IS NULL)
+    SET @is_known = 1;
+IF @is_shared = 0 AND @asks_procedure = 1
+    EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
+IF LEFT(@far_broker, 8) = @owner AND (@asks_procedure = 1 OR IS_MEMBER(N'db_owner') = 1)
+    SET @is_known = 1;
+IF @is_shared = 0 AND @initiator IS NULL AND @far_broker IS NOT NULL
+BEGIN
+    SELECT @far_procedure = QUOTENAME(name) + N'.sys.sp_executesql'
+        FROM sys.databases WITH (NOLOCK)
+        WHERE CONVERT(nchar(36), service_broker_guid) = @far_broker AND database_id <> DB_ID() AND HAS_DBACCESS(name) = 1;
+    IF @far_procedure IS NOT NULL
+    BEGIN TRY
+        EXEC @far_procedure N'DECLARE @owner nchar(8) = (
+            SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8)
+                FROM sys.databases WITH (NOLOCK)
+                WHERE database_id = DB_ID()
+        );
+        DECLARE
+            @initiator uniqueidentifier,
+            @reads_pump int = CASE WHEN OBJECT_ID(N''ssbroker_internal.dialogs'', N''U'') IS NOT NULL
+            THEN HAS_PERMS_BY_NAME(N''ssbroker_internal.dialogs'', N''OBJECT'', N''SELECT'') END;
+        SELECT
+            @initiator = conversation_handle,
+            @is_shared = CASE WHEN CONVERT(nchar(36), conversation_group_id) LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%''
+            THEN 1 ELSE 0 END
+            FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_id = @conversation AND is_initiator = 1;
+        IF @is_shared = 0 AND @reads_pump = 1
+            IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
+            SET @is_shared = 1;
+        IF @initiator IS NOT NULL AND (@reads_pump = 1 OR SCHEMA_ID(N''ssbroker_internal'') IS NULL)
+            SET @is_known = 1;',
+            N'@conversation uniqueidentifier, @is_shared bit OUTPUT, @is_known bit OUTPUT',
+            @conversation, @is_shared OUTPUT, @is_known OUTPUT;
+    END TRY
+    BEGIN CATCH
+        IF XACT_STATE() <> 1
+            THROW;
+    END CATCH;
+END;
+SET @may_be_shared = CASE WHEN @is_shared = 0 AND @is_known = 0 AND ISNULL(@own_state, 'CO') NOT IN ('DI', 'ER')
+    THEN 1 ELSE 0 END;
+IF @is_shared = 1
+    SET @outcome = 'shared';
+IF @outcome = 'active'
+    AND EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @handle)
+    SET @outcome = 'unread';
+IF @outcome = 'active'
+BEGIN
+    DECLARE @unread TABLE (
+        conversation_group_id uniqueidentifier,
+            message_sequence_number bigint,
+            service_name nvarchar(512),
+            service_contract_name nvarchar(256),
+            message_type_name nvarchar(256),
+            message_body varbinary(max)
+    );
+    SAVE TRANSACTION ssb_before_end;
+    BEGIN TRY
+        IF @pending IS NULL
+        BEGIN
+            IF IS_MEMBER(N'db_owner') = 1
+                SELECT @pending = COUNT_BIG(*)
+                FROM sys.transmission_queue WITH (NOLOCK)
+                WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0;
+            ELSE IF HAS_PERMS_BY_NAME(N'ssbroker.count_pending', N'OBJECT', N'EXECUTE') = 1
+                EXEC [ssbroker].[count_pending] @handle, @pending OUTPUT;
+        END;
+        IF ISNULL(@pending, 1) > 0
+        BEGIN
+            SELECT @state = state, @sent = send_sequence
+                FROM sys.conversation_endpoints WITH (NOLOCK)
+                WHERE conversation_handle = @handle;
+            IF @pending IS NULL AND (@sent = 0 OR (@state = 'DI' AND GET_TRANSMISSION_STATUS(@handle) = N''))
+                SET @pending = 0;
+        END;
+        DECLARE @keeps bit = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'INSERT'), 0);
+        DECLARE @most int = CASE WHEN @keeps = 1 THEN 2147483647 ELSE 4 END;
+        RECEIVE TOP (@most) conversation_group_id, message_sequence_number, service_name, service_contract_name,
+            message_type_name, message_body
+            FROM [dbo].[Orders] INTO @unread
+            WHERE conversation_handle = @handle;
+        IF @keeps = 0 AND EXISTS (SELECT 1 FROM @unread WHERE message_type_name NOT IN (N'http://schemas.microsoft.com/SQL/ServiceBroker/EndDialog', N'http://schemas.microsoft.com/SQL/ServiceBroker/Error', N'http://schemas.microsoft.com/SQL/ServiceBroker/DialogTimer'))
+            SET @found = @handle;
+        IF @found IS NOT NULL
+            SET @outcome = 'unread';
+        ELSE IF ISNULL(@pending, 1) > 0
+            SET @outcome = 'pending';
+        ELSE
+        BEGIN
+            END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;
+            IF @keeps = 1
+            BEGIN
+                INSERT INTO [ssbroker].[dead_letters] (
+                    parked, queue_name, conversation_handle, attempts, cause, reason, conversation_group_id,
+                        message_sequence_number, service_name, service_contract_name, message_type_name, message_body
+                )
+                    SELECT SYSUTCDATETIME(), @queue, @handle, 0, N'conversation_ended',
+                    LEFT(N'its conversation was ended with an error: ' + @text, 2000), conversation_group_id,
+                    message_sequence_number, service_name, service_contract_name, message_type_name, message_body
+                    FROM @unread
+                    WHERE message_type_name NOT IN (N'http://schemas.microsoft.com/SQL/ServiceBroker/EndDialog', N'http://schemas.microsoft.com/SQL/ServiceBroker/Error', N'http://schemas.microsoft.com/SQL/ServiceBroker/DialogTimer')
+                    ORDER BY message_sequence_number;
+                SET @moved = @@ROWCOUNT;
+            END;
+            SET @outcome = 'ended';
+        END;
+        IF @outcome <> 'ended'
+            ROLLBACK TRANSACTION ssb_before_end;
+    END TRY
+    BEGIN CATCH
+        IF XACT_STATE() = 1
+            ROLLBACK TRANSACTION ssb_before_end;
+        IF ERROR_NUMBER() <> 8426
+            THROW;
+        SET @outcome = 'ended';
+    END CATCH;
+END;
+SELECT @outcome AS outcome, @moved AS dead_letters, @may_be_shared AS may_be_shared;
+-- parameter @handle uniqueidentifier
+-- parameter @queue nvarchar(300)
+-- parameter @code int
+-- parameter @text nvarchar(3000)
