@@ -59,6 +59,8 @@ async fn a_worker_outlasts_an_unknown_server_error_and_logs_the_one_that_ends_it
         assert!(!log.lines_with("server error 1101").is_empty());
 
         shop.run("EXEC sp_emulator_fault 'error=229,containing=RECEIVE TOP,times=100'").await;
+        // An idle consumer of jobs sends no RECEIVE.
+        send_in_order(&shop, &["order"]).await;
         assert_eq!(
             crate::support::within(running).await.unwrap().unwrap_err().kind(),
             ErrorKind::PermissionDenied
