@@ -843,6 +843,112 @@ BEGIN
     EXEC (@sql);
 END;
 GO
+-- For the command line and the console: the messages that are on their way to @queue. The caller needs RECEIVE on it.
+--
+-- Without @cancel it lists them, and takes no locks. @cancel holds the cancel_key of listed messages, 65 bytes each. Those become
+-- dead letters in one transaction, unless they are locked or have changed. One row then says how many were `cancelled`.
+CREATE OR ALTER PROCEDURE [ssbroker].[incoming_jobs] @queue nvarchar(600), @cancel varbinary(max) = NULL WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT, XACT_ABORT ON;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    SET LOCK_TIMEOUT 5000;
+    IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
+        THROW 50000, N'This procedure cannot see sys.transmission_queue. Run ssbroker setup upgrade.', 1;
+    DECLARE @id int = OBJECT_ID(@queue, N'SQ'), @name nvarchar(600), @may_receive int, @own nvarchar(128);
+    SELECT @name = QUOTENAME(SCHEMA_NAME(schema_id)) + N'.' + QUOTENAME(name) FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @id;
+    EXECUTE AS CALLER;
+    SET @may_receive = HAS_PERMS_BY_NAME(@name, N'OBJECT', N'RECEIVE');
+    REVERT;
+    IF @name IS NULL OR ISNULL(@may_receive, 0) = 0 THROW 50000, N'The queue does not exist, or you lack the RECEIVE permission on it.', 1;
+
+    -- Each service and broker instance that leads to the queue. A route can lead to a service of the same name in another database.
+    DECLARE @targets TABLE (service nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, instance nvarchar(128) COLLATE Latin1_General_BIN2 NOT NULL);
+    SELECT @own = CAST(service_broker_guid AS nvarchar(36)) FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID();
+    INSERT INTO @targets
+    SELECT s.name, i.instance
+    FROM sys.services AS s WITH (NOLOCK) CROSS JOIN (VALUES (N''), (N'CURRENT DATABASE'), (@own)) AS i (instance)
+    WHERE s.service_queue_id = @id AND (i.instance <> N'' OR NOT EXISTS (
+        SELECT 1 FROM sys.routes AS r WITH (NOLOCK)
+        WHERE r.remote_service_name = s.name COLLATE Latin1_General_BIN2 AND (UPPER(r.address) <> N'LOCAL' OR UPPER(r.broker_instance) <> @own)));
+
+    IF @cancel IS NULL
+    BEGIN
+        -- In the order in which a message passes the places, so that one which moves on is listed at least once.
+        -- The key of a reminder covers its body, because its sender can replace that under the same name.
+        IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NOT NULL
+            SELECT 0 AS place, NULL AS id, name, service, message_type_name, due, message_body,
+                CASE WHEN cron IS NULL THEN 0x00 + name_hash + HASHBYTES('SHA2_256', message_body) END AS cancel_key
+            FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
+            JOIN @targets ON service = to_service_name COLLATE Latin1_General_BIN2 AND instance = N'';
+        IF OBJECT_ID(N'ssbroker_internal.scheduled', N'U') IS NOT NULL
+            SELECT 1, number, NULL, service, message_type_name, due, message_body,
+                CAST(0x01 + CAST(number AS binary(8)) + CAST(CONVERT(char(23), due, 121) AS binary(23)) AS binary(65))
+            FROM [ssbroker_internal].[scheduled] WITH (NOLOCK)
+            JOIN @targets ON service = to_service_name COLLATE Latin1_General_BIN2 AND instance = N'';
+        IF OBJECT_ID(N'ssbroker.delayed_messages', N'U') IS NOT NULL
+            SELECT 2, id, NULL, service, message_type_name, due, message_body, CAST(0x02 + CAST(id AS binary(8)) AS binary(65))
+            FROM [ssbroker].[delayed_messages] WITH (NOLOCK)
+            JOIN @targets ON service = to_service_name COLLATE Latin1_General_BIN2
+                AND instance = UPPER(ISNULL(broker_instance, N'')) COLLATE Latin1_General_BIN2;
+        IF OBJECT_ID(N'ssbroker_internal.outgoing', N'U') IS NOT NULL
+            SELECT 3, NULL, NULL, service, message_type_name, CAST(NULL AS datetime2(3)), message_body, CAST(NULL AS binary(65))
+            FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
+            JOIN @targets ON service = to_service_name COLLATE Latin1_General_BIN2
+                AND instance = UPPER(ISNULL(broker_instance, N'')) COLLATE Latin1_General_BIN2;
+        SELECT 4, NULL, NULL, service, message_type_name, CAST(NULL AS datetime2(3)), message_body, CAST(NULL AS binary(65))
+        FROM sys.transmission_queue WITH (NOLOCK)
+        JOIN @targets ON service = to_service_name COLLATE Latin1_General_BIN2
+            AND instance = UPPER(ISNULL(to_broker_instance, N'')) COLLATE Latin1_General_BIN2
+        WHERE is_end_of_dialog = 0 AND is_conversation_error = 0;
+        RETURN;
+    END;
+
+    DECLARE @position int = 0, @key binary(65), @place int, @number bigint, @hash binary(32), @due datetime2(3), @cancelled int = 0,
+        @to nvarchar(256), @instance nvarchar(128), @contract nvarchar(256), @type nvarchar(256), @body varbinary(max);
+    -- No trigger on these tables may run in db_owner. Ownership chaining permits the changes.
+    EXECUTE AS CALLER;
+    BEGIN TRANSACTION;
+    WHILE @position < DATALENGTH(@cancel)
+    BEGIN
+        SET @key = SUBSTRING(@cancel, @position + 1, 65);
+        SELECT @position += 65, @place = CAST(SUBSTRING(@key, 1, 1) AS int), @number = CAST(SUBSTRING(@key, 2, 8) AS bigint),
+            @hash = SUBSTRING(@key, 2, 32), @to = NULL, @instance = N'';
+        IF @place = 0
+            SELECT @to = to_service_name, @contract = contract_name, @type = message_type_name, @body = message_body, @due = due
+            FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+            WHERE name_hash = @hash AND cron IS NULL AND HASHBYTES('SHA2_256', message_body) = SUBSTRING(@key, 34, 32);
+        ELSE IF @place = 1
+        BEGIN
+            SET @due = CONVERT(datetime2(3), CAST(SUBSTRING(@key, 10, 23) AS char(23)), 121);
+            SELECT @to = to_service_name, @contract = contract_name, @type = message_type_name, @body = message_body
+            FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+            WHERE due = @due AND number = @number;
+        END
+        ELSE
+            SELECT @to = to_service_name, @contract = ISNULL(contract_name, N'DEFAULT'), @type = message_type_name, @body = message_body,
+                @due = due, @instance = UPPER(ISNULL(broker_instance, N''))
+            FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+            WHERE id = @number;
+        IF NOT EXISTS (SELECT 1 FROM @targets WHERE service = @to AND instance = @instance) CONTINUE;
+
+        -- The message has no conversation yet. A handle of its own gives it a webhook-id of its own.
+        INSERT INTO [ssbroker].[dead_letters] (parked, queue_name, service_name, service_contract_name, message_type_name,
+            conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason, message_body)
+        VALUES (SYSUTCDATETIME(), @name, @to, @contract, @type, NEWID(), NEWID(), 0, 0, N'cancelled',
+            CONCAT(N'an operator has cancelled it; it was delayed until ', CONVERT(nchar(19), @due, 120), N' UTC'), @body);
+        IF @place = 0
+            DELETE m FROM [ssbroker_internal].[schedules] AS m WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
+        ELSE IF @place = 1
+            DELETE m FROM [ssbroker_internal].[scheduled] AS m WITH (ROWLOCK, FORCESEEK) WHERE due = @due AND number = @number;
+        ELSE
+            DELETE m FROM [ssbroker].[delayed_messages] AS m WITH (ROWLOCK, FORCESEEK) WHERE id = @number;
+        SET @cancelled += 1;
+    END;
+    COMMIT TRANSACTION;
+    REVERT;
+    SELECT @cancelled AS cancelled;
+END;
+GO
 -- Stores a message under a name, or replaces the one that has this name. It takes one of @after_seconds, @at and @cron.
 --
 -- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
