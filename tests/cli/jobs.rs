@@ -235,7 +235,7 @@ async fn the_backlog_is_cancelled_only_in_a_paused_queue_of_jobs() {
 }
 
 #[tokio::test]
-async fn a_cancellation_reaches_delayed_jobs_without_the_pump_and_reports_locked_jobs() {
+async fn without_the_pump_a_cancellation_reports_delayed_messages_and_locked_jobs() {
     let server = start_with_jobs().await;
     server.owner.ensure_tables(&[Table::DelayedMessages]).await.unwrap().into_result().unwrap();
     add_jobs(&server, "VALUES (N'spam', N'no'), (N'spam', N'no')").await;
@@ -248,8 +248,11 @@ async fn a_cancellation_reaches_delayed_jobs_without_the_pump_and_reports_locked
     let mut open = server.owner.begin().await.unwrap();
     open.execute("UPDATE w SET attempts = 2 FROM ssbroker.work_items AS w WHERE id = 1", &[]).await.unwrap();
     let ended = jobs(&server, "cancel --containing spam --yes", 1).await;
-    assert_eq!(ended.out, "Cancelled 2 jobs.\n");
-    assert!(ended.err.contains("locked 1 job") && ended.err.contains("1 delayed job"), "{ended:?}");
+    assert_eq!(ended.out, "Cancelled 1 job.\n");
+    assert!(
+        ended.err.contains("locked 1 job") && ended.err.contains("1 delayed or pending message"),
+        "{ended:?}"
+    );
 }
 
 #[tokio::test]
