@@ -48,7 +48,9 @@ async fn errors(session: &mut Session, batch: &str) -> Vec<i32> {
 fn rows() -> Vec<[&'static str; 3]> {
     let rows = include_str!("../../contributing/emulator.md")
         .lines()
-        .filter(|line| line.starts_with("| ") && line.contains('`'));
+        .skip_while(|line| !line.starts_with("| Family | Example |"))
+        .take_while(|line| line.starts_with('|'))
+        .filter(|line| line.contains('`'));
     rows.map(|line| {
         let mut cells = line.trim_matches('|').split(" | ").map(str::trim);
         let mut next = || cells.next().unwrap_or_default();

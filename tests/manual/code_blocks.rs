@@ -171,7 +171,11 @@ fn check_configuration(shown: Table) -> Result<(), String> {
         let is_url = text.contains(&format!("url = \"${{env:{name}}}\""));
         check.env(
             name,
-            if is_url { "https://127.0.0.1/alerts" } else { "Server=db;User ID=ea;Password=secret" },
+            if is_url {
+                "https://127.0.0.1/alerts"
+            } else {
+                "Server=db;Database=Shop;User ID=ea;Password=secret"
+            },
         );
     }
     run_on_file(check.args(["activator", "check"]), "activator.toml", &text)
