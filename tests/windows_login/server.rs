@@ -16,7 +16,7 @@ CREATE USER [CORP\\orders] FOR LOGIN [CORP\\orders];
 ALTER ROLE db_owner ADD MEMBER [CORP\\orders];
 CREATE QUEUE dbo.Notifications;
 CREATE SERVICE [//notify] ON QUEUE dbo.Notifications ([http://schemas.microsoft.com/SQL/Notifications/PostEventNotification]);
-CREATE QUEUE dbo.Orders;
+CREATE QUEUE dbo.Orders; CREATE SERVICE orders ON QUEUE Orders;
 CREATE EVENT NOTIFICATION A ON QUEUE dbo.Orders FOR QUEUE_ACTIVATION TO SERVICE '//notify', 'current database';
 CREATE EVENT NOTIFICATION D ON QUEUE dbo.Orders FOR BROKER_QUEUE_DISABLED TO SERVICE '//notify', 'current database';
 ";
