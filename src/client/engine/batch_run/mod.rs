@@ -192,7 +192,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             self.settle(batch).await?;
         }
         let next = plan_next(self.measured(time), self.messages);
-        // After anything unusual the reader has to choose its next batch anew, so it takes none with the commit.
+        // After anything unusual the reader has to choose its next batch again, so it takes none with the commit.
         let is_usual =
             self.held > 0 && self.failure.is_none() && self.blocked.is_none() && !self.ends_after_commit();
         match next.filter(|_| is_usual && self.consumer.wants_more()) {
