@@ -6,7 +6,7 @@
 use super::core::Core;
 use super::locks::Resource;
 use super::transaction::Transaction;
-use super::tx::Tx;
+use super::tx::{Principal, Tx};
 use crate::engine::broker::hooks;
 use crate::engine::errors;
 use crate::engine::state::ids::{DatabaseId, QueueKey, SessionId, TxnId};
@@ -119,7 +119,13 @@ impl Core {
     /// real transaction.
     pub fn look<T>(&mut self, call: &Call, f: impl FnOnce(&mut Tx<'_>) -> T) -> T {
         let nothing = Transaction::new(TxnId(0), call.session, false);
-        f(&mut Tx::new(self, *call, nothing, None))
+        let mut tx = Tx::new(self, *call, nothing, None);
+        // A killed session can outlive its database. It sees master until a statement fails with 596.
+        if tx.state().database(tx.database()).is_none() {
+            let in_master = Principal { database: DatabaseId(1), ..*tx.principal() };
+            tx.run_as(in_master);
+        }
+        f(&mut tx)
     }
 
     /// Runs engine work outside any session, in a transaction of its own as `dbo` of `database`: timers,

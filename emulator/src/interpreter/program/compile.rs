@@ -84,7 +84,8 @@ impl Execution<'_> {
         let module = self.module;
         instance.call(|core| {
             let catalog = catalog_of(core, call.session, frame);
-            if program.compiled.holds(&catalog) {
+            // The database of a killed session may be gone, and its first statement fails anyway.
+            if core.is_killed(call.session) || program.compiled.holds(&catalog) {
                 return Findings::default();
             }
             let at = frame.at;

@@ -76,3 +76,17 @@ async fn a_reset_keeps_the_isolation_level() {
     assert_eq!(client.run(level).await, ["4"]);
     assert_eq!(client.run(&format!("SET NOCOUNT ON; {level}")).await, ["4"]);
 }
+
+#[tokio::test]
+async fn a_killed_session_gets_an_error_after_its_database_is_dropped() {
+    for text in ["SELECT 1 FROM dbo.t", "DECLARE @a TABLE (a varchar(5)); SELECT 1"] {
+        let server = Server::start();
+        let mut owner = server.client();
+        let mut killed = server.client();
+        owner.run("CREATE DATABASE d").await;
+        killed.run("USE d").await;
+        owner.run("ALTER DATABASE d SET SINGLE_USER WITH ROLLBACK IMMEDIATE; DROP DATABASE d").await;
+        let answers = killed.run(text).await;
+        assert!(answers.iter().any(|answer| answer == "ERR 596"), "{answers:?}");
+    }
+}
