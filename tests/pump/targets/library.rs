@@ -165,3 +165,34 @@ async fn the_pump_resends_separately_what_a_sender_has_sent_separately() {
     stage.sql("EXEC dbo.target_ends;").await;
     assert_eq!(stage.count(HANDLED).await, 5);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_resends_separately_to_a_target_that_has_ended_the_dialog() {
+    let stage = with_pump().await;
+    let sender = orders(&stage.broker);
+    // Every slot gets a dialog, whose end the sender cannot notice before its next message.
+    for _ in 0..16 {
+        sender.send_all(messages(1)).await.unwrap();
+    }
+    stage.sql("EXEC dbo.target_cleans_up; DELETE FROM dbo.Handled;").await;
+    sender.send_all(messages(10)).await.unwrap();
+    assert_eq!(stage.count(QUEUED).await, 0);
+
+    sender.flush().await.unwrap();
+    stage.sql("EXEC dbo.target_cleans_up;").await;
+    assert_eq!(stage.count(HANDLED).await, 10);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_keeps_the_messages_of_a_key_on_one_dialog() {
+    let stage = with_pump().await;
+    let sender = orders(&stage.broker).key("k");
+    sender.send_all(messages(1)).await.unwrap();
+    stage.sql("EXEC dbo.target_cleans_up;").await;
+    sender.send_all(messages(10)).await.unwrap();
+    assert_eq!(stage.count(QUEUED).await, 0);
+
+    sender.flush().await.unwrap();
+    assert_eq!(stage.rule().await, "separate by end");
+    assert_eq!(stage.count(&format!("{QUEUED} AND message_sequence_number = 9")).await, 1);
+}

@@ -159,6 +159,7 @@ impl DialogPool {
         if self.shared.options.shared.is_some() {
             return Box::pin(send_alone(None)).await;
         }
+        self.note_key(destination);
         // A shared request uses the dialogs of the slots. A call that offers it no message waits for a turn.
         let is_separate = self.shared.is_separate(destination.sharing(), &destination.route);
         let offered = if is_separate { &[] } else { messages };

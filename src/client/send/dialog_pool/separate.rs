@@ -25,9 +25,17 @@ pub(crate) enum Sharing {
 impl DialogPool {
     /// Whether a transaction has to send to this destination on separate dialogs.
     pub(crate) async fn needs_separate_dialogs(&self, destination: &Destination) -> Result<bool> {
+        self.note_key(destination);
         let shared = &self.shared;
         shared.start_using(&destination.route, &shared.sessions.beside_transactions()).await?;
         Ok(shared.is_separate(destination.sharing(), &destination.route))
+    }
+
+    /// Call it before a send, because even the first one may repair a dialog.
+    pub(super) fn note_key(&self, destination: &Destination) {
+        if destination.key.is_some() {
+            self.shared.state().routes.target(&destination.route, |target| target.has_keys = true);
+        }
     }
 
     /// Warns once if messages with a key share a dialog although their target is separate.
@@ -53,6 +61,13 @@ impl Pool {
             Sharing::UnlessTargetIsSeparate => self.state().routes.target(route, |target| target.is_separate),
             Sharing::Never => true,
         }
+    }
+
+    /// Whether the pending messages of a dialog that the target has ended each need a new one. A pending message does not
+    /// show its key, so all of them stay together and in order if this pool uses keys.
+    pub(super) fn resends_separately(&self, route: &Route) -> bool {
+        self.options.follows_rule
+            && self.state().routes.target(route, |target| target.is_separate && !target.has_keys)
     }
 
     /// Records what the server has said about the target.

@@ -198,7 +198,7 @@ async fn end_received(
     if is_known && cause.is_peers_end() {
         pool.report_end(session, dialog, &spec).await?;
     }
-    let mut ended = match end_or_leave_open(session, &pool.options, queue, &spec, dialog, cause).await? {
+    let mut ended = match end_or_leave_open(session, pool, queue, &spec, dialog, cause).await? {
         Replaced::Ended(ended) => ended,
         Replaced::Stuck(cause, why) => return Ok(Repaired::Stuck(cause, why, spec)),
         // The dialog keeps its slot, so that a send waits a moment for the repair.

@@ -16,7 +16,7 @@ use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
 use crate::client::send::dialog_pool::{
-    Dialogs, MAX_ATTEMPTS, Pool, PoolOptions, Slot, SlotInUse, Standing, groups, pause,
+    Dialogs, MAX_ATTEMPTS, Pool, Route, Slot, SlotInUse, Standing, groups, pause,
 };
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, Opening, Scope};
@@ -47,7 +47,7 @@ pub(crate) enum Replaced {
 /// The outcomes of the pending messages of a dialog that was ended.
 #[derive(Debug, Default)]
 pub(crate) struct EndedDialog {
-    /// The new dialog, if messages were sent again.
+    /// The new dialog, if messages were sent again on a shared one.
     pub(crate) successor: Option<ConversationHandle>,
     /// How the successor was obtained, if it is the dialog of a slot.
     pub(crate) origin: Option<Origin>,
@@ -201,7 +201,7 @@ impl SlotInUse<'_> {
         if cause.is_peers_end() {
             self.pool.report_end(session, dialog, spec).await?;
         }
-        match end_or_leave_open(session, options, &queue, spec, dialog, cause.clone()).await {
+        match end_or_leave_open(session, self.pool, &queue, spec, dialog, cause.clone()).await {
             Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(spec) => {
                 Ok(Replaced::Stuck(cause, "only the user that began it, or a member of db_owner, may end it"))
             }
@@ -252,19 +252,19 @@ impl EndedDialog {
 /// delete a message.
 pub(super) async fn end_or_leave_open(
     session: &mut Session,
-    options: &PoolOptions,
+    pool: &Pool,
     queue: &QueueName,
     spec: &DialogSpec,
     dialog: ConversationHandle,
     cause: Cause,
 ) -> Result<Replaced> {
-    Ok(match end_dialog(session, queue, &groups::to_begin(spec, true), dialog, &cause).await? {
+    Ok(match end_dialog(session, pool, queue, &groups::to_begin(spec, true), dialog, &cause).await? {
         EndAttempt::Done(ended) => {
             log_end(dialog, &cause, &ended);
             Replaced::Ended(EndedDialog { code: cause.code, ..ended })
         }
         EndAttempt::Unread => Replaced::Unread(cause),
-        EndAttempt::Unseen if !options.leave_unknown_pending => return Err(unreadable(&cause)),
+        EndAttempt::Unseen if !pool.options.leave_unknown_pending => return Err(unreadable(&cause)),
         EndAttempt::Unseen => Replaced::Stuck(cause, "this login cannot see its pending messages"),
         EndAttempt::Unkept => {
             Replaced::Stuck(cause, "its pending messages need the table of sql/07-sending.sql")
@@ -340,6 +340,7 @@ async fn close_failed(session: &mut Session) {
 /// The guard is asked first, so that nothing is sent again from a dialog that has to stay open.
 async fn end_dialog(
     session: &mut Session,
+    pool: &Pool,
     queue: &QueueName,
     spec: &DialogSpec,
     dialog: ConversationHandle,
@@ -374,7 +375,7 @@ async fn end_dialog(
         let mut refused: Vec<_> =
             rejected.iter().map(|each| (each, cause.code, cause.reason.clone())).collect();
         if !others.is_empty() {
-            refused.extend(resend(session, spec, others, &mut ended).await?);
+            refused.extend(resend(session, pool, spec, cause, others, &mut ended).await?);
         }
         if !refused.is_empty() && !access.keeps_unsent {
             session.rollback_to(BEFORE_RESEND).await?;
@@ -396,16 +397,24 @@ async fn end_dialog(
 /// A message that cannot be resent, with its sequence number, the error code and the error text.
 type Refused<'p> = (&'p (i64, OutgoingMessage), Option<i32>, String);
 
-/// Resends a page of messages. The first message begins the new dialog. Returns the messages that were rejected.
+/// Resends a page of messages. The first message begins the new dialog, unless each needs its own. Returns the messages
+/// that were rejected.
 async fn resend<'p>(
     session: &mut Session,
+    pool: &Pool,
     spec: &DialogSpec,
+    cause: &Cause,
     page: &'p [(i64, OutgoingMessage)],
     ended: &mut EndedDialog,
 ) -> Result<Vec<Refused<'p>>> {
-    let opening = ended.successor.map_or(Opening::Begin(spec), Opening::Existing);
     let messages: Vec<&OutgoingMessage> = page.iter().map(|(_, message)| message).collect();
-    let answer = conversation::send_many(session, Scope::Joined, opening, &messages).await?;
+    let answer =
+        if ended.successor.is_none() && cause.is_peers_end() && pool.resends_separately(&Route::of(spec)) {
+            Box::pin(pool.send_separately(session, Scope::Joined, spec, &messages)).await?
+        } else {
+            let opening = ended.successor.map_or(Opening::Begin(spec), Opening::Existing);
+            conversation::send_many(session, Scope::Joined, opening, &messages).await?
+        };
     if answer.rolled_back {
         return Err(doomed(answer.outcomes));
     }

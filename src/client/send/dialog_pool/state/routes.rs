@@ -43,6 +43,8 @@ pub(crate) struct Target {
     pub(crate) is_separate: bool,
     /// Set once the pool sends on separate dialogs: the last id in `ssbroker.unsent` that needs no report.
     pub(crate) last_unsent: Option<i64>,
+    /// Whether this pool has been asked to send to it with a key.
+    pub(crate) has_keys: bool,
     pub(crate) has_warned_of_keys: bool,
     pub(crate) warned_of_loss: Option<Instant>,
 }
