@@ -24,7 +24,8 @@ const EXAMPLES: &str = r#"Examples:
 With --lines, each line is {"body": BODY} or {"type": "NAME", "body": BODY}. BODY is a string, any
 JSON, {"base64": ".."} or {"hex": ".."}. The lines that `receive`, `peek` and `dlq show` print are
 accepted too. All lines share one dialog, so a target that ends it after the first message deletes
-the others. --dialog-per-message avoids that, but keeps no order and prints no conversation.
+the others. --dialog-per-message avoids that, but keeps no order and prints no conversation. It is
+implied if ssbroker.set_target has made the target separate, or it has ended a shared dialog.
 
 The dialog stays open until both sides have ended it; `ssbroker end` ends ours.
 
@@ -108,20 +109,28 @@ async fn read_and_send(
     }
 }
 
-/// Who may end a dialog between these services early. Sending works without this, so an error is ignored.
-async fn risk_of_sharing(broker: &Broker, from: &str, to: &str) -> Option<String> {
+/// Why a dialog may be ended before all its lines are read.
+enum Risk {
+    /// A user has set the target as separate, or it has ended a shared dialog before.
+    Known,
+    /// Names an activation procedure, which may as well keep its dialogs.
+    Possible(String),
+}
+
+/// Sending works without this, so an error is ignored.
+async fn risk_of_sharing(broker: &Broker, from: &str, to: &str) -> Option<Risk> {
     let (procedure, rule) = broker.admin().procedure_and_rule(to).await.ok()?;
-    match (rule.as_deref(), procedure) {
-        (Some("shared by setting" | "shared by upgrade"), _) => None,
-        (_, Some(procedure)) => Some(format!("the target's activation procedure {procedure} may end it")),
-        (Some(rule), None) if rule.starts_with("separate") => {
-            Some("the target is separate (see ssbroker.set_target), so it may end it".to_owned())
-        }
+    let reader = match (rule.as_deref(), procedure) {
+        (Some("shared by setting" | "shared by upgrade"), _) => return None,
+        (Some("separate by setting" | "separate by end"), _) => return Some(Risk::Known),
+        (_, Some(procedure)) => format!("the target's activation procedure {procedure}"),
+        (Some("separate by procedure"), None) => "the target's activation procedure".to_owned(),
         (_, None) => {
             let (procedure, _) = broker.admin().procedure_and_rule(from).await.ok()?;
-            Some(format!("the activation procedure {} on the sender's queue may end it", procedure?))
+            format!("the activation procedure {} on the sender's queue", procedure?)
         }
-    }
+    };
+    Some(Risk::Possible(reader))
 }
 
 fn delay_seconds(text: &str) -> Result<i32, String> {
@@ -168,19 +177,33 @@ impl SendArguments {
             Places::Between { from, to } if self.dialog_per_message => {
                 Way::separate(broker, |broker| self.dialog.describe(broker, from, to))
             }
+            Places::Between { from, to } if self.lines => self.way_for_lines(broker, from, to).await,
             Places::Between { from, to } => {
-                if self.lines
-                    && let Some(risk) = risk_of_sharing(&broker, from, to).await
-                {
-                    terminal::remark(format_args!(
-                        "warning: all lines to {to} share one dialog, and {risk}. Ending the conversation deletes \
-                         its unread messages; --dialog-per-message avoids that"
-                    ));
-                }
                 Way::begin(broker, |broker| self.dialog.describe(broker, from, to))
             }
             Places::On(conversation) => Way::go_on(broker, conversation),
         })
+    }
+
+    async fn way_for_lines(&self, broker: Broker, from: &str, to: &str) -> Way {
+        let describe = |broker: &Broker| self.dialog.describe(broker, from, to);
+        match risk_of_sharing(&broker, from, to).await {
+            Some(Risk::Known) => {
+                terminal::remark(format_args!(
+                    "{to} is separate (see ssbroker.set_target), so each line gets its own dialog; only --key keeps \
+                     their order"
+                ));
+                Way::separate(broker, describe)
+            }
+            Some(Risk::Possible(reader)) => {
+                terminal::remark(format_args!(
+                    "warning: all lines to {to} share one dialog, and {reader} may end it. Ending the conversation \
+                     deletes its unread messages; --dialog-per-message avoids that"
+                ));
+                Way::begin(broker, describe)
+            }
+            None => Way::begin(broker, describe),
+        }
     }
 }
 

@@ -104,3 +104,20 @@ async fn a_run_that_the_pump_sends_again_is_not_reported_as_rejected() {
     }
     assert_eq!(stage.count("ssbroker.schedules WHERE last_error IS NULL").await, 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn every_line_reaches_a_target_that_is_set_or_has_been_seen_to_end_dialogs() {
+    let set = with_pump().await;
+    set.set_target(Some("separate")).await;
+    let seen = with_pump().await;
+    orders(&seen.broker).send_all(messages(1)).await.unwrap();
+    seen.sql("EXEC dbo.target_ends; DELETE FROM dbo.Handled;").await;
+    orders(&seen.broker).flush().await.unwrap();
+
+    for stage in [set, seen] {
+        let remark = stage.send_lines(10, "").await;
+        stage.sql("EXEC dbo.target_ends;").await;
+        assert_eq!(stage.count(HANDLED).await, 10);
+        assert!(remark.contains("each line gets its own dialog"), "{remark}");
+    }
+}
