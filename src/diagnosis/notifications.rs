@@ -169,11 +169,21 @@ pub(super) fn broker_unknown(facts: &Facts<'_>, found: &mut Sightings) {
             true => format!("but {} is in broker {broker}", it.service),
             false => "which is not on this server".to_owned(),
         };
+        let mut cure = recreate(facts, it, queue, &it.service, &broker);
+        // A configuration that was copied from another environment still names that environment's database.
+        if facts.watcher.is_some() && !broker.eq_ignore_ascii_case(&facts.here.broker) {
+            let note = format!(
+                "Check on.database first: it names {}, but the activator listens in another database. Run this only if \
+                 that is intended, because it takes the events away from any activator that gets them now.",
+                facts.here.name
+            );
+            cure = fix::after_note(&note, &cure);
+        }
         found.add(
             facts.queue(queue),
             format!("{} goes to broker {}, {actual}", described(facts, it, queue), it.broker),
             format!("sys.event_notifications.broker_instance = {}", it.broker),
-            recreate(facts, it, queue, &it.service, &broker),
+            cure,
         );
     }
 }

@@ -467,3 +467,16 @@ async fn outdated_objects_are_a_warning_that_names_the_upgrade() {
     crate::support::run_script(&place.owner, include_str!("../../sql/07-sending.sql")).await;
     assert!(!place.check(ORDERS).await.1.contains("outdated"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_database_of_another_environment_is_questioned_before_its_notification() {
+    let place = Place::new().await;
+    let staging = place.embedded.create_database("Staging").await;
+    crate::support::run_script(&staging, SET_UP).await;
+    let (code, text) = place.check_as(&place.embedded.emulator.connection_string("Staging"), ORDERS).await;
+    assert_eq!(code, 1, "{text}");
+    assert!(
+        cure(&text, "notification-elsewhere").starts_with("/* Check on.database first: it names Sales"),
+        "{text}"
+    );
+}
