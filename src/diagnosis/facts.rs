@@ -408,10 +408,7 @@ impl<'a> Facts<'a> {
 
     /// Whether the login receives from some queues but not from the one with this quoted name, and is no monitor.
     pub(super) fn is_of_another_team(&self, queue: &str) -> bool {
-        let server = &self.seen.server;
-        let is_of_a_team =
-            !server.is_owner && !server.reads_pump_state && self.queues().any(|it| it.can_receive);
-        is_of_a_team && !self.queue_named(queue).is_some_and(|it| it.can_receive)
+        self.seen.is_of_a_team() && !self.queue_named(queue).is_some_and(|it| it.can_receive)
     }
 
     /// The rows in one of ssbroker's tables, as the server counts them.

@@ -63,6 +63,11 @@ pub(crate) fn not_visible(snapshot: &Snapshot) -> Vec<NotVisible> {
         &format!("the messages of {} more queues", full.saturating_sub(AT_MOST)),
         format!("only the first {AT_MOST} queues with messages are read; use ssbroker peek for the others"),
     );
+    hide(
+        snapshot.counts_dead_letters && snapshot.is_of_a_team(),
+        "dead letters of queues on which it has no RECEIVE",
+        "membership in ssbroker_monitor".to_owned(),
+    );
     let unread = snapshot.unread.iter();
     hidden.extend(unread.map(|it| NotVisible {
         what: if it.part.contains(' ') { it.part.clone() } else { it.part.replace('_', " ") },

@@ -208,5 +208,20 @@ async fn neither_cancelled_jobs_nor_another_teams_dead_letters_are_reported() {
     }
     for login in [&other, &launcher] {
         assert_eq!(reported(login).await, None);
+        assert!(
+            diagnose(login).await.not_visible.iter().any(|it| it.what.starts_with("dead letters of queues"))
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn hidden_dead_letters_and_retries_are_listed_as_unchecked() {
+    let stage = Stage::start().await;
+    for (name, is_hidden) in [("sender", true), ("consumer", false)] {
+        let login = user(&stage, name, &format!("ALTER ROLE ssbroker_{name} ADD MEMBER {name};")).await;
+        let hidden = diagnose(&login).await.not_visible;
+        for what in ["dead letters", "due retries"] {
+            assert_eq!(hidden.iter().any(|it| it.what == what), is_hidden, "{name}: {hidden:#?}");
+        }
     }
 }

@@ -160,6 +160,12 @@ impl Snapshot {
         self.queues.iter().find(|queue| queue.id == service.queue)
     }
 
+    /// Whether the login receives from some queues, and is neither an owner nor a monitor.
+    pub(crate) fn is_of_a_team(&self) -> bool {
+        let receives = self.queues.iter().any(|it| !it.is_shipped && it.can_receive);
+        receives && !self.server.is_owner && !self.server.reads_pump_state
+    }
+
     /// The conversation that was asked for, if it is there.
     pub(crate) fn conversation(&self) -> Option<&Conversation> {
         self.conversation.as_ref()

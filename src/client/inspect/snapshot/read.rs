@@ -160,6 +160,9 @@ impl<'a> Taking<'a> {
         self.document.insert("counts_dead_letters".to_owned(), has_rows("dead_letters").into());
         let parts = tables.into_iter().filter(|(table, _)| has_rows(table)).map(|(_, part)| part);
         self.several(&parts.collect::<Vec<_>>()).await?;
+        for (table, (part, text)) in tables {
+            self.probe_hidden(seen, table, part, text).await?;
+        }
         let may_be_blocked =
             |id| has_rows("attempts") && seen.contents.iter().any(|it| it.queue == id && it.ready > 0);
         let selects = seen.queues.iter().filter(|queue| may_be_blocked(queue.id)).map(|queue| {
@@ -173,13 +176,26 @@ impl<'a> Taking<'a> {
         if seen.kept.iter().any(|it| ["work_items", "job_queues"].contains(&it.name.as_str()) && it.rows > 0)
         {
             self.several(&[("jobs", &jobs::overview::counts())]).await?;
-        } else if !seen.server.sees_definitions && seen.kept.iter().all(|it| it.name != "work_items") {
-            match self.execute(&Statement::look_in_english(jobs::overview::PROBE)).await? {
-                Ok(_) => {}
-                Err(error) if error.kind() == ErrorKind::ObjectMissing => {}
-                Err(error) if is_rejection(&error) => self.note_unread("jobs", &error),
-                Err(error) => return Err(error),
+        } else {
+            self.probe_hidden(seen, "work_items", "jobs", jobs::overview::PROBE).await?;
+        }
+        Ok(())
+    }
+
+    /// Tries to read a table that the catalog does not list. Only the error tells a hidden table from a missing one.
+    async fn probe_hidden(&mut self, seen: &Snapshot, table: &str, part: &str, text: &str) -> Result<()> {
+        if seen.server.sees_definitions || seen.kept.iter().any(|it| it.name == table) {
+            return Ok(());
+        }
+        match self.execute(&Statement::look_in_english(text)).await? {
+            Ok(results) => {
+                for set in results.sets() {
+                    self.append(part, rows(set)?);
+                }
             }
+            Err(error) if error.kind() == ErrorKind::ObjectMissing => {}
+            Err(error) if is_rejection(&error) => self.note_unread(part, &error),
+            Err(error) => return Err(error),
         }
         Ok(())
     }
