@@ -238,3 +238,32 @@ async fn check_live_warns_of_conversations_that_began_before_the_login_owned_the
     assert!(warning("right-end-existing").text.contains("on 1 of the open conversations"), "{found:#?}");
     assert_eq!(warning("feed-procedures").severity, Severity::Warning);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_login_of_a_launched_handler_reads_only_its_own_dead_letters() {
+    let folder = TempDir::new().unwrap();
+    let dir = folder.path().to_str().unwrap();
+    ssbroker(&["activator", "init", "app", "--kind", "launch", "--login", "ea", "--dir", dir, "--", "sh"])
+        .await;
+    let script = std::fs::read_to_string(folder.path().join("setup.sql")).unwrap();
+    let letters = "INSERT INTO ssbroker.dead_letters (parked, queue_name, service_name, service_contract_name, message_type_name,
+            conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason)
+        SELECT SYSUTCDATETIME(), name, N's', N'DEFAULT', N'DEFAULT', NEWID(), NEWID(), 0, 1, N'permanent', N''
+        FROM (VALUES (N'[dbo].[app_queue]'), (N'[dbo].[OrderQueue]')) AS queues (name);";
+    let shop = Shop::new(&[OBJECTS, LOGIN, &script, letters]).await;
+    let activator = Broker::connect(&shop.connection("ea")).await.unwrap();
+    let rows = activator.batch("SELECT queue_name FROM ssbroker.dead_letters;").await.unwrap().into_rows();
+    let queues: Vec<String> = rows.iter().map(|row| row.get(0).unwrap()).collect();
+    assert_eq!(queues, ["[dbo].[app_queue]"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_live_warns_if_the_role_hides_the_dead_letters_of_a_launched_handler() {
+    let shop = Shop::as_printed("--to-user desk --to-login desk").await;
+    let config = shop.config("command = \"sh\"");
+    let warning = async || check_live(&config).await.into_iter().find(|it| it.id == "right-receive");
+    assert_eq!(warning().await, None);
+    shop.owner.batch("ALTER ROLE ssbroker_consumer ADD MEMBER ea;").await.unwrap();
+    shop.owner.batch(&warning().await.unwrap().cure).await.unwrap();
+    assert_eq!(warning().await, None);
+}

@@ -277,6 +277,11 @@ impl Check<'_> {
             for (severity, found) in permission_check::of_app(service, app).await? {
                 self.add(severity, &app.name, found);
             }
+        } else if state.database.is_accessible
+            && !state.can_receive
+            && let Some(found) = permission_check::hidden_dead_letters(service, app).await?
+        {
+            self.add(Severity::Warning, &app.name, found);
         }
         match &app.kind {
             Kind::Feed(settings) => self.feed(service, app, &state, settings).await,

@@ -41,6 +41,31 @@ pub(super) async fn of_service(
     missing_on_objects(broker, &needs).await
 }
 
+/// Checks an application on whose queue the login has no RECEIVE. A member of the role then counts no dead letters there,
+/// even with SELECT on their table.
+pub(super) async fn hidden_dead_letters(
+    service: &NotificationService,
+    app: &Application,
+) -> client::Result<Option<Found>> {
+    let options = BrokerOptions::from_connection_string(service.connection.expose())?;
+    let broker = Broker::with_options(options.with_database(&app.on.database).with_max_pool_size(1)).await?;
+    let queue = QueueName::in_schema(&app.on.schema, &app.on.queue)?;
+    let ownership = broker.admin().ownership(&queue).await?;
+    Ok((ownership.is_consumer == Some(true)).then(|| Found {
+        id: "right-receive",
+        text: format!(
+            "user {} is in ssbroker_consumer but lacks RECEIVE on {}, so its dead letters raise no warning",
+            ownership.user, app.on
+        ),
+        cure: format!(
+            "USE {}; GRANT RECEIVE ON {} TO {};",
+            bracketed(&app.on.database),
+            queue.quoted(),
+            bracketed(&ownership.user)
+        ),
+    }))
+}
+
 /// Checks an application that receives with the activator's login: a feed, or a handler that is passed the
 /// connection string.
 pub(super) async fn of_app(

@@ -98,11 +98,8 @@ GRANT VIEW DATABASE STATE TO {{ login|name }};
 {% if receives %}
 ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
 {% else %}
-IF OBJECT_ID(N'ssbroker.dead_letters') IS NOT NULL GRANT SELECT ON [ssbroker].[dead_letters] TO {{ login|name }};
-IF OBJECT_ID(N'ssbroker.resume_watches') IS NOT NULL GRANT EXECUTE ON [ssbroker].[resume_watches] TO {{ login|name }};
-{% if is_watch %}
-GRANT EXECUTE ON [ssbroker].[watch_states] TO {{ login|name }};
-{% endif %}
+-- The role shows the dead letters of the login's own queues, and wakes the pump.
+IF DATABASE_PRINCIPAL_ID(N'ssbroker_consumer') IS NOT NULL ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
 {% endif %}
 GO
 {% endif %}

@@ -48,8 +48,13 @@ GRANT RECEIVE ON {{ (activator.queue or "NotificationQueue")|queue }} TO {{ acti
 GRANT SELECT ON {{ to.queue|queue }} TO {{ activator_user|name }};
 GRANT VIEW DEFINITION TO {{ activator_user|name }};
 GRANT VIEW DATABASE STATE TO {{ activator_user|name }};
+{% if not activator_receives %}
+-- The next grant shows the dead letters of EVERY application. To avoid that, replace it with RECEIVE on the queue and membership in
+-- ssbroker_consumer. The warnings about the pump and schedules need RECEIVE too.
 IF OBJECT_ID(N'ssbroker.dead_letters') IS NOT NULL GRANT SELECT ON [ssbroker].[dead_letters] TO {{ activator_user|name }};
 IF OBJECT_ID(N'ssbroker.watch_states') IS NOT NULL GRANT EXECUTE ON [ssbroker].[watch_states] TO {{ activator_user|name }};
+IF OBJECT_ID(N'ssbroker.resume_watches') IS NOT NULL GRANT EXECUTE ON [ssbroker].[resume_watches] TO {{ activator_user|name }};
+{% endif %}
 -- For [history] and [pair].
 IF OBJECT_ID(N'ssbroker.runs') IS NOT NULL GRANT SELECT, INSERT, DELETE ON [ssbroker].[runs] TO {{ activator_user|name }};
 IF OBJECT_ID(N'ssbroker.leases') IS NOT NULL GRANT SELECT, INSERT, UPDATE ON [ssbroker].[leases] TO {{ activator_user|name }};
