@@ -225,3 +225,12 @@ async fn a_message_that_is_left_out_does_not_seem_to_be_gone() {
         assert!(ended.err.contains(text), "{ended:?}");
     }
 }
+
+#[tokio::test]
+async fn a_purge_mentions_a_letter_that_has_moved_to_the_retries() {
+    let server = start_with_teams(&["red"]).await;
+    assert!(!expect(&server, CONSUMER, "dlq purge --containing dead", 0).await.err.contains("skipping"));
+    expect(&server, CONSUMER, "dlq requeue 1", 0).await;
+    let ended = expect(&server, CONSUMER, "dlq purge --containing dead --yes", 0).await;
+    assert!(ended.err.contains("skipping 1 matching message in the retries"), "{ended:?}");
+}

@@ -15,7 +15,7 @@ use crate::cli::purge::{Purge, selection};
 use crate::cli::selector::{LISTED, SelectorArguments, given_ids};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal, watch};
-use crate::client::{Broker, DeadLetter, DeadLetterCause, Error, counted};
+use crate::client::{Broker, DeadLetter, DeadLetterCause, Error, ErrorKind, counted};
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
@@ -288,6 +288,9 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
             ));
         }
     }
+    if selector.ids.is_none() && (selector.containing.is_some() || selector.error.is_some()) {
+        note_unfinished(&broker, &selector).await?;
+    }
     selector.other_than.push(DeadLetterCause::Requeued);
     let mut watches = Vec::new();
     for (watch, its_queue) in watch::queues_with_dead_letters(&broker, queue).await? {
@@ -315,6 +318,27 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
         ));
     }
     status
+}
+
+/// Reports the retries and jobs with the selected texts, because a requeued letter usually moves to their tables.
+async fn note_unfinished(broker: &Broker, letters: &Selector) -> Result<(), Error> {
+    let selector = Selector { cause: None, other_than: Vec::new(), older_than: None, ..letters.clone() };
+    for place in [Place::Retries, Place::Jobs] {
+        let name = place.described();
+        match broker.admin().selected_ids(&place, &selector).await {
+            Ok(ids) if ids.is_empty() => {}
+            Ok(ids) => terminal::remark(format_args!(
+                "skipping {} in {name}, where requeued letters also wait; see `ssbroker jobs list`",
+                counted(ids.len(), "matching message")
+            )),
+            Err(error) if error.kind() == ErrorKind::ObjectMissing => {}
+            Err(error) if error.is_unreachable() => return Err(error),
+            Err(error) => {
+                terminal::remark(format_args!("did not check {name} for requeued letters: {error}"))
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Reports what `--yes` would do.
