@@ -165,3 +165,19 @@ async fn doctor_says_that_it_has_not_checked_jobs_whose_table_is_hidden() {
         assert_eq!(ended.out.contains("jobs: membership in ssbroker_monitor"), is_hidden, "{ended:?}");
     }
 }
+
+#[tokio::test]
+async fn queues_does_not_count_hidden_jobs_as_none() {
+    let server = start_with_teams(&["red", "blue"]).await;
+    server.batch("GRANT VIEW DEFINITION TO red_consumer, red_sender, red_monitor").await;
+    for (login, waiting) in [("red_consumer", None), ("red_sender", None), ("red_monitor", Some(1))] {
+        let ended = run_as(&server, login, "queues --json").await;
+        let blue = ended.out.lines().find(|line| line.contains("[dbo].[blue]")).unwrap();
+        assert_eq!(
+            serde_json::from_str::<Value>(blue).unwrap()["jobs_waiting"].as_i64(),
+            waiting,
+            "{ended:?}"
+        );
+        assert_eq!(ended.err.contains("jobs: not visible"), waiting.is_none(), "{ended:?}");
+    }
+}
