@@ -1155,7 +1155,7 @@ pub const CHECKS: &[Check] = &[
         "Other code has ended a shared dialog",
         "end-conversation-transact-sql",
         targets::ended_shared,
-        HARMLESS,
+        AT_SENDER,
     ),
     check(
         "target-keys-shared",
@@ -1163,7 +1163,7 @@ pub const CHECKS: &[Check] = &[
         "Keys share dialogs to a separate target",
         "sql/15-pump.sql",
         targets::keys_shared,
-        HARMLESS,
+        AT_SENDER,
     ),
     check(
         "sender-has-procedure",
@@ -1171,7 +1171,7 @@ pub const CHECKS: &[Check] = &[
         "A procedure reads the replies of shared dialogs",
         "end-conversation-transact-sql",
         targets::sender_has_procedure,
-        HARMLESS,
+        AT_SENDER,
     ),
     check(
         "delayed-overdue",
