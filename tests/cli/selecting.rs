@@ -140,6 +140,26 @@ async fn a_filter_spares_ordered_queues_and_messages_for_another_database() {
 }
 
 #[tokio::test]
+async fn a_match_for_a_queue_without_a_consumer_of_jobs_is_spared_and_reported() {
+    let server = start_with_teams(&["red", "blue"]).await;
+    let of_blue = "WHERE queue_name = N'[dbo].[blue]'";
+    server
+        .batch(&format!("DELETE ssbroker.work_items {of_blue}; DELETE ssbroker.job_queues {of_blue}"))
+        .await;
+    let skipped = "1 matching message for [dbo].[blue]";
+    for (text, reason) in [("backlog", skipped), ("library", skipped), ("retry", "only by id")] {
+        let ended = expect(&server, "sa", &format!("jobs cancel --containing {text} --yes"), 1).await;
+        assert!(ended.out == "Cancelled 1 job.\n" && ended.err.contains(reason), "{ended:?}");
+    }
+    expect(&server, "sa", "jobs cancel --containing recurring --yes", 0).await;
+    let all = expect(&server, "sa", "jobs cancel --all --yes", 0).await;
+    assert!(all.err.contains("for [dbo].[blue], which is not known as a queue of jobs"), "{all:?}");
+    expect(&server, "sa", "jobs set dbo.blue --keep 1d", 0).await;
+    let named = expect(&server, "sa", "jobs cancel --queue dbo.blue --containing library --yes", 0).await;
+    assert_eq!(named.out, "Cancelled 1 job.\n");
+}
+
+#[tokio::test]
 async fn the_procedure_reaches_only_the_callers_queue() {
     let server = start_with_teams(&["red", "blue"]).await;
     let red = Broker::connect(&server.backend.connection_of(CONSUMER, PASSWORD)).await.unwrap();

@@ -107,6 +107,20 @@ impl Incoming<'_> {
         Ok(())
     }
 
+    /// Counts them and the matches in the queue, without recurring schedules.
+    pub(super) async fn count_with_backlog(&self, report: &mut Report) -> Result<u64, CliError> {
+        let admin = self.broker.admin();
+        let queue = &self.jobs.queue;
+        let mut count = 0;
+        if self.can_list(report).await? {
+            let messages = admin.incoming(queue, self.containing, u32::MAX, 0).await?;
+            let sent_once =
+                messages.iter().filter(|it| it.cancel_key.is_some() || it.source != Place::Schedules);
+            count = sent_once.count() as u64;
+        }
+        Ok(count + admin.backlog(queue, self.containing, i64::MAX).await?.matches)
+    }
+
     /// Whether the procedure can be used. If not, the report gets a failure unless nothing matches.
     async fn can_list(&self, report: &mut Report) -> Result<bool, Error> {
         let admin = self.broker.admin();

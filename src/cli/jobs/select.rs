@@ -120,7 +120,10 @@ impl Selected<'_> {
     /// Visits the places in the order in which a message passes them, so that none slips through by moving on.
     async fn by_filter(mut self) -> Result<Report, CliError> {
         let containing = self.selector.containing.clone();
-        for jobs in self.queues_to_check().await? {
+        let queues = self.queues_to_check().await?;
+        let checked = self.check_other_queues(&queues).await;
+        self.note_unchecked("the other queues", checked)?;
+        for jobs in queues {
             let incoming = Incoming { broker: self.broker, jobs: &jobs, containing: containing.as_deref() };
             let cancelled = incoming.cancel(&mut self.changing, &mut self.report).await;
             self.note_unchecked(&format!("the delayed messages for {}", jobs.queue), cancelled)?;
@@ -138,7 +141,10 @@ impl Selected<'_> {
 
     async fn dry_run(mut self) -> Result<ExitStatus, CliError> {
         let containing = self.selector.containing.clone();
-        for jobs in self.queues_to_check().await? {
+        let queues = self.queues_to_check().await?;
+        let checked = self.check_other_queues(&queues).await;
+        self.note_unchecked("the other queues", checked)?;
+        for jobs in queues {
             let incoming = Incoming { broker: self.broker, jobs: &jobs, containing: containing.as_deref() };
             let listed = incoming.preview(&mut self.report).await;
             self.note_unchecked(&format!("the delayed messages for {}", jobs.queue), listed)?;
@@ -175,10 +181,45 @@ impl Selected<'_> {
         Ok(ExitStatus::Done)
     }
 
+    /// Only a job that has been tried has an error, or waits for another attempt.
+    fn selects_only_tried_jobs(&self) -> bool {
+        self.change == JobChange::Run || self.selector.error.is_some()
+    }
+
+    /// Reports the matches for this login's other queues. A queue of jobs looks like an ordered one until its first
+    /// consumer has started, so they can be neither cancelled nor ignored.
+    async fn check_other_queues(&mut self, known: &[Jobs]) -> Result<(), CliError> {
+        if self.selects_only_tried_jobs() || self.selector.queue.is_some() {
+            return Ok(());
+        }
+        let seen = self.broker.look_at(&["queues"]).await?;
+        if seen.unread.iter().any(|it| it.part == "queues") {
+            return Err(CliError::not_well("cannot list them; name a queue with --queue"));
+        }
+        let containing = self.selector.containing.clone();
+        for queue in &seen.queues {
+            let jobs = Jobs { queue: queue.quoted(), ..Jobs::default() };
+            let is_own = queue.can_receive && !queue.is_shipped && Some(queue) != seen.pump_queue();
+            if is_own && known.iter().all(|it| it.queue != jobs.queue) {
+                let incoming =
+                    Incoming { broker: self.broker, jobs: &jobs, containing: containing.as_deref() };
+                match incoming.count_with_backlog(&mut self.report).await {
+                    Ok(0) => {}
+                    Ok(count) => self.note_spared(format!(
+                        "skipping {} for {}, which is not known as a queue of jobs; name the queue of your jobs with --queue",
+                        counted(count, "matching message"),
+                        jobs.queue
+                    )),
+                    Err(error) => self.note_unchecked(&format!("the messages for {}", jobs.queue), Err(error))?,
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// The queues whose backlog and delayed messages can match.
     async fn queues_to_check(&mut self) -> Result<Vec<Jobs>, Error> {
-        // Only a job that has been tried has an error, or waits for another attempt.
-        if self.change == JobChange::Run || self.selector.error.is_some() {
+        if self.selects_only_tried_jobs() {
             return Ok(Vec::new());
         }
         let mut queues = self.queues_of_jobs().await?;
@@ -186,7 +227,7 @@ impl Selected<'_> {
             let known = queues.into_iter().find(|it| it.queue == *name);
             queues = vec![Jobs { queue: name.clone(), ..known.unwrap_or_default() }];
         } else if queues.is_empty() {
-            let text = "no queue is known to have jobs, so none was checked; name one with --queue";
+            let text = "no queue is known to have jobs; name one with --queue";
             self.report.failures.push(CliError::not_well(text));
         }
         let mut existing = Vec::new();
@@ -226,12 +267,19 @@ impl Selected<'_> {
                 "{} outside the queues of jobs can be cancelled only by id; see `ssbroker jobs list`",
                 counted(spared, "retried or requeued message")
             );
-            match self.selector.queue {
-                Some(_) => self.report.failures.push(CliError::not_well(text)),
-                None => self.report.notes.push(text),
-            }
+            self.note_spared(text);
         }
         Ok(parts)
+    }
+
+    /// Messages outside the queues of jobs are a failure if the user has named their queue or text. `--all` alone matches
+    /// every ordered message, and would never succeed.
+    fn note_spared(&mut self, text: String) {
+        if self.selector.queue.is_some() || self.selector.containing.is_some() {
+            self.report.failures.push(CliError::not_well(text));
+        } else {
+            self.report.notes.push(text);
+        }
     }
 
     /// Returns the rows that it has found.
