@@ -42,7 +42,7 @@ pub const MESSAGE_AGE: &str = "ssbroker_message_age_seconds";
 pub const ACTIVE_HANDLERS: &str = "ssbroker_active_handlers";
 /// Messages skipped because they were handled before; label `queue`.
 pub const REPEATED_MESSAGES: &str = "ssbroker_repeated_messages_total";
-/// Leases of long workers that were lost to another worker or because a heartbeat failed; label `queue`.
+/// Leases of jobs and long workers that were lost to another worker, a failed renewal or a cancellation; label `queue`.
 pub const LEASES_LOST: &str = "ssbroker_leases_lost_total";
 /// Times a circuit breaker opened because the handler of a message type kept failing; label `queue`.
 pub const BREAKERS_OPENED: &str = "ssbroker_breakers_opened_total";
