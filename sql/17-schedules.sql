@@ -395,9 +395,6 @@ BEGIN
         WHERE name_hash = @hash AND rejection IS NOT NULL;
         RETURN;
     END;
-    -- The text was cut out of XML.
-    SET @reason = REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(@reason,
-        N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&amp;', N'&');
     IF @code > 0 OR EXISTS (SELECT 1 FROM [ssbroker_internal].[pending_runs] WHERE conversation_handle = @handle)
         UPDATE s SET last_error = N'The last run was rejected' + ISNULL(N' with error ' + CAST(@code AS nvarchar(11)), N'') + N'.',
             rejection = ISNULL(LEFT(@reason, 1900), N'')

@@ -59,7 +59,7 @@ async fn unsent_messages_reach_a_separate_target_on_dialogs_of_their_own() {
     stage.sql("ALTER SERVICE orders (DROP CONTRACT Classic);").await;
     stage.send_lines(5, "--dialog-per-message").await;
     sweep().await;
-    assert_eq!(stage.count("ssbroker.unsent").await, 5);
+    assert_eq!(stage.count("ssbroker.unsent WHERE reason LIKE N'%''Classic''%'").await, 5);
 
     stage.sql("ALTER SERVICE orders (ADD CONTRACT Classic);").await;
     stage.succeed(&["unsent", "resend", "--all", "--yes"]).await;
