@@ -48,7 +48,7 @@ impl Senders {
 }
 
 fn numbers_of(kind: &str, bodies: &[String]) -> Vec<u8> {
-    bodies.iter().filter_map(|body| body.strip_prefix(kind)?.trim().parse().ok()).collect()
+    bodies.iter().filter_map(|body| body.strip_prefix(kind)?.trim().parse::<u8>().ok()).collect()
 }
 
 /// A pair on whose dialogs ten messages have been delivered and acknowledged.
