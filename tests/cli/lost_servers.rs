@@ -3,7 +3,6 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::process::Child;
 
@@ -63,7 +62,8 @@ async fn every_command_exits_3_on_an_untrusted_certificate_and_names_its_own_opt
         command.args(["-S", &address, "-U", "sa"]).args(options).env("SQLCMDPASSWORD", server.password());
         Ended::from(command.output().await.unwrap())
     };
-    for (line, ended) in lines.iter().zip(join_all(lines.map(|line| run(line, &[]))).await) {
+    for line in lines {
+        let ended = run(line, &[]).await;
         assert_eq!(ended.code, Some(3), "{line}: {ended:?}");
         assert!(
             ended.err.contains("add -C") && !ended.err.contains("ServerCertificate"),

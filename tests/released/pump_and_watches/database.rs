@@ -88,6 +88,7 @@ async fn unread_held_and_scheduled_messages_arrive_once_and_in_order_after_an_in
             .contains(&format!("\"unread\":{ROWS},\"waiting\":{ROWS}"))
     );
     assert!(stage.fail(&["drain"]).await.contains("the pump's log still has 41 messages"));
+    #[cfg_attr(not(unix), expect(unused_variables, reason = "the parser runs only on Unix"))]
     let script = stage.succeed(&["setup", "upgrade"]).await;
     #[cfg(unix)]
     crate::cli::scripts::assert_sql_2016(&script);

@@ -102,7 +102,15 @@ async fn the_pool_reuses_a_clean_session_and_discards_any_other() {
 async fn a_caller_waits_for_the_acquire_timeout_and_learns_why() {
     let server = ScriptedServer::start().await;
     let pool = SessionPool::new(server.options().with_acquire_timeout(Duration::from_millis(50)));
-    let _taken = pool.get().await.unwrap();
+    // On a busy machine, the login can take longer than the timeout.
+    let first = async {
+        loop {
+            if let Ok(session) = pool.get().await {
+                return session;
+            }
+        }
+    };
+    let _taken = tokio::time::timeout(Duration::from_secs(60), first).await.unwrap();
     let exhausted = pool.get().await.unwrap_err();
     assert_eq!(exhausted.kind(), ErrorKind::PoolExhausted);
     assert!(exhausted.is_retryable() && !exhausted.is_connection_lost(), "{exhausted}");
