@@ -62,11 +62,10 @@ async fn a_script_from_windows_includes_files_in_any_encoding() {
     assert_eq!(ended.out, format!("b\n0x610D0A62\n{}", "Zoë ä\n".repeat(4)), "{ended:?}");
     fs::write(folder.path().join("db/My Parts/Part0.sql"), b"\n-- J\xfcrgen").unwrap();
     let error = run_in(&folder, &run).await.err;
-    // A file system that ignores case opens the path as it is written.
-    assert!(
-        error.to_lowercase().contains("part0.sql: line 2: ") && error.contains("--code-page 1252"),
-        "{error}"
-    );
+    // A file system that ignores case opens the path as the script spells it.
+    let ignores_case = folder.path().join("DB").exists();
+    let place = if ignores_case { "part0.sql: line 2: " } else { "Part0.sql: line 2: " };
+    assert!(error.contains(place) && error.contains("--code-page 1252"), "{error}");
 }
 
 #[tokio::test]

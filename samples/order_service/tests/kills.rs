@@ -65,8 +65,7 @@ async fn order_and_kill(broker: &TestBroker, orders: u64, pause: Duration) -> Ve
     }
     tokio::time::sleep(pause).await;
     service.kill().await.unwrap();
-    // Under Wine, a connection to a killed process can hang. Its order counts as unconfirmed.
-    let _ = tokio::time::timeout(Duration::from_secs(5), customers.join_all()).await;
+    customers.join_all().await;
     confirmations.recv_many(&mut confirmed, usize::MAX).await;
     confirmed
 }

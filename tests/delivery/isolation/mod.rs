@@ -3,7 +3,7 @@
 //! A seed selects replicas of a worker with default settings, what their handler does in the database, the messages that
 //! cause trouble, and what else happens meanwhile. The run then checks three things:
 //!
-//! 1. No good message becomes a dead letter, except those that each replica may need to recognise an outage.
+//! 1. No good message becomes a dead letter, except the four that each replica may need to recognise an outage.
 //! 2. No handler that has succeeded runs again, unless a connection was lost.
 //! 3. Each good message is handled in the order of its dialog. Unless it is behind trouble in that dialog, it is handled
 //!    within [`PROMPTLY`].
@@ -252,10 +252,7 @@ impl Shop {
         let (plan, observed, mut found) = (&self.plan, self.observed.lock().unwrap(), Vec::new());
         let good_dead: Vec<_> = dead.iter().filter(|number| plan.is_good(**number)).collect();
         let has_plain_outage = matches!(plan.event, Event::Outage { asks_to_wait: false, .. });
-        // A message from just before the outage can still succeed, which restarts the count of failures in a row. By
-        // then, one message may have failed on each other reader.
-        let per_replica = BEFORE_A_PAUSE + plan.readers - 1;
-        if good_dead.len() > usize::from(has_plain_outage) * per_replica * plan.replicas {
+        if good_dead.len() > usize::from(has_plain_outage) * BEFORE_A_PAUSE * plan.replicas {
             found.push(format!("the good orders {good_dead:?} are dead letters"));
         }
         for number in (0..plan.orders.len()).filter(|number| !dead.contains(number)) {
