@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
 use super::handled::Decision;
@@ -83,6 +84,7 @@ fn taken_by_another(queue: &QueueName) -> Error {
     Error::new(ErrorKind::Handler, format!("another reader of {} has taken the message", queue.quoted()))
 }
 
+#[async_trait]
 impl Consumer for OneCall {
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
         let handled = call_handler(None, self.handler.handle(delivery)).await;

@@ -1,5 +1,7 @@
 //! A consumer of the delivery engine that passes messages to a feed-mode handler over pipes.
 
+use async_trait::async_trait;
+
 use super::body::Content;
 use super::breakdown::Breakdown;
 use super::exchange::{Decided, Exchange, Step, Verdict};
@@ -249,6 +251,7 @@ impl Feeder {
     }
 }
 
+#[async_trait]
 impl Consumer for Feeder {
     fn is_stopping(&self) -> bool {
         self.signals.stop.is_cancelled() || self.broken.is_some() || self.is_used_up()

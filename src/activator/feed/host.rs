@@ -10,6 +10,7 @@ use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
 use crate::client::engine::{Closing, Engine, ErrorRun, Host, JobReader, Reaction, Reader, Reading};
 use crate::client::{Broker, Error, ErrorKind, QueueName, Result, as_in_catalog, verify_tables};
+use async_trait::async_trait;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::process::{ChildStdin, ChildStdout};
@@ -78,6 +79,7 @@ impl Feed {
     }
 }
 
+#[async_trait]
 impl<R: Reading> Host<R> for Feed {
     async fn open(&mut self) -> Result<R> {
         let Self { assignment, shared, signals, .. } = self;

@@ -1,5 +1,7 @@
 //! The consumer of the delivery engine that posts each message and turns the response into the engine's terms.
 
+use async_trait::async_trait;
+
 use super::request::Outgoing;
 use super::response::{Response, Verdict};
 use super::run::{Run, Source};
@@ -106,6 +108,7 @@ impl<'a> Poster<'a> {
     }
 }
 
+#[async_trait]
 impl Consumer for Poster<'_> {
     fn is_stopping(&self) -> bool {
         self.run.signals.stop.is_cancelled()

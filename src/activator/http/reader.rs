@@ -1,5 +1,7 @@
 //! One reader of an application, as the host of the engine's loop. The reader restarts after every error.
 
+use async_trait::async_trait;
+
 use super::poster::Poster;
 use super::run::{Run, Source, describe};
 use crate::activator::feed::{FINISHING, UNREACHABLE, needed_tables};
@@ -35,6 +37,7 @@ pub(super) async fn keep_reading(run: Arc<Run>, source: Source, number: u32) {
     }
 }
 
+#[async_trait]
 impl<R: Reading> Host<R> for HttpReader<'_> {
     async fn open(&mut self) -> Result<R> {
         let Source { engine, progress, pool, .. } = self.source;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -142,6 +143,7 @@ impl Receiving {
     }
 }
 
+#[async_trait]
 impl Host for Receiving {
     async fn open(&mut self) -> Result<Reader, Error> {
         Reader::open(Arc::clone(&self.engine), self.broker.sessions().clone()).await
@@ -232,6 +234,7 @@ impl Printer {
     }
 }
 
+#[async_trait]
 impl Consumer for Printer {
     /// Writes the whole batch at once. Only the messages whose lines were read are committed.
     async fn begin(&mut self, messages: &[Message]) -> usize {

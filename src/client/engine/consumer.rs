@@ -1,7 +1,6 @@
 //! The `Consumer` trait that the engine calls, and the outcomes that the engine reports to it.
 
-use std::future::{Future, ready};
-
+use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
 use super::delivery::DeliveryRef;
@@ -15,11 +14,14 @@ use crate::client::values::{ConversationHandle, Message, QueueName};
 
 /// Handles messages for the engine. The methods are called in this order for each batch. A job is a batch of
 /// one message, for which `begin`, `end` and `wants_more` are not called.
+///
+/// The engine takes its consumer as a trait object, so that it is compiled only once.
+#[async_trait]
 pub(crate) trait Consumer: Send {
     /// Sees the batch before any message is handled. Returns how many of its messages may be handled; the
     /// others return to the queue.
-    fn begin(&mut self, messages: &[Message]) -> impl Future<Output = usize> + Send {
-        ready(messages.len())
+    async fn begin(&mut self, messages: &[Message]) -> usize {
+        messages.len()
     }
 
     /// Whether no further handler may start. The messages handled so far are committed.
@@ -43,15 +45,10 @@ pub(crate) trait Consumer: Send {
     }
 
     /// Handles one message, which is either an application message or a system message.
-    fn handle(
-        &mut self,
-        delivery: &mut DeliveryRef<'_>,
-    ) -> impl Future<Output = Result<(), FailedAttempt>> + Send;
+    async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt>;
 
     /// The last chance to request the end of a conversation together with this batch.
-    fn after_handlers(&mut self, _effects: &Effects) -> impl Future<Output = ()> + Send {
-        ready(())
-    }
+    async fn after_handlers(&mut self, _effects: &Effects) {}
 
     /// Whether [`end`](Self::end) has work to do before a conversation that the peer has ended may be ended.
     /// Otherwise the engine ends many conversations in one request, and calls `end` afterwards.
@@ -60,8 +57,8 @@ pub(crate) trait Consumer: Send {
     }
 
     /// Ends a conversation that is due to be ended. `None` returns the batch to the queue for a moment.
-    fn end(&mut self, mut request: EndRequest<'_>) -> impl Future<Output = Result<Option<EndReport>>> + Send {
-        async move { request.run().await.map(Some) }
+    async fn end(&mut self, mut request: EndRequest<'_>) -> Result<Option<EndReport>> {
+        request.run().await.map(Some)
     }
 
     /// Whether the next batch should be received in the same request as the commit.
@@ -79,9 +76,7 @@ pub(crate) trait Consumer: Send {
     }
 
     /// Receives the outcome of the batch. It is called for every batch, also after an error.
-    fn settled(&mut self, _outcome: &Outcome<'_>) -> impl Future<Output = ()> + Send {
-        ready(())
-    }
+    async fn settled(&mut self, _outcome: &Outcome<'_>) {}
 }
 
 /// A conversation that is to be ended in the transaction of a batch.

@@ -1,9 +1,9 @@
 //! The interface that the engine's loop and its hosts use for both queue readers and job readers.
 
-use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
 use super::consumer::Consumer;
@@ -14,11 +14,12 @@ use crate::client::error::Result;
 use crate::client::receive::Batch;
 
 /// Finds work for one handler at a time. Only `process` must not be cancelled.
+#[async_trait]
 pub(crate) trait Reading: Sized + Send {
     /// A batch or a job. Dropping it returns the batch to the queue or releases the job.
     type Work: Send;
 
-    fn open(engine: Arc<Engine>, sessions: SessionPool) -> impl Future<Output = Result<Self>> + Send;
+    async fn open(engine: Arc<Engine>, sessions: SessionPool) -> Result<Self>;
 
     /// Gives the reader the stop signal of its loop.
     fn follow_stop(&mut self, _stop: &CancellationToken) {}
@@ -26,20 +27,16 @@ pub(crate) trait Reading: Sized + Send {
     fn engine(&self) -> &Arc<Engine>;
 
     /// Finds out without waiting for messages whether the queue can be read.
-    fn check(&mut self) -> impl Future<Output = Result<Option<Self::Work>>> + Send;
+    async fn check(&mut self) -> Result<Option<Self::Work>>;
 
     /// Waits for work. Returns `None` once no work is left and none has arrived for `limit`.
-    fn next(&mut self, limit: Option<Duration>) -> impl Future<Output = Result<Option<Self::Work>>> + Send;
+    async fn next(&mut self, limit: Option<Duration>) -> Result<Option<Self::Work>>;
 
     /// Runs the consumer on the work and settles it.
-    fn process(
-        &mut self,
-        work: Self::Work,
-        consumer: &mut impl Consumer,
-    ) -> impl Future<Output = Result<()>> + Send;
+    async fn process(&mut self, work: Self::Work, consumer: &mut dyn Consumer) -> Result<()>;
 
     /// Releases what the reader has taken in advance.
-    fn release(&mut self) -> impl Future<Output = Result<()>> + Send;
+    async fn release(&mut self) -> Result<()>;
 
     /// Whether another reader of the consumer has yet to find the queue empty.
     fn any_expects_messages(&self) -> bool {
@@ -47,15 +44,16 @@ pub(crate) trait Reading: Sized + Send {
     }
 
     /// Whether an idle reader may exit. If so, the finished conversations are ended first.
-    fn is_drained(&mut self) -> impl Future<Output = Result<bool>> + Send;
+    async fn is_drained(&mut self) -> Result<bool>;
 
     /// Ends the conversations that have nothing left, for a reader that is about to exit.
-    fn finish(&mut self) -> impl Future<Output = ()> + Send;
+    async fn finish(&mut self);
 
     /// Releases whatever the reader holds, and closes its connections.
-    fn close(self) -> impl Future<Output = ()> + Send;
+    async fn close(self);
 }
 
+#[async_trait]
 impl Reading for Reader {
     type Work = Batch;
 
@@ -67,39 +65,35 @@ impl Reading for Reader {
         Reader::engine(self)
     }
 
-    fn check(&mut self) -> impl Future<Output = Result<Option<Batch>>> + Send {
-        Reader::check(self)
+    async fn check(&mut self) -> Result<Option<Batch>> {
+        Reader::check(self).await
     }
 
-    fn next(&mut self, limit: Option<Duration>) -> impl Future<Output = Result<Option<Batch>>> + Send {
-        Reader::next(self, limit)
+    async fn next(&mut self, limit: Option<Duration>) -> Result<Option<Batch>> {
+        Reader::next(self, limit).await
     }
 
-    fn process(
-        &mut self,
-        batch: Batch,
-        consumer: &mut impl Consumer,
-    ) -> impl Future<Output = Result<()>> + Send {
-        Reader::process(self, batch, consumer)
+    async fn process(&mut self, batch: Batch, consumer: &mut dyn Consumer) -> Result<()> {
+        Reader::process(self, batch, consumer).await
     }
 
-    fn release(&mut self) -> impl Future<Output = Result<()>> + Send {
-        Reader::release(self)
+    async fn release(&mut self) -> Result<()> {
+        Reader::release(self).await
     }
 
     fn any_expects_messages(&self) -> bool {
         Reader::any_expects_messages(self)
     }
 
-    fn is_drained(&mut self) -> impl Future<Output = Result<bool>> + Send {
-        Reader::is_drained(self)
+    async fn is_drained(&mut self) -> Result<bool> {
+        Reader::is_drained(self).await
     }
 
-    fn finish(&mut self) -> impl Future<Output = ()> + Send {
-        Reader::finish(self)
+    async fn finish(&mut self) {
+        Reader::finish(self).await
     }
 
-    fn close(self) -> impl Future<Output = ()> + Send {
-        Reader::close(self)
+    async fn close(self) {
+        Reader::close(self).await
     }
 }

@@ -1,9 +1,10 @@
 //! The one loop that drives a reader, for every kind of consumer: it opens the reader, feeds it, backs off after
 //! errors, exits when it is idle and closes it. `lifecycle.rs` decides what comes next.
 
-use std::future::{Future, pending, ready};
+use std::future::pending;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
 use super::lifecycle::{ErrorRun, Event, Exit, Lifecycle, Phase, Reaction};
@@ -14,13 +15,14 @@ use crate::client::error::{Error, Result};
 use crate::client::runtime::random_fraction;
 
 /// The owner of a reader, such as a worker or a feed. The stop signal can cancel every method but `process`.
+#[async_trait]
 pub(crate) trait Host<R: Reading = Reader>: Send {
     /// Opens a reader. This is called again after it has failed, and after [`Reaction::Reopen`].
-    fn open(&mut self) -> impl Future<Output = Result<R>> + Send;
+    async fn open(&mut self) -> Result<R>;
 
     /// Runs before each wait for messages, and returns when the host is ready for a batch.
-    fn prepare(&mut self, _reader: &mut R) -> impl Future<Output = Result<()>> + Send {
-        ready(Ok(()))
+    async fn prepare(&mut self, _reader: &mut R) -> Result<()> {
+        Ok(())
     }
 
     /// How long the reader waits for a message before it asks [`is_drained`](Self::is_drained).
@@ -29,8 +31,8 @@ pub(crate) trait Host<R: Reading = Reader>: Send {
     }
 
     /// Returns when the host needs attention during a wait or a pause. It is dropped when either ends first.
-    fn interruption(&mut self) -> impl Future<Output = ()> + Send {
-        pending()
+    async fn interruption(&mut self) {
+        pending().await
     }
 
     /// Whether the host wants no further batch.
@@ -39,11 +41,11 @@ pub(crate) trait Host<R: Reading = Reader>: Send {
     }
 
     /// Hands a batch or a job to [`Reading::process`], together with the host's consumer.
-    fn process(&mut self, reader: &mut R, work: R::Work) -> impl Future<Output = Result<()>> + Send;
+    async fn process(&mut self, reader: &mut R, work: R::Work) -> Result<()>;
 
     /// Whether the reader may exit, now that nothing has come for the idle limit.
-    fn is_drained(&mut self, _reader: &mut R) -> impl Future<Output = Result<bool>> + Send {
-        ready(Ok(true))
+    async fn is_drained(&mut self, _reader: &mut R) -> Result<bool> {
+        Ok(true)
     }
 
     /// Decides about an error, and reports it. `earlier` are the errors before this one.
@@ -74,7 +76,7 @@ pub(crate) struct Closing {
 impl Engine {
     /// Runs one reader for a host, until `stop` is cancelled, the reader is idle, the host is done, or an error occurs
     /// that the host does not retry. A batch in flight is settled first.
-    pub(crate) async fn run<R: Reading>(host: &mut impl Host<R>, stop: &CancellationToken) -> Result<Exit> {
+    pub(crate) async fn run<R: Reading>(host: &mut dyn Host<R>, stop: &CancellationToken) -> Result<Exit> {
         let mut lifecycle = Lifecycle::new();
         let mut reader = None::<R>;
         let mut last_error = None;
@@ -117,7 +119,7 @@ impl Engine {
 /// Gets one batch and passes it to the host. If `check` is set, it holds the errors so far, and this does not wait for
 /// a batch.
 async fn read<R: Reading>(
-    host: &mut impl Host<R>,
+    host: &mut dyn Host<R>,
     reader: &mut R,
     check: Option<ErrorRun>,
     has_processing_failed: &mut bool,
@@ -165,7 +167,7 @@ async fn read<R: Reading>(
 }
 
 async fn back_off<R: Reading>(
-    host: &mut impl Host<R>,
+    host: &mut dyn Host<R>,
     pause: Duration,
     is_open: bool,
     stop: &CancellationToken,
@@ -188,7 +190,7 @@ async fn back_off<R: Reading>(
 
 /// Closing a socket in the middle of a RECEIVE would count towards the five rollbacks that disable a queue. So the
 /// reader cancels its RECEIVE and waits for the server.
-async fn close<R: Reading>(host: &mut impl Host<R>, reader: Option<R>, error: Option<&Error>) {
+async fn close<R: Reading>(host: &mut dyn Host<R>, reader: Option<R>, error: Option<&Error>) {
     let Some(mut reader) = reader else { return };
     let Closing { finish_within, close_within } = host.closing(error);
     if let Some(limit) = finish_within {

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
 use super::late_replies;
@@ -68,6 +69,7 @@ struct Claimed {
     outcome: Option<Outcome>,
 }
 
+#[async_trait]
 impl Consumer for Dispatcher {
     /// A reply can arrive before its sender has learned the conversation handle. The batch then returns to the queue
     /// until the requests that are being sent have finished, because they need the lock on the group.

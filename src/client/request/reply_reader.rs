@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
+
 use super::dispatch::Dispatcher;
 use crate::client::engine::{AbsentRequesters, Engine, ErrorRun, Host, Reaction, Reader};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -63,6 +65,7 @@ impl ReplyReader {
     }
 }
 
+#[async_trait]
 impl Host for ReplyReader {
     async fn open(&mut self) -> Result<Reader> {
         match self.opened.take() {

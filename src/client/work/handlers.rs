@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 
@@ -28,12 +29,14 @@ pub(super) struct Handlers {
     control: Arc<Control>,
 }
 
+#[async_trait]
 impl<R: Reading> Duty<R> for Arc<Handlers> {
     async fn process(&mut self, reader: &mut R, work: R::Work) -> Result<()> {
         reader.process(work, &mut &**self).await
     }
 }
 
+#[async_trait]
 impl Consumer for &Handlers {
     fn is_stopping(&self) -> bool {
         self.control.stop.is_cancelled()

@@ -1,9 +1,10 @@
 //! One reader of a worker or long worker, as the host of the engine's loop. It applies the pause and stop requests of
 //! the worker's handle, and lets all readers exit together when the worker is idle.
 
-use std::future::{Future, ready};
 use std::sync::Arc;
 use std::time::Duration;
+
+use async_trait::async_trait;
 
 use super::control::Busy;
 use super::running::Running;
@@ -14,10 +15,11 @@ use crate::client::error::{Error, Result};
 const SHORTEST_JOB_WAIT: Duration = Duration::from_millis(50);
 
 /// What a reader does with its batches or jobs.
+#[async_trait]
 pub(super) trait Duty<R: Reading>: Send {
     /// Runs before the reader is opened.
-    fn open(&mut self, _engine: &Engine) -> impl Future<Output = Result<()>> + Send {
-        ready(Ok(()))
+    async fn open(&mut self, _engine: &Engine) -> Result<()> {
+        Ok(())
     }
 
     /// Whether this reader decides when the worker is idle.
@@ -25,21 +27,22 @@ pub(super) trait Duty<R: Reading>: Send {
         true
     }
 
-    fn process(&mut self, reader: &mut R, work: R::Work) -> impl Future<Output = Result<()>> + Send;
+    async fn process(&mut self, reader: &mut R, work: R::Work) -> Result<()>;
 }
 
-struct QueueReader<D> {
+struct QueueReader<R> {
     worker: Arc<Running>,
-    duty: D,
+    duty: Box<dyn Duty<R>>,
 }
 
 /// Runs one reader until the worker stops, is idle or fails.
-pub(super) async fn read_queue<R: Reading>(worker: Arc<Running>, duty: impl Duty<R>) -> Result<Exit> {
+pub(super) async fn read_queue<R: Reading>(worker: Arc<Running>, duty: Box<dyn Duty<R>>) -> Result<Exit> {
     let stop = worker.control.stop.clone();
     Engine::run::<R>(&mut QueueReader { worker, duty }, &stop).await
 }
 
-impl<R: Reading, D: Duty<R>> Host<R> for QueueReader<D> {
+#[async_trait]
+impl<R: Reading> Host<R> for QueueReader<R> {
     async fn open(&mut self) -> Result<R> {
         let engine = Arc::clone(self.worker.engine().await?);
         self.duty.open(&engine).await?;

@@ -156,8 +156,8 @@ fn spawn_tasks(
     for _ in 0..settings.readers {
         let (worker, handlers) = (Arc::clone(&worker), Arc::clone(&handlers));
         match settings.runs_jobs {
-            true => tasks.readers.spawn(read_queue::<JobReader>(worker, handlers)),
-            false => tasks.readers.spawn(read_queue::<Reader>(worker, handlers)),
+            true => tasks.readers.spawn(read_queue::<JobReader>(worker, Box::new(handlers))),
+            false => tasks.readers.spawn(read_queue::<Reader>(worker, Box::new(handlers))),
         };
     }
     tasks.cleanups.spawn(Arc::clone(&worker).clean_up());

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::super::consumer::Consumer;
 use super::BatchRun;
 use super::admit::is_from_queue;
 use super::attempts::Counted;
@@ -11,7 +10,7 @@ use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::statements;
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// Abandons the transaction after an error. If a handler's failure has ended it, that failure is counted on
     /// another connection. A lost connection is not the message's fault, unless a statement took too long.
     pub(super) async fn abandon(&mut self, batch: Batch, error: Error) -> Result<()> {

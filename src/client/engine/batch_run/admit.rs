@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::super::consumer::Consumer;
 use super::super::failure::{Admission, Probe, SAFE_ROLLBACKS};
 use super::super::parallelism::Sharing;
 use super::super::settings::Source;
@@ -69,7 +68,7 @@ pub(in super::super) fn is_from_queue(selection: Selection) -> bool {
     )
 }
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// Returns the messages that may not be handled now to the queue. The result is the number of messages that remain
     /// in the batch.
     pub(super) async fn admit(&mut self, batch: &mut Batch) -> Result<usize> {

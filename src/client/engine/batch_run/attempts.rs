@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use super::super::consumer::Consumer;
 use super::super::failure::{DeadLetterCause, FailedAttempt, FailureKind};
 use super::BatchRun;
 use super::admit::is_from_queue;
@@ -19,7 +18,7 @@ const COUNTING_TIME: Duration = Duration::from_millis(100);
 const COUNTING_ROUND_TRIPS: u32 = 8;
 const LONGEST_COUNTING_TIME: Duration = Duration::from_secs(2);
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// Reads the attempts of other replicas if the first message may have failed before. Returns whether there were new
     /// ones.
     ///

@@ -4,7 +4,6 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::super::consumer::Consumer;
 use super::super::effects::FailedStatement;
 use super::settle::Setback;
 use super::{BatchRun, Commit};
@@ -14,7 +13,7 @@ use crate::client::receive::{Batch, NextBatch};
 use crate::client::runtime::Instant;
 use crate::client::statements::Statement;
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// Whether deferred statements are all that settling would send, so that they can wait for the commit.
     pub(super) fn has_only_statements_left(&self) -> bool {
         // A message that has failed before runs its statements alone, so that even a lost response counts as an attempt.

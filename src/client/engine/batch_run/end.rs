@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::super::consumer::{Consumer, EndRequest};
+use super::super::consumer::EndRequest;
 use super::super::endings::WantedEnd;
 use super::super::failure::Disposal;
 use super::settle::Setback;
@@ -30,7 +30,7 @@ pub(super) struct Ended {
     pub(super) after_commit: Option<WantedEnd>,
 }
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     pub(super) fn wanted_ends(&self) -> WantedEnds {
         let mut ends = BTreeMap::new();
         let mut want = |conversation, wanted: WantedEnd, position: Option<usize>| {

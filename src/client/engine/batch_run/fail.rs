@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use super::super::consumer::Consumer;
 use super::super::failure::{
     Decision, Disposal, Facts, FailedAttempt, FailureKind, Place, Subject, Verdict, describe_pause, ways_out,
 };
@@ -33,7 +32,7 @@ pub(super) struct Failure {
     pub(super) stays: bool,
 }
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// Decides about the message at this position. The messages after it are not committed.
     pub(super) async fn fail(
         &mut self,

@@ -1,7 +1,6 @@
 //! Sends the messages that the handlers of a batch passed to `send_to`, in the batch's transaction. Where possible,
 //! they are sent in the same request as the commit.
 
-use super::super::consumer::Consumer;
 use super::settle::Setback;
 use super::{BatchRun, NOT_NOW};
 use crate::client::error::{ErrorKind, Result};
@@ -10,7 +9,7 @@ use crate::client::send::dialog_pool::{DialogHold, NotSent};
 use crate::client::send::staged::{Sent, Staged, go_with_commit, send_staged};
 use crate::client::values::GroupMark;
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// Whether [`forward`](Self::forward) may commit, so that it has to be the last step of settling.
     pub(super) fn forwards_with_commit(&self) -> bool {
         let messages = self.effects.forwarded(|it| it.first(self.handled));

@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use super::super::consumer::Consumer;
 use super::super::failure::Facts;
 use super::BatchRun;
 use super::admit::is_from_queue;
@@ -14,7 +13,7 @@ use crate::client::error::{Error, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// Counts the attempt of the message whose work was to be undone, if there is one.
     pub(super) async fn savepoint_lost(&mut self, batch: Batch, error: Error) -> Result<()> {
         if self.messages.len() > 1 {

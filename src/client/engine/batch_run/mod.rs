@@ -52,11 +52,14 @@ const HOLD_GROUPS: Duration = Duration::from_millis(200);
 /// Replaces `HOLD_GROUPS` if the handlers have run statements, because those would have to be repeated.
 const HOLD_GROUPS_AFTER_STATEMENTS: Duration = Duration::from_secs(1);
 
+/// Chooses the batch that is received together with a commit, from the measurements and the messages of this one.
+pub(super) type PlanNext<'a> = Box<dyn FnOnce(Measured, &[Message]) -> Option<NextBatch> + Send + 'a>;
+
 /// One batch while it is processed.
-struct BatchRun<'a, C> {
+struct BatchRun<'a> {
     engine: &'a Engine,
     sessions: &'a SessionPool,
-    consumer: &'a mut C,
+    consumer: &'a mut dyn Consumer,
     messages: &'a [Message],
     /// Keeps the other readers from these messages.
     claim: Option<Claim<'a>>,
@@ -114,19 +117,19 @@ impl Engine {
         &self,
         sessions: &SessionPool,
         batch: Batch,
-        consumer: &mut impl Consumer,
+        consumer: &mut dyn Consumer,
     ) -> Result<()> {
-        self.process_with(sessions, batch, consumer, |_, _| None).await.map(drop)
+        self.process_with(sessions, batch, consumer, Box::new(|_, _| None)).await.map(drop)
     }
 
-    /// Like `process`. Before the commit, `plan_next` gets the measurements and the messages, and chooses the next
-    /// batch to receive in the same request. Also returns the time of the deferred statements, which may be in that request.
+    /// Like `process`, but the request that commits also receives the batch that `plan_next` chooses. Also returns the
+    /// time of the deferred statements, which may be in that request.
     pub(super) async fn process_with(
         &self,
         sessions: &SessionPool,
         batch: Batch,
-        consumer: &mut impl Consumer,
-        plan_next: impl FnOnce(Measured, &[Message]) -> Option<NextBatch>,
+        consumer: &mut dyn Consumer,
+        plan_next: PlanNext<'_>,
     ) -> Result<(Prefetch, Duration)> {
         let Some((mut batch, claim)) = self.claim(batch).await? else {
             return Ok((Prefetch::Skipped, Duration::ZERO));
@@ -160,12 +163,8 @@ impl Engine {
     }
 }
 
-impl<C: Consumer> BatchRun<'_, C> {
-    async fn run(
-        &mut self,
-        mut batch: Batch,
-        plan_next: impl FnOnce(Measured, &[Message]) -> Option<NextBatch>,
-    ) -> Result<Prefetch> {
+impl BatchRun<'_> {
+    async fn run(&mut self, mut batch: Batch, plan_next: PlanNext<'_>) -> Result<Prefetch> {
         let transaction = batch.transaction();
         let commit = match self.prepare_commit(&mut batch, plan_next).await {
             Ok(commit) => commit,
@@ -198,11 +197,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         }
     }
 
-    async fn prepare_commit(
-        &mut self,
-        batch: &mut Batch,
-        plan_next: impl FnOnce(Measured, &[Message]) -> Option<NextBatch>,
-    ) -> Result<Commit> {
+    async fn prepare_commit(&mut self, batch: &mut Batch, plan_next: PlanNext<'_>) -> Result<Commit> {
         let admitted = self.admit(batch).await?;
         let begun = Instant::now();
         self.call_handlers(batch, admitted).await?;

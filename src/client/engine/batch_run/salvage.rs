@@ -5,7 +5,6 @@
 
 use std::ops::{Range, RangeInclusive};
 
-use super::super::consumer::Consumer;
 use super::super::endings::WantedEnd;
 use super::super::failure::DeadLetterCause;
 use super::BatchRun;
@@ -23,7 +22,7 @@ const NOT_HANDLED: &str = "the handler of an earlier message has committed the t
 const NOT_FORWARDED: &str = "the handler of a later message has committed the transaction that both shared; this \
      message was handled, but its replies and what its handler passed to `send_to` may not have been sent";
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// # Errors
     /// `Handler` if the dead letters cannot be written. The consumer then stops, before it loses further messages.
     pub(super) async fn salvage(&mut self) -> Result<()> {

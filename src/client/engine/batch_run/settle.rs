@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::super::consumer::Consumer;
 use super::super::effects::{FailedStatement, NotApplied};
 use super::super::failure::{Decision, Disposal, HandlerError, Verdict};
 use super::super::stats::count;
@@ -44,7 +43,7 @@ impl From<NotApplied> for Setback {
     }
 }
 
-impl<C: Consumer> BatchRun<'_, C> {
+impl BatchRun<'_> {
     /// Chooses how a message leaves the queue after its last attempt. This checks for the tables again, because they
     /// may have been created in the meantime.
     pub(super) async fn choose_disposal(&mut self, batch: &mut Batch) -> Result<()> {

@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use tokio_util::sync::CancellationToken;
 
 use super::super::consumer::Consumer;
@@ -106,6 +107,7 @@ impl JobReader {
     }
 }
 
+#[async_trait]
 impl Reading for JobReader {
     type Work = Job;
 
@@ -137,7 +139,7 @@ impl Reading for JobReader {
         self.take(Until::Idle(limit.and_then(|limit| Instant::now().checked_add(limit)))).await
     }
 
-    async fn process(&mut self, job: Job, consumer: &mut impl Consumer) -> Result<()> {
+    async fn process(&mut self, job: Job, consumer: &mut dyn Consumer) -> Result<()> {
         self.while_leased(job.row.key, run::run(self, job, consumer)).await
     }
 

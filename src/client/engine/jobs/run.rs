@@ -48,10 +48,10 @@ enum Handled {
     LeaseLost(String),
 }
 
-struct Attempt<'a, C> {
+struct Attempt<'a> {
     reader: &'a JobReader,
     engine: &'a Arc<Engine>,
-    consumer: &'a mut C,
+    consumer: &'a mut dyn Consumer,
     row: &'a LeasedRow,
     started: Instant,
     effects: Arc<Effects>,
@@ -64,7 +64,7 @@ struct Attempt<'a, C> {
 ///
 /// # Errors
 /// The job cannot be dead-lettered. It is then retried later.
-pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consumer) -> Result<()> {
+pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut dyn Consumer) -> Result<()> {
     if consumer.is_stopping() {
         // Dropping the lease frees the row without counting an attempt.
         return Ok(());
@@ -89,7 +89,7 @@ pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consum
     end.map(drop)
 }
 
-impl<C: Consumer> Attempt<'_, C> {
+impl Attempt<'_> {
     async fn run(&mut self, lease: Lease) -> Result<End> {
         // The row of an end marker stays until its stream is done, so that no restart forgets the end.
         if self.engine.settings.end_first.is_marker(&self.row.message)

@@ -195,7 +195,7 @@ impl Reader {
     /// # Errors
     /// Server errors. [`ErrorKind::Handler`](crate::client::ErrorKind::Handler) if a message can be neither handled nor
     /// dead-lettered; the messages before it are committed.
-    pub(crate) async fn process(&mut self, batch: Batch, consumer: &mut impl Consumer) -> Result<()> {
+    pub(crate) async fn process(&mut self, batch: Batch, consumer: &mut dyn Consumer) -> Result<()> {
         self.report_idle_readers(&batch);
         let selection = batch.selection();
         let mut size = self.size;
@@ -207,7 +207,7 @@ impl Reader {
             size.learn(measured);
             self.plan_prefetch(selection, size.limits(), &mut candidates)
         };
-        let processed = self.engine.process_with(&self.sessions, batch, consumer, plan_next).await;
+        let processed = self.engine.process_with(&self.sessions, batch, consumer, Box::new(plan_next)).await;
         let (prefetch, statement_time) = processed.inspect_err(|_| self.size = size)?;
         self.keep(prefetch, &candidates);
 

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use tracing::Instrument as _;
 
 use super::super::control::Control;
@@ -59,6 +60,7 @@ impl ItemWorker {
     }
 }
 
+#[async_trait]
 impl Duty<JobReader> for ItemWorker {
     async fn open(&mut self, engine: &Engine) -> Result<()> {
         self.receiver(engine).await.map(drop)
@@ -125,6 +127,7 @@ impl ItemWorker {
     }
 }
 
+#[async_trait]
 impl Consumer for Completion<'_> {
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
         let Some(worked) = self.worked.take().transpose()? else {

@@ -202,9 +202,9 @@ impl<H: LongHandler> LongWorker<H> {
 /// Starts the tasks. This is not generic, so it is compiled once and not for each handler.
 fn spawn_tasks(worker: &Arc<Running>, handler: Arc<dyn AnyLongHandler>) -> Tasks {
     let mut tasks = Tasks::default();
-    tasks.readers.spawn(read_queue(Arc::clone(worker), Storer(Arc::clone(worker))));
+    tasks.readers.spawn(read_queue(Arc::clone(worker), Box::new(Storer(Arc::clone(worker)))));
     for _ in 0..worker.settings.readers {
-        tasks.helpers.spawn(read_queue(Arc::clone(worker), ItemWorker::new(worker, &handler)));
+        tasks.helpers.spawn(read_queue(Arc::clone(worker), Box::new(ItemWorker::new(worker, &handler))));
     }
     tasks.cleanups.spawn(Arc::clone(worker).clean_up());
     tasks.cleanups.spawn(Arc::clone(worker).report_hanging_handlers());
