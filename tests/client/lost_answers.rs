@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
-use ssbroker::client::{Body, Broker, DiscardReplies, MessageTypeName, PendingReply, QueueName, Requester};
+use ssbroker::client::{
+    Body, Broker, DiscardReplies, ErrorKind, MessageTypeName, PendingReply, QueueName, Requester,
+};
 
 use super::objects::Objects;
 use crate::support::{Backend, Embedded, Link, Loss, until};
@@ -94,7 +96,9 @@ async fn a_reply_whose_commit_is_in_doubt_reaches_its_waiter_exactly_once() {
                 pending.reply().await.unwrap_or_else(|error| panic!("{remembers} {cut:?}: {error:?}"));
             assert_eq!(reply.body.to_utf8().unwrap(), "late or not");
             reply.settle().await.unwrap();
-            let expected = if cut == Some(Loss::Request) { 2 } else { 1 };
+            // The first batch leaves the EndDialog message unread, so a request that ends and commits commits nothing.
+            let is_committed = cut.is_none() || (remembers && cut == Some(Loss::Answer));
+            let expected = if is_committed { 1 } else { 2 };
             assert_eq!(times.load(Ordering::SeqCst), expected, "{remembers} {cut:?}");
             assert_eq!(requester.stats().delivered, 1);
             assert_eq!(requester.stats().recovered, 0);
@@ -141,4 +145,50 @@ async fn a_replica_leaves_a_reply_to_a_requester_that_is_reconnecting() {
 
     pending.reply().await.unwrap();
     assert_eq!((times.load(Ordering::SeqCst), replica.stats().recovered), (2, 0));
+}
+
+/// Opens a requester whose batches have grown enough to hold a reply together with its EndDialog message.
+async fn warm_requester(stage: &Stage) -> Requester {
+    let requester = stage.objects.broker.requester(&*stage.objects.initiator, DiscardReplies);
+    let requester = requester.open().await.unwrap();
+    let (first, _) = stage.post(&requester, None).await;
+    stage.answer(1).await;
+    first.reply().await.unwrap();
+    stage.objects.until_nothing_is_open().await;
+    requester
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_request_ends_the_conversation_of_a_reply_and_commits() {
+    let stage = Stage::start().await;
+    let requester = warm_requester(&stage).await;
+    let (pending, _) = stage.post(&requester, None).await;
+    // The searches for abandoned replies are rare by then.
+    tokio::time::sleep(Duration::from_millis(12_345)).await;
+
+    // The second request only commits an empty transaction.
+    stage.link.hold_after(2);
+    stage.answer(1).await;
+    let reply = tokio::time::timeout(Duration::from_millis(100), pending.reply()).await;
+    reply.expect("the reply has waited for a second request").unwrap();
+
+    stage.link.restore();
+    stage.objects.until_nothing_is_open().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reply_reaches_its_waiter_once_if_the_request_that_ends_and_commits_is_cut_off() {
+    for (cut, receipts) in [(Loss::Request, 2), (Loss::Answer, 1)] {
+        let stage = Stage::start().await;
+        let requester = warm_requester(&stage).await;
+        let (unanswered, _) = stage.post(&requester, None).await;
+        let (answered, times) = stage.post(&requester, Some(cut)).await;
+        stage.answer(2).await;
+
+        assert_eq!(answered.reply().await.unwrap().body.to_utf8().unwrap(), "late or not");
+        assert_eq!(times.load(Ordering::SeqCst), receipts, "{cut:?}");
+        assert_eq!(unanswered.reply().await.unwrap_err().kind(), ErrorKind::NoReply, "{cut:?}");
+        assert_eq!(requester.stats().recovered, 0);
+        stage.objects.until_nothing_is_open().await;
+    }
 }

@@ -116,27 +116,62 @@ pub(crate) fn full_report_in(row: &Row) -> Result<EndReport> {
     Ok(EndReport { dead_letters: row.get::<i64>("dead_letters")?.unsigned_abs(), ..report_in(row)? })
 }
 
+/// The result of [`attempt_each`].
+pub(crate) struct EndReports {
+    /// The result for each conversation.
+    pub(crate) reports: Vec<EndReport>,
+    /// The outcome of the commit, if the request has made one or may have. Its only error is `CommitUnknown`, and the
+    /// reports then describe the case that it has happened.
+    pub(crate) commit: Option<Result<()>>,
+}
+
 /// Like [`attempt`] for many conversations in one request, under the rule `Requested` or `PeerEnded`. A conversation
 /// also stays open if other senders share it, or while a message of it is in `waiting_table`.
-/// Returns the result for each.
+///
+/// With `commits`, the request also commits if it has ended every conversation, and begins an empty transaction.
 pub(crate) async fn attempt_each(
     session: &mut Session,
     (queue, waiting_table): (&QueueName, Option<&'static str>),
     conversations: &[ConversationHandle],
     rule: &EndRule,
-) -> Result<Vec<EndReport>> {
+    commits: bool,
+) -> Result<EndReports> {
     let statement = statements::guard::end_each_guarded(queue, conversations, rule, waiting_table);
-    let results = session.execute_directly(&statement).await.and_then(Response::into_results);
-    let results = results
-        .map_err(|error| error.during(format_args!("ending {} conversations", conversations.len())))?;
-    let mut endings = vec![Ending::Ended.into(); conversations.len()];
-    for row in results.into_rows() {
-        let position = row.get::<i32>("position")?.unsigned_abs() as usize;
-        let unknown =
-            || Error::new(ErrorKind::Protocol, "the server reports on a conversation that was not named");
-        *endings.get_mut(position).ok_or_else(unknown)? = report_in(&row)?;
+    let commits = commits && session.is_clean();
+    let statement = if commits { statements::guard::and_commit(statement) } else { statement };
+    let response = session.execute_directly(&statement).await;
+
+    let mut ends = EndReports { reports: vec![Ending::Ended.into(); conversations.len()], commit: None };
+    let Err(error) = response.and_then(|response| ends.read(response)) else { return Ok(ends) };
+    let may_be_committed = commits && ends.reports.iter().all(|report| report.ending == Ending::Ended);
+    let error = if may_be_committed { error.into_commit_outcome() } else { error };
+    let error = error.during(format_args!("ending {} conversations", conversations.len()));
+
+    if ends.commit.is_some() {
+        // Only the empty transaction has failed.
+        Ok(ends)
+    } else if error.kind() == ErrorKind::CommitUnknown {
+        Ok(EndReports { commit: Some(Err(error)), ..ends })
+    } else {
+        Err(error)
     }
-    Ok(endings)
+}
+
+impl EndReports {
+    /// Reads the rows that have arrived, also before an error.
+    fn read(&mut self, response: Response) -> Result<()> {
+        for row in response.results.into_rows() {
+            if let Ok(open_transactions) = row.get::<i32>("open_transactions") {
+                self.commit = (open_transactions == 0).then_some(Ok(()));
+                continue;
+            }
+            let position = row.get::<i32>("position")?.unsigned_abs() as usize;
+            let unknown =
+                || Error::new(ErrorKind::Protocol, "the server reports on a conversation that was not named");
+            *self.reports.get_mut(position).ok_or_else(unknown)? = report_in(&row)?;
+        }
+        response.error.map_or(Ok(()), Err)
+    }
 }
 
 fn report_in(row: &Row) -> Result<EndReport> {

@@ -56,6 +56,12 @@ pub(crate) trait Consumer: Send {
         false
     }
 
+    /// Whether the request that ends many conversations may also commit. [`end`](Self::end) is then called after the
+    /// commit, so it must neither write to the transaction nor return the batch to the queue.
+    fn commits_with_ends(&self) -> bool {
+        false
+    }
+
     /// Ends a conversation that is due to be ended. `None` returns the batch to the queue for a moment.
     async fn end(&mut self, mut request: EndRequest<'_>) -> Result<Option<EndReport>> {
         request.run().await.map(Some)

@@ -324,6 +324,10 @@ impl Batch {
     /// may have happened. After any other error nothing was committed, and the messages return to the queue. Cancelling
     /// does not stop the commit.
     pub async fn commit(self) -> Result<()> {
+        if matches!(self.early_commit, Some(Ok(()))) {
+            self.finish_early_commit().await;
+            return Ok(());
+        }
         self.commit_by(|answer| Order::Commit { outcome: BatchOutcome::Committed, answer }).await
     }
 
@@ -418,6 +422,14 @@ impl Batch {
     /// is unknown. The batch must still be committed, which then returns this outcome.
     pub(crate) fn note_early_commit(&mut self, outcome: Result<()>) {
         self.early_commit = Some(outcome);
+    }
+
+    /// Leaves the empty transaction to the receiver's task, which commits it before it does anything else. It holds no
+    /// lock and no message, so nobody has to wait for that.
+    async fn finish_early_commit(mut self) {
+        let (answer, _outcome) = oneshot::channel();
+        let _ = self.orders.send(Order::Commit { outcome: BatchOutcome::Committed, answer }).await;
+        std::mem::take(&mut self.afterwards).run();
     }
 
     async fn commit_by<T: Default>(

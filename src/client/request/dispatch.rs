@@ -95,6 +95,11 @@ impl Consumer for Dispatcher {
         call_handler(None, self.dispatch(delivery)).await
     }
 
+    /// A requester that remembers its requests also records each end in their table.
+    fn commits_with_ends(&self) -> bool {
+        !self.remembers
+    }
+
     /// An Error message overtakes the reply, so a request has failed only if nothing else is left to read.
     async fn end(&mut self, mut request: EndRequest<'_>) -> Result<Option<EndReport>> {
         let conversation = request.conversation;
@@ -161,7 +166,7 @@ impl Consumer for Dispatcher {
         }
         let awaited = std::mem::take(&mut self.batch.awaited);
         self.stop.run_until_cancelled(self.waiters.until_sent(&awaited)).await;
-        // The next batch locks the group for two round trips, and requests that arrive just after it would wait.
+        // The next batch locks the group for a round trip or more, and requests that arrive just after it would wait.
         let _ = tokio::time::timeout(HEAD_START, self.waiters.until_sent(&self.waiters.sending())).await;
     }
 }

@@ -8,7 +8,7 @@ use super::super::failure::Disposal;
 use super::settle::Setback;
 use super::{BatchRun, NOT_NOW};
 use crate::client::conversation::Ending;
-use crate::client::conversation::guard::{self, EndReport, EndRule};
+use crate::client::conversation::guard::{self, EndReport, EndReports, EndRule};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::{HashMap, Instant};
@@ -76,6 +76,7 @@ impl BatchRun<'_> {
     }
 
     /// Tries the usual ends with one request for each rule. A conversation without a result needs its own request.
+    /// If that leaves nothing else to do, the request also commits.
     async fn end_together(
         &mut self,
         batch: &mut Batch,
@@ -90,25 +91,41 @@ impl BatchRun<'_> {
                 |wanted: &WantedEnd| wanted.rule == rule && !(repairs && wanted.last_message.is_some());
             let usual: Vec<_> =
                 ends.iter().filter(|(_, (it, _))| is_usual(it)).map(|(handle, _)| *handle).collect();
-            if usual.len() < 2 {
+            let commits = !usual.is_empty() && usual.len() == ends.len() && self.may_commit_with_ends();
+            if usual.len() < 2 && !commits {
                 continue;
             }
+
             let queue = settings.queue.clone();
             let conversations = usual.clone();
             let endings = batch.on_session(move |session| {
-                Box::pin(
-                    async move { guard::attempt_each(session, (&queue, table), &conversations, &rule).await },
-                )
+                Box::pin(async move {
+                    guard::attempt_each(session, (&queue, table), &conversations, &rule, commits).await
+                })
             });
             match endings.await {
-                Ok(endings) => results
-                    .extend(usual.into_iter().zip(endings).filter(|(_, it)| it.ending != Ending::Pending)),
+                Ok(EndReports { reports, commit }) => {
+                    results.extend(
+                        usual.into_iter().zip(reports).filter(|(_, it)| it.ending != Ending::Pending),
+                    );
+                    if let Some(outcome) = commit {
+                        batch.note_early_commit(outcome);
+                    }
+                }
                 // Ending them one by one shows which conversations this login may not end.
                 Err(error) if error.kind() == ErrorKind::PermissionDenied => {}
                 Err(error) => return Err(error),
             }
         }
         Ok(results)
+    }
+
+    /// Whether nothing would write to the transaction after the conversations are ended.
+    fn may_commit_with_ends(&self) -> bool {
+        self.consumer.commits_with_ends()
+            && self.failure.is_none()
+            && self.close_ledger().is_empty()
+            && self.effects.forwarded(|it| it.first(self.handled)).is_ok_and(|messages| messages.is_empty())
     }
 
     pub(super) async fn end_conversations(&mut self, batch: &mut Batch) -> Result<Option<Setback>> {

@@ -3,7 +3,7 @@
 mod shared_dialogs;
 
 use super::template::{Template, template};
-use super::{Argument, Statement, rollback_to};
+use super::{Argument, COMMIT, Statement, rollback_to};
 use crate::client::values::{ConversationHandle, ErrorBody, QueueName, SqlValue};
 use shared_dialogs::{CHECK_ALL_SHARED, check_shared};
 
@@ -132,6 +132,13 @@ pub(crate) fn end_each_guarded(
         ("check_and_end", &check_and_end(&queue.quoted(), rule, &find_pending(rule))),
     ]);
     Statement::new(text).bind_length(handles.len()).bind_handles(handles.iter().copied())
+}
+
+/// Adds a commit to the statement of [`end_each_guarded`]. `sql/end_each_and_commit.sql` describes it.
+pub(crate) fn and_commit(end_each: Statement<'static>) -> Statement<'static> {
+    let text = template!("sql/end_each_and_commit.sql", commit = COMMIT)
+        .fill(&[("end_each_guarded", end_each.text())]);
+    Statement { text: text.into(), ..end_each }
 }
 
 /// Keeps the conversation open if it has a message in this table.

@@ -99,7 +99,7 @@ fn an_empty_body_is_not_an_argument() {
 }
 
 #[test]
-fn a_batch_uses_the_smallest_text_that_holds_it_and_its_text_does_not_depend_on_the_messages() {
+fn the_text_of_a_batch_does_not_depend_on_its_messages() {
     let handle = ConversationHandle::from_uuid(uuid::Uuid::nil());
     // Once with an empty message among them, and once without.
     for smallest in [0, 1] {

@@ -133,6 +133,7 @@ fn variant_texts() -> Vec<String> {
     let statements = [
         send_batch(Scope::Own, (Opening::Existing(handle), LockWait::SeveralCommits), &[&body, &body]),
         guard::end_each_guarded(&queue, &[handle], &guard::EndRule::PeerEnded, None),
+        guard::and_commit(guard::end_each_guarded(&queue, &[handle], &guard::EndRule::Requested, None)),
         consuming::finished_conversations(&of_watch, None, (9, false)),
         adoptable_conversations((&queue, &service, group), adoption, &[]),
         due_messages(DuePage::Newest),

@@ -7,7 +7,8 @@ SET NOCOUNT ON;
 DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
     @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
 $(declare_shared)
-DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @is_none_shared bit = 0;
+DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @is_none_shared bit = 0,
+    @are_all_ended bit = 1;
 -- check_all_shared.sql, or nothing without check_shared.sql
 $(check_all_shared)
 
@@ -36,6 +37,10 @@ BEGIN
         $(check_and_end)
     END;
     IF @outcome <> 'ended' OR @may_be_shared = 1
+    BEGIN
         SELECT @position AS position, @outcome AS outcome, @may_be_shared AS may_be_shared;
+        IF @outcome <> 'ended'
+            SET @are_all_ended = 0;
+    END;
     SET @position += 1;
 END;

@@ -19,7 +19,8 @@ DECLARE
     @far_procedure nvarchar(300),
     @asks_procedure int = CASE WHEN ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
     THEN HAS_PERMS_BY_NAME(N'ssbroker.is_shared_dialog', N'OBJECT', N'EXECUTE') END;
-DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @is_none_shared bit = 0;
+DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @is_none_shared bit = 0,
+    @are_all_ended bit = 1;
 DECLARE @unshared int;
 IF @reads_pump = 1
     SELECT @unshared = COUNT(*)
@@ -211,7 +212,11 @@ BEGIN
         END CATCH;
     END;
     IF @outcome <> 'ended' OR @may_be_shared = 1
+    BEGIN
         SELECT @position AS position, @outcome AS outcome, @may_be_shared AS may_be_shared;
+        IF @outcome <> 'ended'
+            SET @are_all_ended = 0;
+    END;
     SET @position += 1;
 END;
 -- parameter @count int
