@@ -4,6 +4,7 @@
 //! emulator through a proxy that delays each request. The library runs with default settings. mssql-python and
 //! tedious do the same work with the same guarantee: in the plain way, batched by hand, or committing each message by
 //! itself. A peer gets as many connections as the library has held at its peak, including idle ones.
+//! In the row `deferred-readers` it gets one for each of the library's readers.
 //!
 //! Arguments select a part: delays in milliseconds, names of workloads, and `--no-peers`. For example:
 //! `cargo bench --bench network -- 2 send request`. `--peer-connections=N` gives the peers that many instead.
@@ -89,7 +90,7 @@ async fn round(work: Work, delay: Duration, peers: &[Peer], connections: Option<
         let _responder = work.prepare(&server.address, SHARED_DIALOGS).await?;
         with_peak(&server.address, work.run(&Proxy::start(&server.address, delay)?)).await?
     };
-    let connections = connections.unwrap_or(held);
+    let connections = connections.unwrap_or(work.connections_of_peers(held));
     let mut cells = vec![own.requests_per_message, held.into(), own.per_second, connections.into()];
     for (peer, style) in peers.iter().flat_map(|peer| STYLES.map(|style| (peer, style))) {
         if !work.compares_with(style) {

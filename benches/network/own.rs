@@ -21,6 +21,8 @@ const POOLED: u64 = 50_000;
 const DIALOGS: u64 = 10_000;
 /// The dialogs of a default sender.
 pub(super) const SHARED_DIALOGS: u32 = 16;
+/// The readers of [`Work::DeferredReaders`].
+const READERS: u16 = 4;
 /// Begins `@P1` dialogs, and sends `@P2` messages on each.
 const FILL: &str = "DECLARE @h uniqueidentifier, @left bigint; WHILE @P1 > 0 BEGIN
     BEGIN DIALOG @h FROM SERVICE [//b/i] TO SERVICE '//b/t' WITH ENCRYPTION = OFF; SET @left = @P2;
@@ -38,6 +40,7 @@ pub(super) enum Work {
     Insert,
     Deferred,
     /// The rows from here on change a setting.
+    DeferredReaders,
     SharedInsert,
     SharedDeferred,
     EmptyJob,
@@ -53,7 +56,7 @@ pub(super) struct Figures {
 }
 
 impl Work {
-    pub(super) const ALL: [Self; 15] = [
+    pub(super) const ALL: [Self; 16] = [
         Self::Empty,
         Self::Send,
         Self::Replicas,
@@ -62,6 +65,7 @@ impl Work {
         Self::Request,
         Self::Insert,
         Self::Deferred,
+        Self::DeferredReaders,
         Self::SharedInsert,
         Self::SharedDeferred,
         Self::EmptyJob,
@@ -81,6 +85,7 @@ impl Work {
             Self::Request => "request",
             Self::Insert => "insert",
             Self::Deferred => "deferred",
+            Self::DeferredReaders => "deferred-readers",
             Self::SharedInsert => "shared-insert",
             Self::SharedDeferred => "shared-deferred",
             Self::EmptyJob => "empty-job",
@@ -103,7 +108,15 @@ impl Work {
     /// Whether a peer that works in this style gives the guarantee that the library gives in this row. Only `each`
     /// keeps the failure or the locks of one message from affecting others.
     pub(super) fn compares_with(self, style: &str) -> bool {
-        (style == "each") == (matches!(self, Self::Insert | Self::Deferred) || self.jobs().is_some())
+        (style == "each")
+            == (matches!(self, Self::Insert | Self::Deferred | Self::DeferredReaders)
+                || self.jobs().is_some())
+    }
+
+    /// How many connections the other clients get if the library has held this many. In most rows that includes the
+    /// library's idle connection.
+    pub(super) fn connections_of_peers(self, held: u32) -> u32 {
+        if self == Self::DeferredReaders { READERS.into() } else { held }
     }
 
     /// The work that the other clients do in this row. They have no way to keep a key's order across processes.
@@ -111,7 +124,7 @@ impl Work {
         match self {
             Self::Replicas => Self::Send,
             Self::InsertJob32 => Self::InsertJob,
-            Self::DeferredJob => Self::Deferred,
+            Self::DeferredReaders | Self::DeferredJob => Self::Deferred,
             Self::SharedDeferred => Self::SharedInsert,
             _ => self,
         }
@@ -127,6 +140,7 @@ impl Work {
             Self::Request => "64 tasks that each call `request` (asking side)",
             Self::Insert => "a worker that runs one INSERT",
             Self::Deferred => "a worker that defers one INSERT",
+            Self::DeferredReaders => "`readers(4)` that each defer one INSERT, against four connections",
             Self::SharedInsert => "one INSERT with `max_messages(100)`",
             Self::SharedDeferred => "one deferred INSERT with `max_messages(100)`",
             Self::DeferredJob => "`jobs(16)` that each defer one INSERT",
@@ -228,17 +242,17 @@ impl Work {
                     Self::Insert | Self::SharedInsert | Self::InsertJob | Self::InsertJob32 => {
                         delivery.execute(INSERT, &[BODY.to_vec().into()]).await.map(drop)
                     }
-                    Self::Deferred | Self::SharedDeferred | Self::DeferredJob => {
+                    Self::Deferred | Self::DeferredReaders | Self::SharedDeferred | Self::DeferredJob => {
                         delivery.execute_deferred(INSERT, &[BODY.to_vec().into()]).await
                     }
                     _ => Ok(()),
                 }
             }
         });
-        let worker = if matches!(self, Self::SharedInsert | Self::SharedDeferred) {
-            worker.max_messages(100)
-        } else {
-            worker
+        let worker = match self {
+            Self::SharedInsert | Self::SharedDeferred => worker.max_messages(100),
+            Self::DeferredReaders => worker.readers(READERS.into()),
+            _ => worker,
         };
         let worker = self.jobs().into_iter().fold(worker, |worker, count| worker.jobs(count));
         tasks.spawn(async move { worker.run_forever().await.map(drop) });
