@@ -5,6 +5,9 @@
 //! full rollback happens only when the transaction is doomed or has lost that savepoint. The task abandons a request
 //! only when it is stopped; it then cancels the request and returns any received messages to the queue.
 //! `connection.rs` holds the connection.
+//!
+//! Cancelling keeps a stop from counting as a rollback. A requester and an interrupted `ssbroker receive` do not wait for
+//! the cancellation, so they can cause one rollback.
 
 use std::borrow::Cow;
 use std::time::Duration;

@@ -10,7 +10,8 @@ use crate::client::statements::template::template;
 pub(crate) enum JobChange {
     /// Makes a job due, unless it is running.
     Run,
-    /// Makes it a dead letter with the cause `cancelled`, even if it is running.
+    /// Makes it a dead letter with the cause `cancelled`, even if it is running. That deletes its row, so its lease can
+    /// be neither renewed nor completed.
     Cancel,
     /// Makes it an ordinary dead letter, unless it is running.
     DeadLetter,

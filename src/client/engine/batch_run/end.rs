@@ -1,4 +1,7 @@
 //! Ending the conversations of a batch, in its transaction.
+//!
+//! Ending with an error deletes pending messages. So if a handler may have sent on the conversation, the batch commits
+//! first, and a second transaction ends the conversation. If the process dies between the two, the peer gets no error.
 
 use std::collections::BTreeMap;
 

@@ -2,6 +2,9 @@
 //!
 //! They run before the deferred replies, so that handlers which do both need two requests for their whole batch. A
 //! statement that could notice that order is not deferred.
+//!
+//! Their request returns how many have succeeded, which identifies the message of a failure. After a timeout that number
+//! is unknown, so each message of the request is handled alone next.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;

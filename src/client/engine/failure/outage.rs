@@ -5,6 +5,15 @@
 //!   that began before it, because a slow handler can finish long after an outage has begun.
 //! - If a message fails again after a later message has succeeded, the message is to blame.
 //! - Without either kind of evidence, the [`Presumption`] of the failure decides.
+//!
+//! | Presumption | Without evidence | A later message has succeeded | The consumer is paused |
+//! |---|---|---|---|
+//! | `None`, as for an error, a panic or HTTP 500 | counts an attempt | counts an attempt | waits |
+//! | `InvalidMessage`, as for HTTP 400 | dead letter at once | dead letter at once | waits |
+//! | `Outage`, as for HTTP 503 or no response | waits | counts an attempt | waits |
+//!
+//! An explicit answer of the handler, such as a rejection, overrides this table. A waiting message holds no
+//! transaction. Its group is deferred in memory (`deferrals.rs`).
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! The leases that one process holds, and when each has to be renewed. Pure: the time is passed in.
+//!
+//! When a reader is asked to stop, the next renewal lowers the row's `lost_leases` by one. That cancels out the expiry of
+//! the lease if the process is then killed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

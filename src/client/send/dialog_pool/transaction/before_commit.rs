@@ -7,6 +7,10 @@
 //!
 //! A pool with an end-of-stream message lends its slot instead, because no message may follow the end-of-stream
 //! message. A shared pool claims a row.
+//!
+//! The dialog stays locked between requests, so a frozen process delays the other senders on it. Those two kinds of pool
+//! always send this way. Other commits do so if, for example, their dialog has to be repaired in the transaction, or
+//! their bodies exceed `conversation::MOST_BYTES`.
 
 use std::sync::Arc;
 use std::time::Duration;
