@@ -114,6 +114,8 @@
     not(all(feature = "console", feature = "emulator", feature = "scaler")),
     allow(dead_code, unused_imports, reason = "some callers are not part of this build")
 )]
+// docs.rs sets `docsrs` and uses a nightly compiler. Rustdoc then labels each item with the features that it needs.
+#![cfg_attr(docsrs, feature(doc_cfg))]
 
 pub mod client;
 
