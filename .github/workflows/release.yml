@@ -92,9 +92,10 @@ jobs:
       - uses: actions/checkout@v4
       - name: Build the image
         run: docker build --file packaging/Containerfile --tag "$NAME" .
-      - name: It has CA certificates and handles messages
+      - name: It has CA certificates and licences, and handles messages
         run: |
           docker run --rm --entrypoint test "$NAME" -s /etc/ssl/certs/ca-certificates.crt
+          docker run --rm --entrypoint test "$NAME" -s /usr/share/doc/ssbroker/licences-of-parts.gz
           docker run --rm --entrypoint ssbroker "$NAME" demo
       - name: Push it
         env:

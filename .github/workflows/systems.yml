@@ -41,6 +41,8 @@ jobs:
         run: echo "RUSTFLAGS=-C target-feature=+crt-static" >> "$GITHUB_ENV"
       - name: Program
         run: cargo build --package ssbroker --profile dist --locked
+      - name: Licences of its dependencies
+        run: python packaging/licences-of-parts Cargo.toml >target/dist/licences-of-parts.txt
       - name: Demo
         run: target/dist/ssbroker demo --messages 1000
       - name: Service of Windows
@@ -56,6 +58,7 @@ jobs:
           path: |
             target/dist/ssbroker
             target/dist/ssbroker.exe
+            target/dist/licences-of-parts.txt
 
   packages:
     needs: system

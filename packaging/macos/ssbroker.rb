@@ -8,6 +8,7 @@ class Ssbroker < Formula
 @PROGRAMS@  def install
     bin.install "ssbroker"
     pkgshare.install "reference", "sql"
+    doc.install "licences-of-parts.txt"
     generate_completions_from_executable(bin/"ssbroker", "completions")
   end
 

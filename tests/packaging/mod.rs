@@ -81,12 +81,13 @@ fn the_packaged_configuration_and_those_of_the_images_can_be_used() {
 }
 
 #[test]
-fn the_packages_for_windows_and_macos_have_one_version_and_their_checksums() {
+fn the_packages_for_windows_and_macos_have_one_version_their_checksums_and_licences() {
     let folder = tempfile::tempdir().unwrap();
     let (programs, out) = (folder.path().join("programs"), folder.path().join("out"));
     for program in ["windows-arm64/ssbroker.exe", "macos-arm64/ssbroker"] {
         let program = programs.join(program);
         fs::create_dir_all(program.parent().unwrap()).unwrap();
+        fs::write(program.with_file_name("licences-of-parts.txt"), "the licences").unwrap();
         fs::write(program, "a program").unwrap();
     }
     let mut script = Command::new(root().join("packaging/elsewhere"));
@@ -101,5 +102,16 @@ fn the_packages_for_windows_and_macos_have_one_version_and_their_checksums() {
         let checksum = hex::encode(sha2::Sha256::digest(fs::read(out.join(&archive)).unwrap()));
         assert!(index.contains(&format!("https://downloads.example/v1/{archive}")), "{index}");
         assert!(index.contains(&checksum), "{index}");
+
+        let module = if archive.contains("windows") { "zipfile" } else { "tarfile" };
+        let listed =
+            Command::new("python3").args(["-m", module, "--list"]).arg(out.join(&archive)).output().unwrap();
+        let listed = String::from_utf8_lossy(&listed.stdout);
+        assert!(listed.contains("/licences-of-parts.txt"), "{archive}: {listed}");
     }
+
+    fs::remove_file(programs.join("macos-arm64/licences-of-parts.txt")).unwrap();
+    let rejected = script.output().unwrap();
+    let error = String::from_utf8_lossy(&rejected.stderr);
+    assert!(!rejected.status.success() && error.contains("licences-of-parts.txt is missing"), "{error}");
 }
