@@ -176,19 +176,25 @@ impl Instance {
 
     /// Runs an engine call and wakes sessions. Also returns the engine's next deadline.
     fn call_and_wake<T>(&self, operation: impl FnOnce(&mut Core) -> T) -> (T, Option<Timestamp>) {
-        let (outcome, wakes, activations, deadline) = {
-            let mut core = self.core();
-            let outcome = operation(&mut core);
-            self.is_call_long.store(false, Ordering::Relaxed);
-            if let Some(network) = self.network.get().filter(|_| core.has_packets()) {
-                // A full channel means that the task will run anyway.
-                let _ = network.try_send(());
-            }
-            (outcome, core.take_wakes(), core.take_activations(), core.next_deadline())
-        };
+        let mut core = self.core();
+        let outcome = operation(&mut core);
+        (outcome, self.finish_call(core))
+    }
+
+    /// Unlocks the engine, carries out what the call has requested, and returns the engine's next deadline.
+    fn finish_call(&self, mut core: MutexGuard<'_, Core>) -> Option<Timestamp> {
+        self.is_call_long.store(false, Ordering::Relaxed);
+        if let Some(network) = self.network.get().filter(|_| core.has_packets()) {
+            // A full channel means that the task will run anyway.
+            let _ = network.try_send(());
+        }
+        let (wakes, activations, deadline) =
+            (core.take_wakes(), core.take_activations(), core.next_deadline());
+        drop(core);
+
         self.wake(&wakes);
         self.activate(activations);
-        (outcome, deadline)
+        deadline
     }
 
     fn wake(&self, sessions: &[SessionId]) {

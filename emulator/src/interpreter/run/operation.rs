@@ -14,6 +14,9 @@ use crate::error::SqlError;
 use crate::relational::Environment;
 use crate::value::Timestamp;
 
+/// An operation as a trait object, so that the code around it is not compiled again for each kind of statement.
+type Operation<'a, T> = dyn FnMut(&mut Tx<'_>, &mut Scope<'_>) -> Op<T> + Send + 'a;
+
 /// What ended a wait.
 enum Woken {
     /// The engine signalled that the awaited resource may be available.
@@ -29,9 +32,9 @@ impl Execution<'_> {
     pub(in crate::interpreter) async fn operate<T>(
         &mut self,
         frame: &mut Frame,
-        operation: impl FnMut(&mut Tx<'_>, &mut Scope<'_>) -> Op<T> + Send,
+        mut operation: impl FnMut(&mut Tx<'_>, &mut Scope<'_>) -> Op<T> + Send,
     ) -> Result<T, Stop> {
-        let done = self.operate_until(frame, None, operation).await?;
+        let done = self.retry_until(frame, None, &mut operation).await?;
         done.ok_or_else(|| lock_timeout().into())
     }
 
@@ -42,8 +45,17 @@ impl Execution<'_> {
         limit: Option<Timestamp>,
         mut operation: impl FnMut(&mut Tx<'_>, &mut Scope<'_>) -> Op<T> + Send,
     ) -> Result<Option<T>, Stop> {
+        self.retry_until(frame, limit, &mut operation).await
+    }
+
+    async fn retry_until<T>(
+        &mut self,
+        frame: &mut Frame,
+        limit: Option<Timestamp>,
+        operation: &mut Operation<'_, T>,
+    ) -> Result<Option<T>, Stop> {
         loop {
-            let wait = match self.attempt(frame, &mut operation) {
+            let wait = match self.attempt(frame, operation) {
                 Ok(Step::Done(value)) => return Ok(Some(value)),
                 Ok(Step::Blocked(wait)) => wait,
                 Err(error) if error.number == CANCELLED => return Err(Stop::Cancelled),
@@ -93,7 +105,7 @@ impl Execution<'_> {
     fn attempt<T>(
         &mut self,
         frame: &mut Frame,
-        operation: &mut impl FnMut(&mut Tx<'_>, &mut Scope<'_>) -> Op<T>,
+        operation: &mut Operation<'_, T>,
     ) -> Result<Step<T>, SqlError> {
         let call = self.state.call();
         let instance = std::sync::Arc::clone(&self.state.instance);
