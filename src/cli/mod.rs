@@ -48,6 +48,7 @@ use std::ffi::OsString;
 use std::future::Future;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use futures_util::future::LocalBoxFuture;
 
 pub use environment::Environment;
 pub use exit::{CliError, ExitStatus};
@@ -292,18 +293,27 @@ fn log_warnings() {
     let _ = crate::logging::start(&settings);
 }
 
+/// The future of a command. It is boxed, so that the runtime's entry is not compiled again for each command.
+type Work<'a, T> = LocalBoxFuture<'a, Result<T, CliError>>;
+
 /// Like `block_on`, but a stop signal cancels the work immediately.
 fn block_on_until_interrupted<T>(work: impl Future<Output = Result<T, CliError>>) -> Result<T, CliError> {
-    block_on(async {
-        let mut signals = stop::StopSignals::listen()?;
-        tokio::select! {
-            outcome = work => outcome,
-            () = signals.next() => Err(CliError::interrupted()),
-        }
-    })
+    block_on(until_interrupted(Box::pin(work)))
+}
+
+async fn until_interrupted<T>(work: Work<'_, T>) -> Result<T, CliError> {
+    let mut signals = stop::StopSignals::listen()?;
+    tokio::select! {
+        outcome = work => outcome,
+        () = signals.next() => Err(CliError::interrupted()),
+    }
 }
 
 fn block_on<T>(work: impl Future<Output = Result<T, CliError>>) -> Result<T, CliError> {
+    run_in_runtime(Box::pin(work))
+}
+
+fn run_in_runtime<T>(work: Work<'_, T>) -> Result<T, CliError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(|error| CliError::usage("cannot start the runtime").because(error))?;
     let outcome = runtime.block_on(work);

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bb8::{ManageConnection, RunError};
 use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use tokio::sync::{Semaphore, broadcast};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -170,21 +171,23 @@ impl SessionPool {
     ///
     /// Attempts to connect are repeated with exponential backoff while their error is retryable; a wrong password or
     /// an untrusted certificate fails at once. Dropping the future only leaves the queue of waiting callers.
-    pub(crate) async fn get(&self) -> Result<PooledSession> {
-        let connections = self.connections()?;
-        let mut failures = self.0.manager.report.subscribe();
-        let lent = tokio::select! {
-            biased;
-            session = tokio::time::timeout(self.options().acquire_timeout, self.take_in_turn(&connections)) => {
-                session.unwrap_or(Err(RunError::TimedOut)).map_err(|error| self.explain(error, &connections))
+    pub(crate) fn get(&self) -> BoxFuture<'_, Result<PooledSession>> {
+        Box::pin(async move {
+            let connections = self.connections()?;
+            let mut failures = self.0.manager.report.subscribe();
+            let lent = tokio::select! {
+                biased;
+                session = tokio::time::timeout(self.options().acquire_timeout, self.take_in_turn(&connections)) => {
+                    session.unwrap_or(Err(RunError::TimedOut)).map_err(|error| self.explain(error, &connections))
+                }
+                failure = next_failure(&mut failures) => Err(failure),
+            };
+            if self.0.is_main {
+                let state = connections.state();
+                telemetry::pool(state.idle_connections, state.connections);
             }
-            failure = next_failure(&mut failures) => Err(failure),
-        };
-        if self.0.is_main {
-            let state = connections.state();
-            telemetry::pool(state.idle_connections, state.connections);
-        }
-        lent
+            lent
+        })
     }
 
     async fn take_in_turn(

@@ -52,17 +52,24 @@ impl Transaction {
         let cancellation = state.cancellation();
         let job: Job = Box::new(move |session| {
             Box::pin(async move {
-                let done = match session {
-                    Ok(session) => state.work_in(session, cancellation, work).await,
-                    Err(lost) => Err(lost),
+                let done = match session.and_then(|session| state.before_work(session, cancellation)) {
+                    Ok(session) => {
+                        let done = work(session).await;
+                        state.after_work(session).await;
+                        done
+                    }
+                    Err(error) => Err(error),
                 };
                 let _ = answer.send(done);
             })
         });
-        let orders = self.orders.upgrade().ok_or_else(gone)?;
-        orders.send(Order::Run(job)).await.map_err(|_gone| gone())?;
-        drop(orders);
+        self.submit(job).await?;
         result.await.map_err(|_gone| gone())?
+    }
+
+    async fn submit(&self, job: Job) -> Result<()> {
+        let orders = self.orders.upgrade().ok_or_else(gone)?;
+        orders.send(Order::Run(job)).await.map_err(|_gone| gone())
     }
 
     /// Whether the server has ended the transaction, as far as the requests so far have shown.

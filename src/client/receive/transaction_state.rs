@@ -5,9 +5,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use futures_util::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
 
-use super::batch::Work;
 use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
 
@@ -45,30 +45,35 @@ impl TransactionState {
         std::mem::take(&mut *self.cancellation.lock().unwrap_or_else(PoisonError::into_inner)).cancel();
     }
 
-    /// Runs `work` unless the transaction has ended, and afterwards checks whether it has.
-    pub(super) async fn work_in<T>(
+    /// Prepares the session for work in the transaction, and fails if the transaction has ended.
+    pub(super) fn before_work<'s>(
         &self,
-        session: &mut Session,
+        session: &'s mut Session,
         cancellation: CancellationToken,
-        work: impl for<'s> FnOnce(&'s mut Session) -> Work<'s, Result<T>>,
-    ) -> Result<T> {
+    ) -> Result<&'s mut Session> {
         if self.is_over() && session.is_clean() {
             let text = "the server has ended the transaction of this batch after an error; call `give_back`";
             return Err(Error::new(ErrorKind::TransactionDoomed, text));
         }
         session.take_refused();
         session.set_cancellation(Some(cancellation));
-        let done = work(session).await;
-        session.set_cancellation(None);
-        if session.take_committed_by_user() {
-            self.is_committed_by_user.store(true, Ordering::Release);
-        }
-        if session.has_timed_out() {
-            self.has_timed_out.store(true, Ordering::Release);
-            self.is_over.store(true, Ordering::Release);
-        } else if session.take_refused() && session.is_clean() && !session.has_usable_transaction().await {
-            self.is_over.store(true, Ordering::Release);
-        }
-        done
+        Ok(session)
+    }
+
+    /// Checks whether the work has ended the transaction.
+    pub(super) fn after_work<'a>(&'a self, session: &'a mut Session) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            session.set_cancellation(None);
+            if session.take_committed_by_user() {
+                self.is_committed_by_user.store(true, Ordering::Release);
+            }
+            if session.has_timed_out() {
+                self.has_timed_out.store(true, Ordering::Release);
+                self.is_over.store(true, Ordering::Release);
+            } else if session.take_refused() && session.is_clean() && !session.has_usable_transaction().await
+            {
+                self.is_over.store(true, Ordering::Release);
+            }
+        })
     }
 }

@@ -4,6 +4,9 @@
 //! response was read completely; a future that is dropped half-way therefore leaves it busy, and a session that is not
 //! clean is never used again: its next request fails, and the pool discards it. The server then rolls back whatever was
 //! open. Apart from `send/outbox`, only this folder names the driver. It is independent of dialogs and queues.
+//!
+//! The methods that nearly all code calls return boxed futures. The compiler would otherwise copy the driver's futures
+//! into each caller, and into every crate that uses the library.
 
 #[cfg(feature = "cli")]
 mod batch_output;
@@ -31,6 +34,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tiberius::Client;
 use tokio_util::compat::Compat;
 use tokio_util::sync::CancellationToken;
@@ -198,27 +202,29 @@ impl Session {
     /// Connects, logs in and applies the session settings the library relies on.
     ///
     /// One attempt; the connect timeout bounds all of it. Dropping the future closes the socket.
-    pub(crate) async fn connect(options: &BrokerOptions, requests: RequestCounter) -> Result<Self> {
-        let limit = options.connect_timeout;
-        let server = options.describe_server();
-        let uses_token = matches!(options.login, Login::Token(_));
-        let made = match tokio::time::timeout(limit, Self::log_in(options, requests)).await {
-            Ok(outcome) => outcome.map_err(|error| error.during(format!("connecting to {server}"))),
-            Err(_elapsed) => Err(Error::new(
-                ErrorKind::Connect,
-                format!("connecting to {server} took longer than {limit:?}"),
-            )),
-        };
-        let made = made.map_err(|error| error.into_connect_outcome(uses_token));
-        match &made {
-            Ok(_) => telemetry::connected(),
-            Err(error) => telemetry::connect_failed(error.kind()),
-        }
-        made
+    pub(crate) fn connect(options: &BrokerOptions, requests: RequestCounter) -> BoxFuture<'_, Result<Self>> {
+        Box::pin(async move {
+            let limit = options.connect_timeout;
+            let server = options.describe_server();
+            let uses_token = matches!(options.login, Login::Token(_));
+            let made = match tokio::time::timeout(limit, Self::log_in(options, requests)).await {
+                Ok(outcome) => outcome.map_err(|error| error.during(format!("connecting to {server}"))),
+                Err(_elapsed) => Err(Error::new(
+                    ErrorKind::Connect,
+                    format!("connecting to {server} took longer than {limit:?}"),
+                )),
+            };
+            let made = made.map_err(|error| error.into_connect_outcome(uses_token));
+            match &made {
+                Ok(_) => telemetry::connected(),
+                Err(error) => telemetry::connect_failed(error.kind()),
+            }
+            made
+        })
     }
 
     async fn log_in(options: &BrokerOptions, requests: RequestCounter) -> Result<Self> {
-        let (driver, stream) = Box::pin(log_in::connect(options)).await?;
+        let (driver, stream) = log_in::connect(options).await?;
         let mut session = Self {
             driver: Box::new(driver),
             direct: options.direct_requests.then(|| Direct::new(stream.clone())),
@@ -330,25 +336,30 @@ impl Session {
     }
 
     /// Sends a plain batch: statements in their own scope, where transaction control is allowed.
-    pub(crate) async fn batch(&mut self, text: &str) -> Result<Results> {
-        let timeout = self.start_with_driver().await?;
-        let outcome = bounded(timeout, driver_requests::batch(&mut self.driver, text, &self.arrival)).await;
-        self.finish(outcome)?.into_results()
+    pub(crate) fn batch<'a>(&'a mut self, text: &'a str) -> BoxFuture<'a, Result<Results>> {
+        Box::pin(async move {
+            let timeout = self.start_with_driver().await?;
+            let outcome =
+                bounded(timeout, driver_requests::batch(&mut self.driver, text, &self.arrival)).await;
+            self.finish(outcome)?.into_results()
+        })
     }
 
     /// Runs a statement with parameters through `sp_executesql`.
     ///
     /// The transaction count must be the same at its end as at its beginning, else the server raises error
     /// 266.
-    pub(crate) async fn execute(&mut self, statement: &Statement<'_>) -> Result<Results> {
-        let timeout = self.start_with_driver().await?;
-        let outcome = bounded(timeout, driver_requests::execute(&mut self.driver, statement)).await;
-        match self.finish(outcome)?.into_results() {
-            Err(error) if error.is_lock_timeout() && statement.has_lock_timeout() => {
-                Err(error.during(statements::BLOCKED_BY_LOCK))
+    pub(crate) fn execute<'a>(&'a mut self, statement: &'a Statement<'a>) -> BoxFuture<'a, Result<Results>> {
+        Box::pin(async move {
+            let timeout = self.start_with_driver().await?;
+            let outcome = bounded(timeout, driver_requests::execute(&mut self.driver, statement)).await;
+            match self.finish(outcome)?.into_results() {
+                Err(error) if error.is_lock_timeout() && statement.has_lock_timeout() => {
+                    Err(error.during(statements::BLOCKED_BY_LOCK))
+                }
+                results => results,
             }
-            results => results,
-        }
+        })
     }
 
     /// Like [`batch`](Session::batch), for the library's texts that receive and commit. What arrived before an
@@ -392,15 +403,17 @@ impl Session {
         }
     }
 
-    async fn run_directly(&mut self, request: Request<'_>) -> Result<Response> {
-        self.use_isolation(IsolationLevel::default()).await?;
-        let timeout = self.start()?;
-        let driver = &mut self.driver;
-        let outcome = match &mut self.direct {
-            Some(direct) => bounded(timeout, direct.run(request, driver, &self.arrival)).await,
-            None => bounded(timeout, request.through(driver, &self.arrival)).await,
-        };
-        self.finish(outcome)
+    fn run_directly<'a>(&'a mut self, request: Request<'a>) -> BoxFuture<'a, Result<Response>> {
+        Box::pin(async move {
+            self.use_isolation(IsolationLevel::default()).await?;
+            let timeout = self.start()?;
+            let driver = &mut self.driver;
+            let outcome = match &mut self.direct {
+                Some(direct) => bounded(timeout, direct.run(request, driver, &self.arrival)).await,
+                None => bounded(timeout, request.through(driver, &self.arrival)).await,
+            };
+            self.finish(outcome)
+        })
     }
 
     async fn start_with_driver(&mut self) -> Result<Option<Timeout>> {

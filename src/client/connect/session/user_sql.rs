@@ -8,6 +8,7 @@
 use std::future::Future;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tokio::io::AsyncWriteExt;
 use tokio_util::sync::CancellationToken;
 
@@ -87,7 +88,7 @@ impl Session {
             return self.choose_isolation(level).await.map(|()| Results::default());
         }
         let before = self.transaction();
-        let response = Box::pin(self.execute_watched(statement, before.unwrap_or_default())).await;
+        let response = self.execute_watched(statement, before.unwrap_or_default()).await;
         let has_commit = self.end_watch();
         let results = response.and_then(Response::into_results);
         if self.has_transaction(before) {
@@ -148,38 +149,40 @@ impl Session {
     }
 
     /// A request that the server has cancelled returns what arrived until then, with the reason as its error.
-    pub(super) async fn execute_watched(
-        &mut self,
-        statement: &Statement<'_>,
+    pub(super) fn execute_watched<'a>(
+        &'a mut self,
+        statement: &'a Statement<'a>,
         transaction: Descriptor,
-    ) -> Result<Response> {
-        let cancellation = self.cancellation.clone();
-        if cancellation.as_ref().is_some_and(CancellationToken::is_cancelled) {
-            return Err(cancelled());
-        }
-        let timeout = self.start_at(self.user_isolation).await?;
-        self.stream.set_watch(Some(ResponseWatch::new(transaction)));
-        let mut request = Box::pin(driver_requests::execute(&mut self.driver, statement));
-        let response = within(timeout, &mut request);
-        let outcome = match &cancellation {
-            Some(token) => token.run_until_cancelled(response).await.unwrap_or_else(|| Err(cancelled())),
-            None => response.await,
-        };
-        let is_running =
-            matches!(outcome.as_ref().map_err(Error::kind), Err(ErrorKind::Timeout | ErrorKind::Closed));
-        if !is_running || cancellation.is_none() {
-            drop(request);
-            return self.finish(outcome);
-        }
-        let Ok(Ok(response)) =
-            tokio::time::timeout(CANCEL_TIMEOUT, cancel(self.stream.clone(), request)).await
-        else {
-            return self.finish(outcome);
-        };
-        let response = self.finish(Ok(response))?;
-        self.was_refused = true;
-        self.has_timed_out = outcome.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout);
-        Ok(Response { error: outcome.err(), ..response })
+    ) -> BoxFuture<'a, Result<Response>> {
+        Box::pin(async move {
+            let cancellation = self.cancellation.clone();
+            if cancellation.as_ref().is_some_and(CancellationToken::is_cancelled) {
+                return Err(cancelled());
+            }
+            let timeout = self.start_at(self.user_isolation).await?;
+            self.stream.set_watch(Some(ResponseWatch::new(transaction)));
+            let mut request = Box::pin(driver_requests::execute(&mut self.driver, statement));
+            let response = within(timeout, &mut request);
+            let outcome = match &cancellation {
+                Some(token) => token.run_until_cancelled(response).await.unwrap_or_else(|| Err(cancelled())),
+                None => response.await,
+            };
+            let is_running =
+                matches!(outcome.as_ref().map_err(Error::kind), Err(ErrorKind::Timeout | ErrorKind::Closed));
+            if !is_running || cancellation.is_none() {
+                drop(request);
+                return self.finish(outcome);
+            }
+            let Ok(Ok(response)) =
+                tokio::time::timeout(CANCEL_TIMEOUT, cancel(self.stream.clone(), request)).await
+            else {
+                return self.finish(outcome);
+            };
+            let response = self.finish(Ok(response))?;
+            self.was_refused = true;
+            self.has_timed_out = outcome.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout);
+            Ok(Response { error: outcome.err(), ..response })
+        })
     }
 }
 
