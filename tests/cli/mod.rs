@@ -11,6 +11,7 @@ mod activator_service;
 mod at_server;
 mod bench;
 mod body_text;
+mod bulk;
 mod collations;
 mod connection_strings;
 mod console;

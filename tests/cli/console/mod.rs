@@ -1,5 +1,6 @@
 //! `ssbroker console` over HTTP. `tests/browser` covers what needs a browser.
 
+mod bulk;
 mod headline;
 mod health;
 mod jobs;
