@@ -3,11 +3,11 @@
 //! Each change returns false, and does nothing, if its row is gone or is no longer in the state that the change is for.
 
 use super::statements::repairs as texts;
-pub(crate) use super::statements::repairs::{Start, StoredTable};
+pub(crate) use super::statements::repairs::{RowChange, Start, StoredTable};
 use super::{Admin, Selector};
-use crate::admin::jobs::JobChange;
+use crate::admin::jobs::JOB_BATCH;
 use crate::client::DeadLetter;
-use crate::client::error::{Error, Result};
+use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::send::UnsentMessage;
 use crate::client::statements::Statement;
 use crate::client::values::{Body, Row};
@@ -65,14 +65,20 @@ impl Admin<'_> {
         self.rows_of(&texts::count_requeued(), retry_count).await
     }
 
-    /// Requeues a dead letter as `dlq requeue` does, unless it is requeued already.
-    pub(crate) async fn requeue_dead_letter(self, id: i64) -> Result<bool> {
-        self.change_row(&texts::requeue(id)).await
-    }
+    /// Changes the first of these rows in order, as many as one request finishes in about a second. Returns for each of
+    /// those whether it was changed. There must be at least one id.
+    ///
+    /// An error belongs to the first row, and the others are untouched. Only a lost response leaves them unknown.
+    pub(crate) async fn change_next_rows(self, ids: &[i64], change: RowChange) -> Result<Vec<bool>> {
+        let batch = &ids[..ids.len().min(JOB_BATCH as usize)];
+        let row = self.only_row(&texts::change_rows(batch, change)).await;
+        let outcomes: Vec<u8> = row.map_err(Error::into_commit_outcome)?.get("outcomes")?;
 
-    /// Deletes a row, unless it was requeued.
-    pub(crate) async fn delete_stored(self, table: StoredTable, id: i64) -> Result<bool> {
-        self.change_row(&texts::delete(table, id)).await
+        if !(1..=batch.len()).contains(&outcomes.len()) {
+            let text = format!("the server returned {} outcomes for {} rows", outcomes.len(), batch.len());
+            return Err(Error::new(ErrorKind::Protocol, text));
+        }
+        Ok(outcomes.into_iter().map(|outcome| outcome == 1).collect())
     }
 
     /// Replaces a body, unless it was requeued or differs from `old`.
@@ -83,24 +89,13 @@ impl Admin<'_> {
         old: &Body,
         new: &Body,
     ) -> Result<bool> {
-        self.change_row(&texts::replace_body(table, id, old, new)).await
-    }
-
-    pub(crate) async fn change_retry(self, id: i64, change: JobChange) -> Result<bool> {
-        self.change_row(&texts::change_retry(id, change)).await
-    }
-
-    pub(crate) async fn change_requeued(self, id: i64, change: JobChange) -> Result<bool> {
-        self.change_row(&texts::change_requeued(id, change)).await
+        let statement = texts::replace_body(table, id, old, new);
+        let results = self.session().await?.execute(&statement).await.map_err(Error::into_commit_outcome)?;
+        Ok(results.row_counts().iter().sum::<u64>() > 0)
     }
 
     async fn rows_of<T>(self, statement: &Statement<'_>, read: fn(Row) -> Result<T>) -> Result<Vec<T>> {
         self.rows(statement).await?.into_iter().map(read).collect()
-    }
-
-    async fn change_row(self, statement: &Statement<'_>) -> Result<bool> {
-        let results = self.session().await?.execute(statement).await.map_err(Error::into_commit_outcome)?;
-        Ok(results.row_counts().iter().sum::<u64>() > 0)
     }
 }
 

@@ -168,21 +168,15 @@ impl Admin<'_> {
         Ok(outcomes)
     }
 
-    /// Changes a retry or a requeued letter.
-    pub(crate) async fn change_waiting(
-        self,
-        table: JobTable,
-        id: i64,
-        change: JobChange,
-    ) -> Result<JobOutcome> {
-        let is_changed = match table {
-            JobTable::Requeued => self.change_requeued(id, change).await?,
-            _ => self.change_retry(id, change).await?,
-        };
-        if is_changed {
-            return Ok(JobOutcome::Changed);
+    /// Says why a change has skipped each of at most [`JOB_BATCH`] retries or requeued letters.
+    pub(crate) async fn why_unchanged(self, table: JobTable, ids: &[i64]) -> Result<Vec<JobOutcome>> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
         }
-        Ok(if self.job(table, id).await?.is_some() { JobOutcome::Locked } else { JobOutcome::Gone })
+        let selector = Selector { ids: Some(ids.to_vec()), ..Selector::default() };
+        let left = self.list_jobs((table, &selector), None, JOB_BATCH, BodyPart::Nothing).await?;
+        let is_left = |id: &i64| left.iter().any(|job| job.id == *id);
+        Ok(ids.iter().map(|id| if is_left(id) { JobOutcome::Locked } else { JobOutcome::Gone }).collect())
     }
 
     /// Makes the ends of conversations due that waited for jobs which are gone. They would wait for up to 15 minutes.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::Report;
 use crate::admin::Place;
 use crate::admin::jobs::{JOB_BATCH, JobChange, JobId, JobOutcome, JobTable};
+use crate::admin::repairs::RowChange;
 use crate::admin::search::FoundMessage;
 use crate::cli::exit::CliError;
 use crate::client::{Broker, Error, counted};
@@ -39,14 +40,30 @@ impl<'a> Changing<'a> {
     }
 
     /// Like `apply`, for the rows of any table.
-    pub(super) async fn apply_in(&mut self, table: JobTable, ids: &[i64]) -> Result<(), CliError> {
-        if matches!(table, JobTable::Jobs { .. }) {
-            return self.apply(ids).await;
-        }
-        for &number in ids {
-            let outcome = self.broker.admin().change_waiting(table, number, self.change).await;
-            let outcome = outcome.map_err(|error| self.stopped(error))?;
-            self.outcomes.push((JobId { place: table.place(), number }, outcome));
+    pub(super) async fn apply_in(&mut self, table: JobTable, mut ids: &[i64]) -> Result<(), CliError> {
+        let change = match table {
+            JobTable::Jobs { .. } => return self.apply(ids).await,
+            JobTable::Requeued => RowChange::OfRequeued(self.change),
+            JobTable::Retries | JobTable::Finished => RowChange::OfRetry(self.change),
+        };
+        let admin = self.broker.admin();
+        let job_id = |number| JobId { place: table.place(), number };
+
+        while !ids.is_empty() {
+            let outcomes = admin.change_next_rows(ids, change).await.map_err(|error| self.stopped(error))?;
+            let mut unchanged = Vec::new();
+            for (&number, &is_changed) in ids.iter().zip(&outcomes) {
+                if is_changed {
+                    self.outcomes.push((job_id(number), JobOutcome::Changed));
+                } else {
+                    unchanged.push(number);
+                }
+            }
+            ids = &ids[outcomes.len()..];
+
+            let reasons =
+                admin.why_unchanged(table, &unchanged).await.map_err(|error| self.stopped(error))?;
+            self.outcomes.extend(unchanged.into_iter().map(job_id).zip(reasons));
         }
         Ok(())
     }

@@ -4,10 +4,10 @@ use std::io::{self, IsTerminal};
 
 use super::Page;
 use super::add_dead_letters::{ADD_EXAMPLES, AddArguments, add};
-use super::change_many::change_many;
+use super::change_many::{Change, change_many};
 use super::shown::ShownLetter;
 use crate::activator::Decoding;
-use crate::admin::repairs::Start;
+use crate::admin::repairs::{RowChange, Start};
 use crate::admin::{Place, Selector};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
@@ -236,7 +236,6 @@ async fn edit(arguments: &EditArguments, environment: &Environment) -> Result<Ex
 
 async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    let from = arguments.from.as_deref();
     let mut selector =
         Selector { ids: given_ids(&arguments.ids), ..arguments.filter.resolve(&broker).await? };
     if selector.ids.is_none() && arguments.filter.cause.is_none() {
@@ -248,33 +247,48 @@ async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Res
         selector.other_than.push(DeadLetterCause::Cancelled);
     }
     let selected = broker.admin().selected_ids(&Place::DeadLetters, &selector).await?;
+
+    let change = match (arguments.from.as_deref(), &selector.ids) {
+        (Some(from), _) => Change::SendFrom(&broker, from),
+        (None, Some(_)) => Change::Rows(&broker, RowChange::RequeueUntilMissing),
+        (None, None) => Change::Rows(&broker, RowChange::Requeue),
+    };
     if selector.ids.is_some() {
-        for id in &arguments.ids {
-            if !selected.contains(id) && selects_any(&broker, &Selector::of_id(*id)).await? {
-                return Err(CliError::not_well(format!("dead letter {id} does not match the other options")));
-            }
-            if !selected.contains(id) || !requeue_one(&broker, *id, from).await? {
-                return Err(missing(*id));
-            }
-            terminal::remark(format_args!("dead letter {id} requeued"));
-        }
-        return Ok(ExitStatus::Done);
+        return requeue_named(&broker, &arguments.ids, &selected, change).await;
     }
     if !arguments.yes {
         preview(&broker, &selector).await?;
         return would_do("requeue", selected.len());
     }
-    change_many("dead letters requeued", selected, |id| requeue_one(&broker, id, from)).await
+    change_many("dead letters requeued", &selected, change).await
 }
 
-/// Requeues in one transaction, so the message is either still a dead letter or already requeued.
-async fn requeue_one(broker: &Broker, id: i64, from: Option<&str>) -> Result<bool, Error> {
-    let letters = broker.dead_letters();
-    match from {
-        None => letters.hand_back(id).await,
-        Some(_) if letters.get(id).await?.is_none() => Ok(false),
-        Some(from) => letters.resurrect(id, from).await.map(|_conversation| true),
+/// Requeues in the order of `ids`, and stops at the first letter that fails, is missing or is not among the `selected`.
+async fn requeue_named(
+    broker: &Broker,
+    ids: &[i64],
+    selected: &[i64],
+    change: Change<'_>,
+) -> Result<ExitStatus, CliError> {
+    let matching = ids.iter().take_while(|id| selected.binary_search(id).is_ok()).count();
+    let (mut waiting, rest) = ids.split_at(matching);
+
+    while !waiting.is_empty() {
+        let outcomes = change.apply_to_next(waiting).await?;
+        for (&id, &is_requeued) in waiting.iter().zip(&outcomes) {
+            if !is_requeued {
+                return Err(missing(id));
+            }
+            terminal::remark(format_args!("dead letter {id} requeued"));
+        }
+        waiting = &waiting[outcomes.len()..];
     }
+
+    let Some(&id) = rest.first() else { return Ok(ExitStatus::Done) };
+    if selects_any(broker, &Selector::of_id(id)).await? {
+        return Err(CliError::not_well(format!("dead letter {id} does not match the other options")));
+    }
+    Err(missing(id))
 }
 
 async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<ExitStatus, CliError> {

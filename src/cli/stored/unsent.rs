@@ -1,7 +1,7 @@
 //! `unsent`: lists, resends and deletes messages that were never delivered.
 
 use super::Page;
-use super::change_many::change_many;
+use super::change_many::{Change, change_many};
 use super::dead_letters::would_do;
 use super::shown::ShownUnsent;
 use crate::admin::repairs::Start;
@@ -105,7 +105,7 @@ async fn resend(arguments: &ResendArguments, environment: &Environment) -> Resul
     }
     let resender = Resender::new(&broker)?;
     let sent = if arguments.all {
-        change_many("messages sent", all().await?, |id| resender.send(id)).await
+        change_many("messages sent", &all().await?, Change::Resend(&resender)).await
     } else {
         resend_each(&resender, &arguments.ids).await
     };
@@ -131,7 +131,7 @@ impl Resender {
     }
 
     /// Returns whether there was such a message.
-    pub(in crate::cli) async fn send(&self, id: i64) -> Result<bool, Error> {
+    pub(super) async fn send(&self, id: i64) -> Result<bool, Error> {
         self.0.send_unsent(id).await
     }
 

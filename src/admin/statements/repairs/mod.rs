@@ -6,6 +6,7 @@
 use super::job_control::changes::JobChange;
 use super::places::Place;
 use super::selector::Selector;
+use crate::client::statements::dead_letters::{discard_dead_letter, hand_back_where};
 use crate::client::statements::template::template;
 use crate::client::statements::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
@@ -39,10 +40,6 @@ impl StoredTable {
 
 fn bigint(value: i64) -> Argument<'static> {
     Argument::Value(SqlValue::I64(value))
-}
-
-fn with_id(text: String, id: i64) -> Statement<'static> {
-    Statement::new(text).bind("@id", "bigint", bigint(id))
 }
 
 /// Where a list continues.
@@ -94,19 +91,6 @@ pub(crate) fn previews(table: StoredTable, ids: &[i64]) -> Statement<'static> {
         .fold(statement, |statement, (name, id)| statement.bind(name, "bigint", bigint(*id)))
 }
 
-pub(crate) fn delete(table: StoredTable, id: i64) -> Statement<'static> {
-    match table {
-        StoredTable::DeadLetters => crate::client::statements::discard_dead_letter(id, true),
-        StoredTable::Unsent => {
-            with_id(format!("DELETE FROM {} WHERE {};", table.place().name(), table.row()), id)
-        }
-    }
-}
-
-pub(crate) fn requeue(id: i64) -> Statement<'static> {
-    crate::client::statements::dead_letters::hand_back_where(StoredTable::DeadLetters.row(), id)
-}
-
 /// Replaces a body that is still `old`.
 pub(crate) fn replace_body<'a>(table: StoredTable, id: i64, old: &'a Body, new: &'a Body) -> Statement<'a> {
     let bytes =
@@ -130,32 +114,75 @@ pub(crate) fn count_requeued() -> Statement<'static> {
     Statement::look(crate::client::statements::failures::of_requeued())
 }
 
-/// Makes a retry due or moves it to the dead letters, unless a consumer is trying it. A retry that is already due keeps
-/// its position.
-pub(crate) fn change_retry(id: i64, change: JobChange) -> Statement<'static> {
+/// What [`change_rows`] does to each row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RowChange {
+    /// Requeues a dead letter. One that is requeued already becomes due now.
+    Requeue,
+    /// Like `Requeue`, but the request ends at the first letter that is missing.
+    RequeueUntilMissing,
+    /// Requeues a dead letter, unless it is requeued already.
+    RequeueOnce,
+    /// Deletes a row, unless it was requeued.
+    Delete(StoredTable),
+    /// Changes a retry, unless a consumer is trying it.
+    OfRetry(JobChange),
+    /// The same for a requeued letter that waits in the dead-letter table.
+    OfRequeued(JobChange),
+}
+
+const COUNT_CHANGED: &str = "SET @changed = @@ROWCOUNT;";
+
+/// Returns one row, whose `outcomes` has one byte for each of the first ids: 1 if its row was changed, or else 0.
+pub(crate) fn change_rows(ids: &[i64], change: RowChange) -> Statement<'static> {
+    let step = match change {
+        RowChange::Requeue | RowChange::RequeueUntilMissing => hand_back_where("id = @id", COUNT_CHANGED),
+        RowChange::RequeueOnce => hand_back_where(StoredTable::DeadLetters.row(), COUNT_CHANGED),
+        RowChange::Delete(StoredTable::DeadLetters) => delete_letter(),
+        RowChange::Delete(table) => {
+            format!("DELETE FROM {} WHERE {}; {COUNT_CHANGED}", table.place().name(), table.row())
+        }
+        RowChange::OfRetry(change) => format!("{} {COUNT_CHANGED}", change_retry(change)),
+        RowChange::OfRequeued(change) => format!("{} {COUNT_CHANGED}", change_requeued(change)),
+    };
+    Statement::new(template!("sql/change_rows.sql").fill(&[("change", &step)]))
+        .bind_ids(ids)
+        .bind_int("@stops_at_unchanged", i32::from(change == RowChange::RequeueUntilMissing))
+}
+
+/// The procedure that deletes in a database with watches leaves no `@@ROWCOUNT`, so this locks and counts the row first.
+fn delete_letter() -> String {
+    format!(
+        "BEGIN TRANSACTION; SELECT @changed = COUNT(*) FROM [ssbroker].[dead_letters] WITH (UPDLOCK, ROWLOCK) WHERE {}; \
+         IF @changed = 1 BEGIN {} END; COMMIT TRANSACTION;",
+        StoredTable::DeadLetters.row(),
+        discard_dead_letter(0, true).text()
+    )
+}
+
+/// Makes the retry `@id` due or moves it to the dead letters. A retry that is already due keeps its position.
+fn change_retry(change: JobChange) -> String {
     if change == JobChange::Run {
         let text = "UPDATE [ssbroker].[retries] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET due = CASE WHEN due < \
                     SYSUTCDATETIME() THEN due ELSE SYSUTCDATETIME() END WHERE id = @id;";
-        return with_id(text.to_owned(), id);
+        return text.to_owned();
     }
     let (cause, reason) = change.cause_and_reason();
-    let text = template!("sql/dead_letter_retry.sql").fill(&[("cause", cause), ("reason", reason)]);
-    with_id(text, id)
+    template!("sql/dead_letter_retry.sql").fill(&[("cause", cause), ("reason", reason)])
 }
 
 /// Like `change_retry`, for a requeued letter. Its column `parked` holds the time at which it is due.
-pub(crate) fn change_requeued(id: i64, change: JobChange) -> Statement<'static> {
+fn change_requeued(change: JobChange) -> String {
     let assignments = match change {
         JobChange::Run => {
             "parked = CASE WHEN parked < SYSUTCDATETIME() THEN parked ELSE SYSUTCDATETIME() END".to_owned()
         }
         _ => format!("cause = N'{}', parked = SYSUTCDATETIME()", change.cause_and_reason().0),
     };
-    let text = format!(
+    format!(
         "UPDATE [ssbroker].[dead_letters] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET {assignments} WHERE id = @id AND \
          cause = N'requeued';"
-    );
-    with_id(text, id)
+    )
 }
 
 #[cfg(test)]
@@ -165,18 +192,18 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         [
             list(table, &Selector::default(), Start::Before(9), 50),
             previews(table, &[1, 2]),
-            delete(table, 1),
+            change_rows(&[1], RowChange::Delete(table)),
             replace_body(table, 1, &body, &body).into_owned(),
         ]
     };
     let others = [
-        requeue(1),
+        change_rows(&[1], RowChange::RequeueOnce),
         count_retries(),
         count_requeued(),
-        change_retry(1, JobChange::Run),
-        change_retry(1, JobChange::Cancel),
-        change_requeued(1, JobChange::Run),
-        change_requeued(1, JobChange::Cancel),
+        change_rows(&[1], RowChange::OfRetry(JobChange::Run)),
+        change_rows(&[1], RowChange::OfRetry(JobChange::Cancel)),
+        change_rows(&[1], RowChange::OfRequeued(JobChange::Run)),
+        change_rows(&[1], RowChange::OfRequeued(JobChange::Cancel)),
     ];
     [StoredTable::DeadLetters, StoredTable::Unsent].into_iter().flat_map(of_table).chain(others).collect()
 }

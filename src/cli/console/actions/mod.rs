@@ -20,6 +20,7 @@ use super::tasks::Progress;
 use super::visit::{Fields, TASK, Visit};
 use crate::activator::text::moments::rfc3339;
 use crate::cli::exit::CliError;
+use crate::cli::stored::Change;
 use crate::cli::terminal;
 use crate::client::{Broker, Error, counted};
 use crate::printable;
@@ -114,19 +115,23 @@ impl Tally {
     }
 
     /// Changes rows in id order. A failed row does not stop the others, unless the server becomes unreachable.
-    async fn change_each<F>(&mut self, task: &Task, ids: &Ids, change: impl Fn(i64) -> F)
-    where
-        F: Future<Output = Result<bool, Error>>,
-    {
+    async fn change_each(&mut self, task: &Task, ids: &Ids, change: Change<'_>) {
+        let mut waiting = ids.as_slice();
         let mut changed = Vec::new();
-        for &id in ids.as_slice() {
-            if self.has_lost_server() {
-                break;
-            }
+        while !waiting.is_empty() && !self.has_lost_server() {
             task.report(self.changed + self.left + self.failed, self.total);
-            if self.count(change(id).await) {
-                changed.push(id);
+            let results = match change.apply_to_next(waiting).await {
+                Ok(outcomes) => outcomes.into_iter().map(Ok).collect(),
+                Err(error) => vec![Err(error)],
+            };
+
+            let (finished, rest) = waiting.split_at(results.len());
+            for (&id, result) in finished.iter().zip(results) {
+                if self.count(result) {
+                    changed.push(id);
+                }
             }
+            waiting = rest;
         }
         task.log_changed(ids, &Ids::from_iter(changed));
     }

@@ -7,6 +7,7 @@ use axum::response::Redirect;
 
 use super::{Outcome, Tally, Task, incomplete, start};
 use crate::admin::jobs::{JOB_BATCH, JobChange, JobOutcome, JobSettings};
+use crate::admin::repairs::RowChange;
 use crate::cli::console::ids::Ids;
 use crate::cli::console::job_list::{list_fields, search_fields};
 use crate::cli::console::visit::{Fields, Visit};
@@ -14,6 +15,7 @@ use crate::cli::console::waiting::Source;
 use crate::cli::exit::CliError;
 use crate::cli::jobs::change::{Changing, describe};
 use crate::cli::jobs::{Report, backlog, settings};
+use crate::cli::stored::Change;
 use crate::cli::terminal;
 use crate::client::{QueueName, counted};
 
@@ -52,10 +54,10 @@ pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redire
         for (source, ids) in &selected {
             match source {
                 Source::Retries => {
-                    tally.change_each(&task, ids, |id| broker.admin().change_retry(id, change)).await
+                    tally.change_each(&task, ids, Change::Rows(broker, RowChange::OfRetry(change))).await
                 }
                 Source::Requeued => {
-                    tally.change_each(&task, ids, |id| broker.admin().change_requeued(id, change)).await
+                    tally.change_each(&task, ids, Change::Rows(broker, RowChange::OfRequeued(change))).await
                 }
                 Source::Jobs => report = change_jobs(&task, &mut tally, (ids, &queues), change).await?,
             }

@@ -4,13 +4,14 @@ use axum::body::Bytes;
 use axum::response::{IntoResponse, Redirect, Response};
 
 use super::{Outcome, Tally, Task, incomplete, start};
+use crate::admin::repairs::RowChange;
 use crate::cli::console::body;
 use crate::cli::console::ids::Ids;
 use crate::cli::console::pages::stored_message::{self, Draft};
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::exit::CliError;
-use crate::cli::stored::Resender;
+use crate::cli::stored::{Change, Resender};
 use crate::client::Body;
 
 const WHY_LEFT: &str = "another session has requeued or deleted them";
@@ -26,9 +27,8 @@ pub(in crate::cli::console) async fn change(visit: Visit, store: Store, form: By
             "requeue" => requeue(&task, store, &ids).await,
             "delete" => {
                 let mut tally = Tally::of(ids.len());
-                tally
-                    .change_each(&task, &ids, |id| task.broker().admin().delete_stored(store.table(), id))
-                    .await;
+                let delete = Change::Rows(task.broker(), RowChange::Delete(store.table()));
+                tally.change_each(&task, &ids, delete).await;
                 tally.outcome(store.noun(), |messages| format!("Deleted {messages}"), WHY_LEFT)
             }
             _ => Err(incomplete()),
@@ -40,11 +40,11 @@ pub(in crate::cli::console) async fn change(visit: Visit, store: Store, form: By
 async fn requeue(task: &Task, store: Store, ids: &Ids) -> Outcome {
     let mut tally = Tally::of(ids.len());
     if store == Store::DeadLetters {
-        tally.change_each(task, ids, |id| task.broker().admin().requeue_dead_letter(id)).await;
+        tally.change_each(task, ids, Change::Rows(task.broker(), RowChange::RequeueOnce)).await;
         return tally.outcome(store.noun(), |messages| format!("Requeued {messages}"), WHY_LEFT);
     }
     let resender = Resender::new(task.broker())?;
-    tally.change_each(task, ids, |id| resender.send(id)).await;
+    tally.change_each(task, ids, Change::Resend(&resender)).await;
     resender.finish(tally.outcome(store.noun(), |messages| format!("Resent {messages}"), WHY_LEFT)).await
 }
 

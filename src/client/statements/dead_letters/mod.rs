@@ -59,16 +59,13 @@ pub(crate) fn delete_dead_letter(id: i64) -> Statement<'static> {
 /// Moves one dead letter to `ssbroker.retries`, due immediately and with its attempts reset. Without that table, the
 /// row stays in the dead letters and is marked as requeued.
 pub(crate) fn hand_back_dead_letter(id: i64) -> Statement<'static> {
-    hand_back_where("id = @id", id)
+    Statement::new(hand_back_where("id = @id", "")).bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
-/// Like `hand_back_dead_letter`, with a custom condition that selects the row by `@id`.
-pub(crate) fn hand_back_where(row: &str, id: i64) -> Statement<'static> {
-    Statement::new(template!("sql/requeue.sql").fill(&[("row", row)])).bind(
-        "@id",
-        "bigint",
-        Argument::Value(SqlValue::I64(id)),
-    )
+/// The text of `hand_back_dead_letter`, with a condition that selects the row by `@id`. The statement `then` directly
+/// follows the change.
+pub(crate) fn hand_back_where(row: &str, then: &str) -> String {
+    template!("sql/requeue.sql").fill(&[("row", row), ("then", then)])
 }
 
 /// Deletes a bounded number of dead letters that are older than `older_than`. A requeued one waits for its consumer.

@@ -1,6 +1,7 @@
 -- Hands a dead letter back to the consumer of its queue.
 --
 -- $(row): id = @id. The console adds that the row has not been requeued already.
+-- $(then): nothing, or a statement that reads the @@ROWCOUNT of the change.
 
 -- OBJECT_ID is also NULL for a table on which this login has no permission. A running consumer that uses the retry table
 -- would not find a marked row, so such a login must get an error. Error 208 proves that the table is missing.
@@ -16,10 +17,14 @@ END;
 
 -- Without the retry table, the row stays and is marked. Its column parked then holds the time at which it is due.
 IF OBJECT_ID(N'ssbroker.retries', N'U') IS NULL
+BEGIN
     UPDATE [ssbroker].[dead_letters]
     SET cause = N'requeued', parked = SYSUTCDATETIME()
     WHERE $(row);
+    $(then)
+END
 ELSE
+BEGIN
     -- The retry is due immediately, with its attempts reset.
     DELETE FROM [ssbroker].[dead_letters]
     OUTPUT deleted.queue_name, SYSUTCDATETIME(), 0, 0, deleted.reason, deleted.conversation_group_id,
@@ -31,3 +36,5 @@ ELSE
         service_contract_name, message_type_name, validation, priority, message_body
     )
     WHERE $(row);
+    $(then)
+END;
