@@ -5,6 +5,7 @@ use std::process::Stdio;
 use tokio::io::AsyncWriteExt;
 
 use super::*;
+use crate::support::in_real_time;
 
 const IDLE_PROCEDURE: &str = "WITH ACTIVATION (STATUS = OFF, PROCEDURE_NAME = dbo.target_keeps, MAX_QUEUE_READERS = 1, EXECUTE AS OWNER)";
 
@@ -232,4 +233,39 @@ async fn lines_from_an_open_pipe_follow_a_new_setting() {
     drop(pipe);
     assert!(child.wait().await.unwrap().success());
     assert_eq!(stage.count(SEPARATE).await, 100);
+}
+
+#[tokio::test(start_paused = true)]
+async fn lines_fail_if_the_pump_has_closed_their_failed_dialogs_before_the_input_ends() {
+    let stage = with_pump().await;
+    stage.set_target(Some("separate")).await;
+    stage.sql("CREATE USER other WITHOUT LOGIN; ALTER AUTHORIZATION ON SERVICE::web TO other;").await;
+    let mut child = tokio::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"))
+        .args("send web orders --contract Classic --type Work --lines".split(' '))
+        .env("SSBROKER_CONNECTION", stage.backend.connection_string())
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let mut pipe = child.stdin.take().unwrap();
+    let undelivered = "(SELECT 1 AS n FROM sys.transmission_queue WHERE to_service_name = N'orders'
+        UNION ALL SELECT 1 FROM ssbroker.unsent) AS undelivered";
+    in_real_time(async {
+        pipe.write_all("{\"body\": \"x\"}\n".repeat(100).as_bytes()).await.unwrap();
+        stage.has(100, undelivered).await;
+    })
+    .await;
+    sweep().await;
+    assert_eq!(stage.count("ssbroker.unsent").await, 100);
+
+    drop(pipe);
+    let output = in_real_time(child.wait_with_output()).await.unwrap();
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("ssbroker unsent list"), "{output:?}");
+
+    // The next command does not report those messages again.
+    stage.sql("GRANT SEND ON SERVICE::orders TO other;").await;
+    assert_eq!(stage.send_lines(1, "--dialog-per-message").await, "");
 }
