@@ -58,10 +58,17 @@ enum State {
     Begun(Dialog, ConversationGroup),
     /// An existing dialog that this command did not begin.
     Found(Dialog),
-    /// Each message gets a dialog like this one. The set has the dialogs that had failed before this command.
-    Separate(DialogBuilder, BTreeSet<ConversationHandle>),
+    /// Each message gets a dialog like this one.
+    Separate(DialogBuilder, EarlierFailures),
     /// The server chooses the dialog, after the commit.
     Procedure(ProcedureCall),
+}
+
+/// What had failed for a destination before this command sent anything.
+struct EarlierFailures {
+    dialogs: BTreeSet<ConversationHandle>,
+    /// The id of its last message in `ssbroker.unsent`.
+    last_unsent: i64,
 }
 
 #[derive(Serialize)]
@@ -91,8 +98,11 @@ impl Way {
         options: &DialogArguments,
     ) -> Result<Self, Error> {
         let dialog = options.describe(&broker, &destination.from, &destination.to);
-        let failed_before = broker.admin().failed_dialogs(&destination).await?;
-        Ok(Self { broker, destination: Some(destination), state: State::Separate(dialog, failed_before) })
+        let earlier = EarlierFailures {
+            dialogs: broker.admin().failed_dialogs(&destination).await?,
+            last_unsent: dialog.status_of_all(0).await?.last_unsent,
+        };
+        Ok(Self { broker, destination: Some(destination), state: State::Separate(dialog, earlier) })
     }
 
     /// Uses an existing conversation.
@@ -139,9 +149,9 @@ impl Way {
                 let outcomes = dialog.send_many(messages).await?;
                 (State::Found(dialog), outcomes)
             }
-            State::Separate(dialog, failed_before) => {
+            State::Separate(dialog, earlier) => {
                 let outcomes = dialog.send_separately(messages).await?;
-                (State::Separate(dialog, failed_before), outcomes)
+                (State::Separate(dialog, earlier), outcomes)
             }
             State::Procedure(call) => {
                 let outcomes = broker.admin().send_by_procedure(&call, messages).await?;
@@ -200,17 +210,43 @@ impl Way {
         }
         let Some(destination) = destination else { return Ok(None) };
 
-        if let State::Separate(_, failed_before) = state {
-            for &dialog in broker.admin().failed_dialogs(destination).await?.difference(failed_before) {
-                // A target can also answer a delivered message with an error, and that dialog may be another sender's.
-                if broker.admin().undelivered(dialog).await?.pending != Some(0) {
-                    return delivery::of_conversation(broker, dialog, Some(destination)).await;
-                }
-            }
+        if let State::Separate(dialogs, earlier) = state {
+            return check_separate(broker, destination, dialogs, earlier).await;
         }
         let dialogs = broker.dialog(&*destination.from, &*destination.to);
-        let status =
-            dialogs.contract(destination.contract.as_deref().unwrap_or("DEFAULT")).status_of_all().await?;
-        delivery::of_destination(broker, destination, &status.reason).await
+        let status = dialogs
+            .contract(destination.contract.as_deref().unwrap_or("DEFAULT"))
+            .status_of_all(i64::MAX)
+            .await?;
+        delivery::of_destination(broker, destination, &status.delivery.reason).await
     }
+}
+
+async fn check_separate(
+    broker: &Broker,
+    destination: &Destination,
+    dialogs: &DialogBuilder,
+    earlier: &EarlierFailures,
+) -> Result<Option<Trouble>, Error> {
+    for &dialog in broker.admin().failed_dialogs(destination).await?.difference(&earlier.dialogs) {
+        // A target can also answer a delivered message with an error, and that dialog may be another sender's.
+        if broker.admin().undelivered(dialog).await?.pending != Some(0) {
+            return delivery::of_conversation(broker, dialog, Some(destination)).await;
+        }
+    }
+
+    // The pump ends a failed dialog within seconds, and moves its message to ssbroker.unsent.
+    let status = dialogs.status_of_all(earlier.last_unsent).await?;
+    if status.unsent > 0 {
+        // It may also have ended dialogs that had failed earlier.
+        let failed = broker.admin().failed_dialogs(destination).await?;
+        if status.unsent > earlier.dialogs.difference(&failed).count() as u64 {
+            return Ok(Some(Trouble::Failed(format!(
+                "dialogs to \"{}\" have failed during this command, and their messages were not delivered; see \
+                 `ssbroker unsent list`",
+                destination.to
+            ))));
+        }
+    }
+    delivery::of_destination(broker, destination, &status.delivery.reason).await
 }

@@ -148,12 +148,13 @@ impl DialogBuilder {
         if answer.rolled_back { Err(rolled_back(answer.outcomes)) } else { Ok(answer.outcomes) }
     }
 
-    /// The status of the messages on all dialogs to this destination.
-    pub(crate) async fn status_of_all(&self) -> Result<super::DeliveryStatus> {
+    /// The status of the messages on all dialogs to this destination. It counts the unsent ones after the id `after_unsent`.
+    pub(crate) async fn status_of_all(
+        &self,
+        after_unsent: i64,
+    ) -> Result<super::delivery_status::SeparateStatus> {
         let mut session = self.sessions.get().await?;
-        let status =
-            super::delivery_status::of_separate(&mut session, &self.spec.clone()?, i64::MAX, true).await?;
-        Ok(status.delivery)
+        super::delivery_status::of_separate(&mut session, &self.spec.clone()?, after_unsent, true).await
     }
 
     pub(crate) fn into_spec(self) -> Result<DialogSpec> {
