@@ -2,7 +2,7 @@
 
 use futures_util::future::{join_all, try_join_all};
 use ssbroker::ErrorKind;
-use ssbroker::client::{PoolOptions, SendOnce};
+use ssbroker::client::{PoolOptions, Repair, SendOnce};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::*;
@@ -262,4 +262,29 @@ async fn a_repair_keeps_the_messages_of_a_key_on_one_dialog() {
     sender.flush().await.unwrap();
     assert_eq!(stage.rule().await, "separate by end");
     assert_eq!(stage.count(&format!("{QUEUED} AND message_sequence_number = 9")).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_repair_of_another_replicas_dialog_follows_the_rule() {
+    let stage = with_record().await;
+    let sender = stage.broker.dialog_pool(PoolOptions::default().width(2)).unwrap().sender("web", "orders");
+    let sender = sender.contract("Classic");
+    // Every slot gets a dialog, whose end the sender cannot notice before its next message.
+    for _ in 0..4 {
+        sender.send_all(messages(1)).await.unwrap();
+    }
+    stage.sql("EXEC dbo.target_cleans_up; DELETE FROM dbo.Handled;").await;
+    sender.send_all(messages(10)).await.unwrap();
+    assert_eq!(stage.count(QUEUED).await, 0);
+    stage.set_target(Some("separate")).await;
+
+    let replica = stage.broker.dialog_pool(PoolOptions::default().width(2)).unwrap();
+    let mut reader = stage.broker.receive("dbo.Replies").open().await.unwrap();
+    let mut batch = reader.next_within(Duration::from_secs(5)).await.unwrap().unwrap();
+    let error = batch.take_messages().remove(0);
+    assert_eq!(replica.on_error(&mut batch, &error).await.unwrap(), Repair::Done { resent: 10, unsent: 0 });
+    batch.commit().await.unwrap();
+
+    stage.sql("EXEC dbo.target_cleans_up;").await;
+    assert_eq!(stage.count(HANDLED).await, 10);
 }
