@@ -15,7 +15,7 @@ use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
 use crate::client::send::dialog_pool::{
-    DialogPool, Lease, Pool, Standing, slots::ClaimedSlot, state::InSlot,
+    DialogPool, Lease, Pool, Route, Standing, slots::ClaimedSlot, state::InSlot,
 };
 use crate::client::statements::{DialogSpec, Scope};
 use crate::client::values::{ConversationHandle, Message, MessageKind, PoolGroup, QueueName};
@@ -190,10 +190,15 @@ async fn end_received(
             spec.broker_instance = None;
         }
         let group = delivery_status::group_of(session, dialog).await?;
-        if group.and_then(PoolGroup::of).is_none() {
+        let is_pooled = group.and_then(PoolGroup::of).is_some();
+        if !is_pooled {
             cause = cause.for_single_dialog();
         }
         spec = pool.options.successor_spec(spec, group);
+        // This pool may never have sent to the target, and would then resend as if that were shared.
+        if is_pooled && pool.end_of_stream.is_none() {
+            pool.read_rule(session, &Route::of(&spec)).await?;
+        }
     }
     if is_known && cause.is_peers_end() {
         pool.report_end(session, dialog, &spec).await?;
