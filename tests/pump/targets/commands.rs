@@ -269,3 +269,27 @@ async fn lines_fail_if_the_pump_has_closed_their_failed_dialogs_before_the_input
     stage.sql("GRANT SEND ON SERVICE::orders TO other;").await;
     assert_eq!(stage.send_lines(1, "--dialog-per-message").await, "");
 }
+
+#[tokio::test(start_paused = true)]
+async fn init_does_not_share_a_service_that_has_another_reader() {
+    for (queue, rule) in
+        [("mail_queue", "separate by procedure"), ("mail_queue", "separate by end"), ("Orders", "unknown")]
+    {
+        let stage = with_pump().await;
+        stage.sql("CREATE QUEUE dbo.mail_queue;").await;
+        stage.sql(&format!("CREATE SERVICE [//mail/service] ON QUEUE dbo.{queue} ([DEFAULT]);")).await;
+        if rule == "separate by procedure" {
+            stage.attach(queue, "target_ends").await;
+        } else if rule == "separate by end" {
+            stage.sql("EXEC ssbroker.send N'web', N'//mail/service', N'job', @key = N'k';").await;
+            stage.has(1, "dbo.mail_queue WITH (NOLOCK)").await;
+            stage.sql(&crate::pump::dialogs::end_all("far_service = N'web'", "")).await;
+            sweep().await;
+        }
+
+        let folder = tempfile::tempdir().unwrap();
+        run_script(&stage.broker, &stage.script_of_init(folder.path(), "mail", &[]).await).await;
+        let found = stage.sql("SELECT ssbroker_internal.target_rule(N'//mail/service');").await;
+        assert_eq!(found[0].get::<String>(0).unwrap(), rule);
+    }
+}
