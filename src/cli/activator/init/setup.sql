@@ -70,9 +70,12 @@ ALTER QUEUE {{ queue|queue }} WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
 GO
 {% endif %}
 {% if receives and not is_watch %}
--- The activator keeps dialogs open, so senders can share them. A setting that the service already has stays.
+-- The activator keeps dialogs open, so senders can share them. A setting that the service already has stays. So does the rule for a
+-- service that is separate or on another queue, because its present reader may end each conversation.
 IF OBJECT_ID(N'ssbroker.set_target', N'P') IS NOT NULL
     IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = {{ service|text }} AND setting IN ('shared', 'separate'))
+        AND [ssbroker_internal].[target_rule]({{ service|text }}) NOT LIKE 'separate%'
+        AND EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND service_queue_id = OBJECT_ID({{ queue|queue|text }}))
         EXEC [ssbroker].[set_target] {{ service|text }}, N'shared';
 GO
 {% endif %}
