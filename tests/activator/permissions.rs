@@ -264,6 +264,8 @@ async fn check_live_warns_if_the_role_hides_the_dead_letters_of_a_launched_handl
     let warning = async || check_live(&config).await.into_iter().find(|it| it.id == "right-receive");
     assert_eq!(warning().await, None);
     shop.owner.batch("ALTER ROLE ssbroker_consumer ADD MEMBER ea;").await.unwrap();
+    assert_eq!(warning().await, None, "the procedure counts them");
+    shop.owner.batch("REVOKE EXECUTE ON ssbroker_internal.dead_letter_state FROM ea;").await.unwrap();
     shop.owner.batch(&warning().await.unwrap().cure).await.unwrap();
     assert_eq!(warning().await, None);
 }

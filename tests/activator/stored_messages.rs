@@ -174,3 +174,25 @@ async fn doctor_and_the_activator_count_the_same_dead_letters_behind_those_of_an
         );
     }
 }
+
+/// One activator feeds a handler, and launches another one that receives with a login of its own.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_consumer_role_does_not_hide_the_dead_letters_of_a_launched_handler() {
+    let stage = Stage::on(InDatabase::create(Embedded::start().await, "Sales").await).await;
+    let connection = stage.login("ea").await;
+    stage
+        .sql(
+            "CREATE QUEUE dbo.Payments;
+             INSERT INTO ssbroker.dead_letters (parked, queue_name, service_name, service_contract_name, message_type_name,
+                 conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason)
+             VALUES (SYSUTCDATETIME(), N'[dbo].[Payments]', N's', N'DEFAULT', N'DEFAULT', NEWID(), NEWID(), 0, 1, N'refused', N'no');
+             ALTER ROLE ssbroker_consumer ADD MEMBER ea; GRANT VIEW DEFINITION TO ea;
+             GRANT EXECUTE ON ssbroker_internal.dead_letter_state TO ea;",
+        )
+        .await;
+
+    let activator = Process::started(&connection, &shell("Payments", "exit 0", ""));
+    assert!(
+        warning(activator.state(), "Payments", "dead-letters").await.text.contains("has 1 dead letter in")
+    );
+}
