@@ -42,7 +42,7 @@ pub(super) async fn of_service(
 }
 
 /// Checks an application on whose queue the login has no RECEIVE. A member of the role then counts no dead letters there,
-/// even with SELECT on their table.
+/// even with SELECT on their table, unless it may call the procedure that counts them.
 pub(super) async fn hidden_dead_letters(
     service: &NotificationService,
     app: &Application,
@@ -51,7 +51,8 @@ pub(super) async fn hidden_dead_letters(
     let broker = Broker::with_options(options.with_database(&app.on.database).with_max_pool_size(1)).await?;
     let queue = QueueName::in_schema(&app.on.schema, &app.on.queue)?;
     let ownership = broker.admin().ownership(&queue).await?;
-    Ok((ownership.is_consumer == Some(true)).then(|| Found {
+    let may_count = broker.admin().has_permission("ssbroker_internal.dead_letter_state", "EXECUTE").await?;
+    Ok((ownership.is_consumer == Some(true) && may_count != Some(true)).then(|| Found {
         id: "right-receive",
         text: format!(
             "user {} is in ssbroker_consumer but lacks RECEIVE on {}, so its dead letters raise no warning",

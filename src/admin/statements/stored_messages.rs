@@ -39,16 +39,20 @@ pub(crate) fn summary(database: &str, parts: &[SummaryPart]) -> Statement<'stati
     Statement::look(parts.iter().map(text).collect::<Vec<_>>().join(" "))
 }
 
+/// The table shows a member of `ssbroker_consumer` only the queues from which it may receive, so such a login prefers the
+/// procedure. Only the queue's own database knows that membership.
 fn dead_letters(database: &str) -> String {
-    let table = format!("{}.[ssbroker].[dead_letters]", quote(database));
-    let procedure = format!("{}.[ssbroker_internal].[dead_letter_state]", quote(database));
+    let database = quote(database);
+    let table = format!("{database}.[ssbroker].[dead_letters]");
+    let procedure = format!("{database}.[ssbroker_internal].[dead_letter_state]");
+    let (may_select, may_execute) = (may("SELECT", &table), may("EXECUTE", &procedure));
     format!(
-        "IF {} BEGIN SELECT 'table' AS source; {} {} END ELSE IF {} BEGIN SELECT 'procedure' AS source; EXEC \
-         {procedure}; END;",
-        may("SELECT", &table),
+        "DECLARE @is_consumer int; IF {may_select} AND {may_execute} EXEC {database}.sys.sp_executesql \
+         N'SET @is_member = IS_MEMBER(N''ssbroker_consumer'');', N'@is_member int OUTPUT', @is_consumer OUTPUT; \
+         IF {may_select} AND ISNULL(@is_consumer, 0) = 0 BEGIN SELECT 'table' AS source; {} END \
+         ELSE IF {may_execute} BEGIN SELECT 'procedure' AS source; EXEC {procedure}; END; IF {may_select} {}",
         count_dead_letters(&table),
         count_retries(&table, "parked", " WHERE cause = N'requeued'"),
-        may("EXECUTE", &procedure)
     )
 }
 
