@@ -136,7 +136,11 @@ fn is_meant_for(line: &str, id: u64) -> bool {
     let is_answer = |raw: Raw| raw.id == Some(id) && raw.read().is_ok();
 
     if let Ok(mut object) = serde_json::from_str::<serde_json::Map<_, _>>(line) {
-        let Some(found) = object.insert("id".to_owned(), id.into()) else { return false };
+        let Some(found) = object.insert("id".to_owned(), id.into()) else {
+            // A decision without an id may be a log line, and at worst its message waits. A reply would be lost.
+            return object.contains_key("reply")
+                && serde_json::from_value(object.into()).is_ok_and(is_answer);
+        };
         let is_quoted = found.as_str() == Some(&id.to_string());
         return found == id || (is_quoted && serde_json::from_value(object.into()).is_ok_and(is_answer));
     }

@@ -98,6 +98,7 @@ async fn an_invalid_answer_ends_the_handler() {
     for (what, told) in [
         ("say(id=i, don=True)", "not valid in the feed protocol"),
         ("say(id=str(i), done=True)", "not valid in the feed protocol"),
+        ("say(reply={'type': reply}); say(id=i, done=True)", "needs the id of its message"),
         ("print('50%', end=''); say(id=i, done=True)", "not valid in the feed protocol"),
         (
             "print('50%', end=''); say(reply={'type': reply}, id=i); say(id=i, done=True)",
