@@ -50,7 +50,7 @@ impl Execution<'_> {
         self.may_go_on().then_some(holds)
     }
 
-    /// Assigns a number, another variable or a sum to a variable, and returns whether it did. It does not if faults are
+    /// Assigns a [plain value](plain_value) to a variable, and returns whether it did. It does not if faults are
     /// planned, because any statement may then trigger a fault.
     fn set_plainly(&self, frame: &mut Frame, variable: &VariableName, op: AssignOp, value: &Expr) -> bool {
         let find = |name: &str| frame.variables.known(name, frame.at);
