@@ -76,6 +76,23 @@ impl Stage {
         }
     }
 
+    async fn reply_without_ending(&self) {
+        let queue = QueueName::in_schema("dbo", &*self.objects.target_queue).unwrap();
+        let mut receiver = self.direct.receive(queue).open().await.unwrap();
+        let reply = MessageTypeName::new(&*self.objects.reply).unwrap();
+        loop {
+            let mut batch = receiver.next().await.unwrap();
+            let (conversation, is_request) =
+                (batch.messages()[0].conversation, batch.messages()[0].is_user_message());
+            if is_request {
+                batch.send(conversation, &reply, Body::utf8("late or not")).await.unwrap();
+                return batch.commit().await.unwrap();
+            }
+            batch.end(conversation).await.unwrap();
+            batch.commit().await.unwrap();
+        }
+    }
+
     async fn until_down(&self) {
         until("the commit is cut off", || self.link.is_down()).await;
     }
@@ -85,20 +102,23 @@ impl Stage {
 async fn a_reply_whose_commit_is_in_doubt_reaches_its_waiter_exactly_once() {
     let stage = Stage::start().await;
     crate::support::run_script(&stage.direct, include_str!("../../sql/09-waiters.sql")).await;
-    for remembers in [false, true] {
+    for remembers in [true, false] {
         for cut in [None, Some(Loss::Request), Some(Loss::Answer)] {
             let builder = stage.objects.broker.requester(&*stage.objects.initiator, DiscardReplies);
             let builder = if remembers { builder.remember_as("web") } else { builder };
             let requester = builder.open().await.unwrap();
             let (pending, times) = stage.post(&requester, cut).await;
-            stage.answer(1).await;
+            if remembers {
+                stage.answer(1).await;
+            } else {
+                // An unread EndDialog message would keep the request that is cut off from reaching its commit.
+                stage.reply_without_ending().await;
+            }
             let reply =
                 pending.reply().await.unwrap_or_else(|error| panic!("{remembers} {cut:?}: {error:?}"));
             assert_eq!(reply.body.to_utf8().unwrap(), "late or not");
             reply.settle().await.unwrap();
-            // The first batch leaves the EndDialog message unread, so a request that ends and commits commits nothing.
-            let is_committed = cut.is_none() || (remembers && cut == Some(Loss::Answer));
-            let expected = if is_committed { 1 } else { 2 };
+            let expected = if cut == Some(Loss::Request) { 2 } else { 1 };
             assert_eq!(times.load(Ordering::SeqCst), expected, "{remembers} {cut:?}");
             assert_eq!(requester.stats().delivered, 1);
             assert_eq!(requester.stats().recovered, 0);
