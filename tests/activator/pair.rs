@@ -115,5 +115,6 @@ async fn one_that_stands_by_says_so_everywhere_starts_nothing_and_takes_over_wha
     // Another holder takes the lease while this activator still believes it is active.
     site.run("UPDATE ssbroker.leases SET holder = NEWID(), beat = beat + 1;").await;
     says(port, "/metrics", "ssbroker_activator_handlers{app=\"Orders\"} 0").await;
-    assert!(log().contains("the standby has taken over"), "{}", log());
+    eventually("the log names the takeover", || log().contains("the standby has taken over").then_some(()))
+        .await;
 }

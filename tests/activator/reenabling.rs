@@ -1,7 +1,7 @@
 //! The activator re-enables a queue that the server disabled, if the application asks for that and within limits. It
 //! never re-enables a queue that an operator disabled.
 
-use super::daemon::{program, shell, signal, within};
+use super::daemon::{eventually, program, shell, signal, within};
 use super::site::{Site, config_text, cured, login, until, warning};
 use ssbroker::activator::Record;
 use std::path::Path;
@@ -75,7 +75,13 @@ async fn a_queue_that_the_server_switches_off_is_switched_on_again_within_its_li
     poison(&site).await;
     let told = warning(state.path(), "Orders", "reenable-given-up").await;
     assert!(told.text.contains("stays disabled") && !is_on(&site).await, "{told:?}");
-    let lines = std::fs::read_to_string(&log).unwrap();
+    // Another thread writes the log, in order, so the earlier lines are there once the last one is.
+    let given_up = "is disabled again: it stays disabled";
+    let is_given_up = |line: &str| line.contains("ERROR") && line.contains(given_up);
+    let lines = eventually("the error in the log", || {
+        std::fs::read_to_string(&log).ok().filter(|lines| lines.lines().any(is_given_up))
+    })
+    .await;
     let count = |level: &str, text: &str| {
         lines.lines().filter(|line| line.contains(level) && line.contains(text)).count()
     };
@@ -83,7 +89,7 @@ async fn a_queue_that_the_server_switches_off_is_switched_on_again_within_its_li
         let switching = format!("which the server disabled after five rollbacks: {time}");
         assert_eq!(count("WARN", &switching), 1, "{lines}");
     }
-    assert_eq!(count("ERROR", "is disabled again: it stays disabled"), 1, "{lines}");
+    assert_eq!(count("ERROR", given_up), 1, "{lines}");
     // An operator can still enable the queue, which clears the warning.
     site.run("ALTER QUEUE dbo.Orders WITH STATUS = ON;").await;
     cured(state.path(), "Orders", "reenable-given-up").await;
