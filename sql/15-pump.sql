@@ -877,8 +877,8 @@ BEGIN
 END;
 GO
 -- Ends the target's side of a dialog, if that is in this database and has nothing unread. With @requeue, its unread messages return
--- to the front of the log first, so that the messages of the lane's next dialog cannot overtake them. @is_ended is NULL if there
--- is nothing to end.
+-- to the front of the log first, so that the messages of the lane's next dialog cannot overtake them. Those of a dialog with
+-- options move to ssbroker.unsent instead. @is_ended is NULL if there is nothing to end.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_target]
     @handle uniqueidentifier, @conversation uniqueidentifier, @requeue bit, @is_ended bit OUTPUT
 AS
@@ -903,10 +903,24 @@ BEGIN
         THROW 50000, N'The queue of the target service is disabled.', 1;
     ELSE IF @has_unread = 1
     BEGIN
+        DECLARE @reason nvarchar(3000), @code int = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
+            ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
+        SELECT @reason = N'the conversation failed before the target received the message'
+        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane = c.options_lane;
         DECLARE @sql nvarchar(max) = N'
             DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
             RECEIVE message_sequence_number, message_type_name, message_body FROM ' + @queue + N' INTO @unread
             WHERE conversation_handle = @target;
+            IF @reason IS NOT NULL
+            BEGIN
+                INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
+                    contract_name, broker_instance, message_type_name, error_code, reason, message_body)
+                SELECT SYSUTCDATETIME(), @handle, u.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
+                    u.type, @code, @reason, u.body
+                FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
+                WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'' ORDER BY u.position;
+                RETURN;
+            END;
             DECLARE @last bigint = (SELECT MAX(position) FROM @unread),
                 @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
             INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
@@ -915,7 +929,8 @@ BEGIN
                 d.broker_instance, u.type, u.body
             FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
             WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';';
-        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier', @handle, @target;
+        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @code int, @reason nvarchar(3000)',
+            @handle, @target, @code, @reason;
     END;
     END CONVERSATION @target;
     SET @is_ended = 1;
@@ -1099,16 +1114,16 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueide
 BEGIN
     SET NOCOUNT ON;
     DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
-        @lane int, @target uniqueidentifier, @requeue bit = 0,
+        @target uniqueidentifier, @requeue bit = 0,
         @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    SELECT @conversation = conversation_id, @lane = lane, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
+    SELECT @conversation = conversation_id, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
     FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
     -- In the usual case the target has ended the dialog, and nobody has to look for its side.
     IF ISNULL(@state, '') <> 'DI' EXEC [ssbroker_internal].[find_target] @handle, @conversation, @target OUTPUT;
     DECLARE @is_over bit = CASE WHEN @state = 'CO' THEN 0 ELSE 1 END;
     IF @state = 'CO' AND @target IS NULL SET @is_over = [ssbroker_internal].[is_abandoned](@handle, @conversation);
     -- A target reads an Error message first, and its END would then delete the message.
-    IF @state = 'ER' SELECT @requeue = 1 FROM [ssbroker_internal].[codes] WHERE options_lane <> @lane;
+    IF @state = 'ER' SET @requeue = 1;
     SET @is_closed = 0;
     IF @is_over = 0 AND @is_idle = 0 RETURN;
     BEGIN TRANSACTION;

@@ -132,8 +132,8 @@ BEGIN
 END;
 GO
 -- Ends the target's side of a dialog, if that is in this database and has nothing unread. With @requeue, its unread messages return
--- to the front of the log first, so that the messages of the lane's next dialog cannot overtake them. @is_ended is NULL if there
--- is nothing to end.
+-- to the front of the log first, so that the messages of the lane's next dialog cannot overtake them. Those of a dialog with
+-- options move to ssbroker.unsent instead. @is_ended is NULL if there is nothing to end.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_target]
     @handle uniqueidentifier, @conversation uniqueidentifier, @requeue bit, @is_ended bit OUTPUT
 AS
@@ -158,10 +158,24 @@ BEGIN
         THROW 50000, N'The queue of the target service is disabled.', 1;
     ELSE IF @has_unread = 1
     BEGIN
+        DECLARE @reason nvarchar(3000), @code int = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
+            ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
+        SELECT @reason = N'the conversation failed before the target received the message'
+        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane = c.options_lane;
         DECLARE @sql nvarchar(max) = N'
             DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
             RECEIVE message_sequence_number, message_type_name, message_body FROM ' + @queue + N' INTO @unread
             WHERE conversation_handle = @target;
+            IF @reason IS NOT NULL
+            BEGIN
+                INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
+                    contract_name, broker_instance, message_type_name, error_code, reason, message_body)
+                SELECT SYSUTCDATETIME(), @handle, u.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
+                    u.type, @code, @reason, u.body
+                FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
+                WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'' ORDER BY u.position;
+                RETURN;
+            END;
             DECLARE @last bigint = (SELECT MAX(position) FROM @unread),
                 @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
             INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
@@ -170,7 +184,8 @@ BEGIN
                 d.broker_instance, u.type, u.body
             FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
             WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';';
-        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier', @handle, @target;
+        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @code int, @reason nvarchar(3000)',
+            @handle, @target, @code, @reason;
     END;
     END CONVERSATION @target;
     SET @is_ended = 1;

@@ -129,16 +129,16 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueide
 BEGIN
     SET NOCOUNT ON;
     DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
-        @lane int, @target uniqueidentifier, @requeue bit = 0,
+        @target uniqueidentifier, @requeue bit = 0,
         @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    SELECT @conversation = conversation_id, @lane = lane, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
+    SELECT @conversation = conversation_id, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
     FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
     -- In the usual case the target has ended the dialog, and nobody has to look for its side.
     IF ISNULL(@state, '') <> 'DI' EXEC [ssbroker_internal].[find_target] @handle, @conversation, @target OUTPUT;
     DECLARE @is_over bit = CASE WHEN @state = 'CO' THEN 0 ELSE 1 END;
     IF @state = 'CO' AND @target IS NULL SET @is_over = [ssbroker_internal].[is_abandoned](@handle, @conversation);
     -- A target reads an Error message first, and its END would then delete the message.
-    IF @state = 'ER' SELECT @requeue = 1 FROM [ssbroker_internal].[codes] WHERE options_lane <> @lane;
+    IF @state = 'ER' SET @requeue = 1;
     SET @is_closed = 0;
     IF @is_over = 0 AND @is_idle = 0 RETURN;
     BEGIN TRANSACTION;

@@ -110,3 +110,20 @@ async fn the_pump_keeps_the_message_of_an_expired_dialog_and_does_not_resend_it_
     assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused);
     assert_eq!((stage.count("ssbroker.unsent").await, stage.count(INITIATORS).await), (2, 0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_pump_keeps_the_unread_message_of_an_expired_dialog() {
+    let stage = with_pump().await;
+    let pool = stage.broker.dialog_pool(PoolOptions::default().lifetime(Duration::from_secs(2))).unwrap();
+    pool.send(&destination(), &outgoing(2)).await.unwrap();
+    assert_eq!(stage.count(QUEUED).await, 2);
+    sweep().await;
+    stage.sql("EXEC dbo.target_ends;").await;
+    assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused);
+    assert_eq!(stage.count("ssbroker.unsent WHERE error_code = -8489").await, 2);
+
+    stage.set_target(Some("separate")).await;
+    stage.succeed(&["unsent", "resend", "--all", "--yes"]).await;
+    stage.sql("EXEC dbo.target_ends;").await;
+    assert_eq!(stage.count(HANDLED).await, 2);
+}
