@@ -7,7 +7,7 @@ use super::breakdown::Breakdown;
 use super::exchange::{Decided, Exchange, Step, Verdict};
 use super::handler::Handler;
 use super::handler_log::HandlerLog;
-use super::protocol::{self, Fed, HandlerLine, Hello};
+use super::protocol::{self, Fed, Hello};
 use super::wear::{MAX_FAILURES, Wear};
 use super::{Assignment, FeedResources, Signals, is_excused, log_broker_error};
 use crate::activator::text::lines::readable;
@@ -319,7 +319,7 @@ fn understand(
     assignment: &Assignment,
     engine: &Engine,
 ) -> Result<Option<Decided>, String> {
-    let step = HandlerLine::read(line, exchange.pending()).and_then(|answer| exchange.answer(answer));
+    let step = exchange.read(line).and_then(|answer| exchange.answer(answer));
     match step.map_err(|reason| readable(&reason.as_bytes()[..reason.len().min(LONGEST_REASON)]))? {
         Step::Decided(decided) => return Ok(Some(decided)),
         Step::LateEnd(conversation, rule) => engine.end_later(conversation, rule),

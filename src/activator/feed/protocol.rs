@@ -16,6 +16,8 @@ use std::time::Duration;
 const VERSION: u32 = 1;
 /// The server's limit for the text of an error, in UTF-16 units.
 const LONGEST_ERROR: usize = 3_000;
+/// No answer has this many lines, however it is printed.
+const MOST_LINES: usize = 100;
 
 /// The first line to a handler.
 #[derive(Debug, Serialize)]
@@ -110,11 +112,14 @@ pub(super) enum Instruction {
 impl HandlerLine {
     /// Reads one line of stdout, which the handler shares with its loggers and child processes. `pending` is the id of
     /// the message in flight.
-    pub(super) fn read(line: &[u8], pending: Option<u64>) -> Result<Self, String> {
+    pub(super) fn read(line: &[u8], pending: Option<u64>, fragment: &mut Fragment) -> Result<Self, String> {
         Self::parse(line).or_else(|reason| {
             let text = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
-            if pending.is_some_and(|id| is_meant_for(&text, id)) {
-                return Err(reason);
+            if let Some(id) = pending {
+                if is_meant_for(&text, id) {
+                    return Err(reason);
+                }
+                fragment.add(&text, id)?;
             }
             Ok(Self::Log { level: LogLevel::Info, text })
         })
@@ -156,6 +161,48 @@ fn is_meant_for(line: &str, id: u64) -> bool {
         || compact.contains(&format!("{start}\"reply\":"))
         || (compact.starts_with('{') && compact.ends_with(&format!(",\"id\":{id}}}")));
     has_answer || has_id
+}
+
+/// The latest lines of other output, for as long as they can be the start of an answer that spans several lines.
+#[derive(Debug, Default)]
+pub(super) struct Fragment(String);
+
+impl Fragment {
+    /// Adds a line, and fails if the lines together are an answer to this message.
+    fn add(&mut self, line: &str, id: u64) -> Result<(), String> {
+        let read = |text: &str| Raw::deserialize(&mut serde_json::Deserializer::from_str(text));
+        let is_unfinished = |text: &str| read(text).is_err_and(|error| error.is_eof());
+
+        let earlier = std::mem::take(&mut self.0);
+        if !earlier.is_empty() {
+            let text = format!("{earlier}\n{line}");
+            // An indented object can be an element of an array that the handler logs.
+            let is_indented = !text.starts_with('{');
+            let is_answer = read(&text).is_ok_and(|raw| match (&raw.reply, &raw.end_error) {
+                (None, None) => !is_indented && raw.id == Some(id) && raw.read().is_ok(),
+                _ => raw.id.is_none_or(|found| found == id),
+            });
+            // This also finds a reply whose body is not valid.
+            let compact: String = text.split_whitespace().collect();
+            let begins_reply = compact.starts_with(&format!("{{\"id\":{id},\"reply\":{{\"type\":"))
+                && compact.contains(",\"body\":");
+            if is_answer || begins_reply {
+                return Err(format!(
+                    "an answer spans several lines; write it on one line: {}",
+                    excerpt(text.as_bytes())
+                ));
+            }
+            if is_unfinished(&text) && text.lines().count() < MOST_LINES {
+                self.0 = text;
+                return Ok(());
+            }
+        }
+
+        if line.trim_start().starts_with('{') && is_unfinished(line) {
+            line.clone_into(&mut self.0);
+        }
+        Ok(())
+    }
 }
 
 /// Every field an answer may have.
@@ -283,7 +330,7 @@ fn excerpt(line: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::super::body::{Content, Decoding};
-    use super::{Fed, HandlerLine, Hello, Instruction, line};
+    use super::{Fed, Fragment, HandlerLine, Hello, Instruction, line};
     use crate::activator::config::LogLevel;
     use crate::activator::launch::LaunchId;
     use crate::client::{Body, ConversationGroup, ConversationHandle, Message, MessageKind, SqlDateTime};
@@ -364,6 +411,47 @@ mod tests {
             about(r#"{"id":4,"done":true,"end":true,"reply":{"type":"//t"}}"#),
             [empty, Instruction::End, Instruction::Done]
         );
+    }
+
+    /// Reads these lines while message 4 is in flight.
+    fn read_all(output: &str) -> Result<Vec<HandlerLine>, String> {
+        let mut fragment = Fragment::default();
+        output.lines().map(|text| HandlerLine::read(text.as_bytes(), Some(4), &mut fragment)).collect()
+    }
+
+    fn pretty(json: &str) -> String {
+        format!("{:#}", serde_json::from_str::<serde_json::Value>(json).unwrap())
+    }
+
+    #[test]
+    fn an_answer_over_several_lines_is_rejected() {
+        for output in [
+            pretty(r#"{"id":4,"reply":{"type":"//t","body":{"text":"x"}}}"#),
+            pretty(r#"{"reply":{"type":"//t"}}"#),
+            pretty(r#"{"id":4,"end_error":{"code":7,"text":"no"}}"#),
+            pretty(r#"{"id":4,"done":true}"#),
+            format!("{{\n{}", pretty(r#"{"id":4,"fail":"no"}"#)),
+            "  {\r\n  \"reply\": {\"type\": \"//t\"},\r\n  \"id\": 4}".to_owned(),
+            "{\n\"id\": 4,\n\"reply\": {\"type\": \"//t\", \"body\": {\"total\": 7}}}".to_owned(),
+        ] {
+            assert!(read_all(&output).unwrap_err().contains("spans several lines"), "{output}");
+        }
+    }
+
+    #[test]
+    fn other_json_over_several_lines_is_logged() {
+        for json in [
+            r#"{"id":4}"#,
+            r#"{"id":4,"name":"Ann"}"#,
+            r#"{"id":4,"done":true,"title":"shopping"}"#,
+            r#"{"id":4,"reply":{"text":"thanks"}}"#,
+            r#"{"id":5,"done":true}"#,
+            r#"[{"id":4,"done":true}]"#,
+            r#"{"sent":{"id":4,"reply":{"type":"//t"}}}"#,
+        ] {
+            let lines = read_all(&pretty(json)).unwrap();
+            assert!(lines.iter().all(|read| matches!(read, HandlerLine::Log { .. })), "{json}");
+        }
     }
 
     #[test]

@@ -110,6 +110,10 @@ async fn an_invalid_answer_ends_the_handler() {
             "print('50%', end=''); say(id=i, reply={'type': reply}); say(id=i, done=True)",
             "not valid in the feed protocol",
         ),
+        (
+            "print(json.dumps(dict(id=i, reply={'type': reply}), indent=2)); say(id=i, done=True)",
+            "spans several lines",
+        ),
         ("say(id=i + 7, done=True)", "is not in flight"),
         ("sys.stdout.write('half'); sys.exit(0)", "does not end with a line break"),
     ] {
@@ -123,7 +127,7 @@ async fn an_invalid_answer_ends_the_handler() {
 async fn output_that_is_not_an_answer_fails_no_message() {
     let noise = r"print('got', line); print([i]); print(i); say(level=30, msg='sent')
         say(id=i + 1, name='Ann'); say(id='a7', log='x'); say(user={'id': i}); os.write(1, b'\xff{\n')
-        say(id=i, done=True); say(id=i, msg='afterwards')";
+        print(json.dumps(m, indent=2)); say(id=i, done=True); say(id=i, msg='afterwards')";
     let (stage, records) = feed(noise, "feed = { attempts = 1 }").await;
     assert_eq!(fed(&stage), ["one 1", "bad 1", "two 1"]);
     assert!(unfit(&records).is_empty() && stage.dead_letters().await.is_empty());

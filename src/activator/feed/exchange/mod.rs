@@ -4,7 +4,7 @@
 //! messages that follow a failed one.
 
 use super::body::{Content, Decoding};
-use super::protocol::{HandlerLine, Instruction};
+use super::protocol::{Fragment, HandlerLine, Instruction};
 use crate::activator::config::LogLevel;
 use crate::client::conversation::guard::EndRule;
 use crate::client::{Body, Charset, ConversationHandle, Message, MessageTypeName, OutgoingMessage};
@@ -54,6 +54,7 @@ pub(super) struct Exchange {
     decoding: Decoding,
     last_id: u64,
     in_flight: Option<InFlight>,
+    fragment: Fragment,
     /// The decided messages of this batch by their ids, each with its position in the batch.
     batch: BTreeMap<u64, (usize, ConversationHandle)>,
     /// Requests to end a conversation that arrived after the decision about a message of this batch.
@@ -81,6 +82,7 @@ impl Exchange {
     /// Hands over the message at this position of its batch, and returns its id.
     pub(super) fn hand_over(&mut self, position: usize, message: &Message) -> u64 {
         self.last_id += 1;
+        self.fragment = Fragment::default();
         self.in_flight = Some(InFlight {
             id: self.last_id,
             position,
@@ -93,9 +95,9 @@ impl Exchange {
         self.last_id
     }
 
-    /// The id of the message in flight.
-    pub(super) fn pending(&self) -> Option<u64> {
-        self.in_flight.as_ref().map(|message| message.id)
+    /// Reads the next line of the handler's stdout.
+    pub(super) fn read(&mut self, line: &[u8]) -> Result<HandlerLine, String> {
+        HandlerLine::read(line, self.in_flight.as_ref().map(|message| message.id), &mut self.fragment)
     }
 
     /// Processes a line from the handler. An error means that the handler broke the protocol and must be stopped.
