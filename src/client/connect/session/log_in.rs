@@ -1,5 +1,6 @@
 //! Opens the socket and logs in, with one attempt. The pool and the receiver do the retrying.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
 use tiberius::error::Error as DriverError;
@@ -74,6 +75,28 @@ impl ListenAddress {
         let host = name.split_once('\\').map_or(name.as_str(), |(host, _)| host).to_owned();
         Self { host, port, instance: None, protocol: Protocol::Tcp, name }
     }
+
+    /// The protocol of the address, or that of the first login if the address can lead to two servers.
+    fn next_protocol(&self) -> Protocol {
+        first_logins().protocol(&self.protocol, &self.host, self.instance.as_deref())
+    }
+
+    fn record_login(&self, is_tcp: bool) -> Result<()> {
+        if first_logins().record(&self.protocol, &self.host, self.instance.as_deref(), is_tcp) {
+            return Ok(());
+        }
+        let text = format!(
+            "{} was reached both by TCP and by shared memory, which can lead to different servers; begin 'Server' \
+             with tcp: or lpc:",
+            self.host
+        );
+        Err(Error::new(ErrorKind::Connect, text))
+    }
+}
+
+fn first_logins() -> MutexGuard<'static, pipe::FirstLogins> {
+    static LOGINS: Mutex<pipe::FirstLogins> = Mutex::new(pipe::FirstLogins::new());
+    LOGINS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 enum Outcome {
@@ -84,12 +107,17 @@ enum Outcome {
 async fn log_in(options: &BrokerOptions, place: &ListenAddress) -> Result<Outcome> {
     let method = method(options).await?;
     let (opened, port) = open(options, place).await?;
+    let is_tcp = port.is_some();
     let (encryption, trusts_anybody) = (encryption_of(options), trusts_anybody(options));
     let target = Target { options, host: &place.host, port, encryption, trusts_anybody };
     let config = driver_config(options, &place.name, port.unwrap_or(place.port));
     match authenticate(&target, config, method, opened).await? {
-        Ok(connected) => Ok(Outcome::Done(Box::new(connected))),
+        Ok(connected) => {
+            place.record_login(is_tcp)?;
+            Ok(Outcome::Done(Box::new(connected)))
+        }
         Err(DriverError::Routing { host, port }) => {
+            place.record_login(is_tcp)?;
             tracing::debug!(host, port, "the server sent us on");
             Ok(Outcome::Redirected(ListenAddress::redirected(host, port)))
         }
@@ -102,16 +130,17 @@ async fn log_in(options: &BrokerOptions, place: &ListenAddress) -> Result<Outcom
 
 /// Opens a socket or a pipe. The second value is the port of a socket.
 async fn open(options: &BrokerOptions, place: &ListenAddress) -> Result<(Socket, Option<u16>)> {
-    let path = pipe::path(&place.protocol, &place.host, place.instance.as_deref());
+    let protocol = place.next_protocol();
+    let path = pipe::path(&protocol, &place.host, place.instance.as_deref());
     let Some(path) = path.filter(|_| platform::IS_WINDOWS) else {
-        if place.protocol.is_pipe() {
+        if protocol.is_pipe() {
             return Err(Error::config("lpc: reaches only this machine; write lpc:localhost, or remove lpc:"));
         }
         return open_tcp(options, place).await;
     };
 
     let mut failures = String::new();
-    if !place.protocol.is_pipe() {
+    if !protocol.is_pipe() {
         // Windows takes seconds to report a closed port, and the pipe needs some of the time.
         failures = match tokio::time::timeout(options.connect_timeout / 2, open_tcp(options, place)).await {
             Ok(Ok(opened)) => return Ok(opened),

@@ -1,5 +1,6 @@
 //! Connections through a named pipe on Windows, which is the only way to a server whose TCP is disabled.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -22,6 +23,43 @@ pub(super) fn path(protocol: &Protocol, host: &str, instance: Option<&str>) -> O
         (Protocol::Pipe(name), false) => Some(format!(r"\\{host}\pipe\{name}")),
         _ => None,
     }
+}
+
+/// The protocol of the first login to each host whose address names no protocol, port or instance. Pure.
+///
+/// Such an address leads to port 1433 or to the default instance's pipe, which can belong to different servers. A
+/// process that changed between them would send some of its messages to each.
+#[derive(Debug)]
+pub(super) struct FirstLogins(BTreeMap<String, Protocol>);
+
+impl FirstLogins {
+    pub(super) const fn new() -> Self {
+        Self(BTreeMap::new())
+    }
+
+    /// The protocol that the next connection to an address has to use.
+    pub(super) fn protocol(&self, asked: &Protocol, host: &str, instance: Option<&str>) -> Protocol {
+        let first = ambiguous_host(asked, host, instance).and_then(|host| self.0.get(&host));
+        first.unwrap_or(asked).clone()
+    }
+
+    /// Records a login. Returns `false` if a concurrent login has succeeded first, by the other protocol.
+    pub(super) fn record(
+        &mut self,
+        asked: &Protocol,
+        host: &str,
+        instance: Option<&str>,
+        is_tcp: bool,
+    ) -> bool {
+        let used = if is_tcp { Protocol::Tcp } else { Protocol::SharedMemory };
+        ambiguous_host(asked, host, instance)
+            .is_none_or(|host| *self.0.entry(host).or_insert(used.clone()) == used)
+    }
+}
+
+/// A named instance is not ambiguous, because both its port and its pipe are found by its name.
+fn ambiguous_host(asked: &Protocol, host: &str, instance: Option<&str>) -> Option<String> {
+    (*asked == Protocol::Any && instance.is_none()).then(|| host.to_ascii_lowercase())
 }
 
 pub(super) async fn open(path: &str) -> io::Result<Socket> {
@@ -105,6 +143,31 @@ mod tests {
             (&named, "db.example", None, Some(r"\\db.example\pipe\sql\query")),
         ] {
             assert_eq!(path(protocol, host, instance).as_deref(), expected, "{protocol:?} {host}");
+        }
+    }
+
+    #[test]
+    fn a_name_without_an_instance_keeps_the_protocol_of_its_first_login() {
+        for (is_tcp, kept) in [(true, Protocol::Tcp), (false, Protocol::SharedMemory)] {
+            let mut logins = FirstLogins::new();
+            assert_eq!(logins.protocol(&Protocol::Any, "localhost", None), Protocol::Any);
+            assert!(logins.record(&Protocol::Any, "localhost", None, is_tcp));
+            assert!(!logins.record(&Protocol::Any, "localhost", None, !is_tcp));
+            assert!(logins.record(&Protocol::Any, "localhost", None, is_tcp));
+
+            let next = logins.protocol(&Protocol::Any, "LocalHost", None);
+            assert_eq!(path(&next, "localhost", None).is_none(), is_tcp);
+            assert_eq!(next, kept);
+        }
+    }
+
+    #[test]
+    fn an_instance_or_a_protocol_in_the_address_ignores_earlier_logins() {
+        let mut logins = FirstLogins::new();
+        assert!(logins.record(&Protocol::Any, "localhost", None, false));
+        for (asked, instance) in [(Protocol::Any, Some("X")), (Protocol::Tcp, None)] {
+            assert!(logins.record(&asked, "localhost", instance, true));
+            assert_eq!(logins.protocol(&asked, "localhost", instance), asked);
         }
     }
 
