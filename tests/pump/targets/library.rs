@@ -288,3 +288,25 @@ async fn the_repair_of_another_replicas_dialog_follows_the_rule() {
     stage.sql("EXEC dbo.target_cleans_up;").await;
     assert_eq!(stage.count(HANDLED).await, 10);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_keeps_the_messages_of_a_dialog_that_belongs_to_no_pool_together() {
+    let stage = with_pump().await;
+    stage.set_target(Some("separate")).await;
+    // The pool learns the rule from this send.
+    let sender = orders(&stage.broker);
+    sender.send_all(messages(1)).await.unwrap();
+    stage.sql("ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
+    let dialog = stage.broker.dialog("web", "orders").contract("Classic").lifetime(Duration::from_secs(2));
+    let _begun = dialog.begin_with(&outgoing(3)).await.unwrap();
+    sweep().await;
+    stage.sql("ALTER QUEUE dbo.Orders WITH STATUS = ON;").await;
+
+    let mut reader = stage.broker.receive("dbo.Replies").open().await.unwrap();
+    let mut batch = reader.next_within(Duration::from_secs(5)).await.unwrap().unwrap();
+    let error = batch.take_messages().remove(0);
+    let repair = sender.pool().on_error(&mut batch, &error).await.unwrap();
+    assert_eq!(repair, Repair::Done { resent: 3, unsent: 0 });
+    batch.commit().await.unwrap();
+    assert_eq!(stage.count(&format!("{QUEUED} AND message_sequence_number = 2")).await, 1);
+}

@@ -39,6 +39,8 @@ pub(crate) struct Cause {
     /// A description for the table of unsent messages.
     pub(crate) reason: String,
     pub(crate) resend: Resend,
+    /// Whether the dialog belongs to no pool, so that its messages have to stay together.
+    pub(crate) is_single_dialog: bool,
     /// The rule that the guard applies when it ends our side.
     pub(crate) rule: EndRule,
 }
@@ -59,6 +61,7 @@ impl Cause {
             code: Some(error.code),
             reason: error.to_string(),
             resend,
+            is_single_dialog: false,
             rule: EndRule::Failed(error.clone()),
         }
     }
@@ -69,6 +72,7 @@ impl Cause {
             code: None,
             reason: "the peer ended the conversation".to_owned(),
             resend: Resend::All,
+            is_single_dialog: false,
             rule: EndRule::PeerEnded,
         }
     }
@@ -77,7 +81,7 @@ impl Cause {
     fn unknown(state: &str) -> Self {
         let reason = format!("the conversation was over (state {}) for an unknown reason", state.trim());
         let resend = if state.trim() == "DI" { Resend::All } else { Resend::Nothing };
-        Self { code: None, reason, resend, rule: EndRule::IfFinished }
+        Self { code: None, reason, resend, is_single_dialog: false, rule: EndRule::IfFinished }
     }
 
     /// Whether the peer has ended the dialog, with or without an error.
@@ -91,6 +95,7 @@ impl Cause {
         let is_brokers = self.code.is_some_and(|code| code < 0);
         Self {
             resend: if is_brokers && self.resend == Resend::All { Resend::All } else { Resend::Nothing },
+            is_single_dialog: true,
             ..self
         }
     }

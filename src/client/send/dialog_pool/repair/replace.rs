@@ -411,13 +411,14 @@ async fn resend<'p>(
     ended: &mut EndedDialog,
 ) -> Result<Vec<Refused<'p>>> {
     let messages: Vec<&OutgoingMessage> = page.iter().map(|(_, message)| message).collect();
-    let answer =
-        if ended.successor.is_none() && pool.resends_separately(&Route::of(spec), cause.is_peers_end()) {
-            Box::pin(pool.send_separately(session, Scope::Joined, spec, &messages)).await?
-        } else {
-            let opening = ended.successor.map_or(Opening::Begin(spec), Opening::Existing);
-            conversation::send_many(session, Scope::Joined, opening, &messages).await?
-        };
+    // A separate dialog belongs to no pool either, and its only message stays separate.
+    let stays_together = ended.successor.is_some() || (cause.is_single_dialog && messages.len() > 1);
+    let answer = if !stays_together && pool.resends_separately(&Route::of(spec), cause.is_peers_end()) {
+        Box::pin(pool.send_separately(session, Scope::Joined, spec, &messages)).await?
+    } else {
+        let opening = ended.successor.map_or(Opening::Begin(spec), Opening::Existing);
+        conversation::send_many(session, Scope::Joined, opening, &messages).await?
+    };
     if answer.rolled_back {
         return Err(doomed(answer.outcomes));
     }
