@@ -53,6 +53,30 @@ async fn a_team_sees_its_own_attempts_and_those_of_older_replicas() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_team_counts_the_attempts_of_a_requeued_letter_whose_service_has_moved() {
+    for policy in [PoisonPolicy::default(), PoisonPolicy::default().with_ledger()] {
+        let stage = Stage::empty_on_any_server().await;
+        let pay = team(&stage, "pay").await;
+        stage.sql("CREATE QUEUE dbo.moved; ALTER SERVICE [//pay/service] ON QUEUE dbo.moved;").await;
+        let requeued = "INSERT INTO ssbroker.dead_letters (parked, queue_name, service_name, service_contract_name,
+                message_type_name, conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason)
+            VALUES (SYSUTCDATETIME(), N'[dbo].[pay_queue]', N'//pay/service', N'DEFAULT', N'DEFAULT', NEWID(), NEWID(), 0, 0,
+                N'requeued', N'');";
+        stage.sql(requeued).await;
+
+        let fail = async |_: Delivery| -> HandlerResult {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            Err(std::io::Error::other("cannot parse").into())
+        };
+        let is_counted_twice = stage.has(
+            1,
+            "ssbroker.attempts WITH (NOLOCK) WHERE attempts >= 2 AND queue_id = OBJECT_ID(N'dbo.pay_queue')",
+        );
+        pay.worker("dbo.pay_queue", fail).poison(policy).run(is_counted_twice).await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_new_client_service_sends_only_to_its_target_and_an_existing_one_keeps_its_owner() {
     let stage = Stage::empty_on_any_server().await;
     run_script(&stage.broker, &stage.script_of_init(TempDir::new().unwrap().path(), "pay", &[]).await).await;

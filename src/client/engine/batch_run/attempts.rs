@@ -150,7 +150,8 @@ impl BatchRun<'_> {
             if !self.can_disable_queue() && self.defers_last_attempt(batch).await? {
                 return Ok(0);
             }
-            let counted = Counted::read(&session.execute(&statements::count_in_advance(first)).await?)?;
+            let statement = statements::count_in_advance(first, &engine.queue);
+            let counted = Counted::read(&session.execute(&statement).await?)?;
             engine.state().failed.entry(first.key()).attempts = counted.attempts.saturating_sub(1);
             self.in_ledger = 1;
         }

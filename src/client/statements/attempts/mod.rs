@@ -116,8 +116,8 @@ pub(crate) fn count_attempt_once(
 }
 
 /// Counts an attempt before the handler runs. If the attempt fails, [`note_reason`] starts the retry delay.
-pub(crate) fn count_in_advance(message: &Message) -> Statement<'static> {
-    add_attempt(message, None, "the attempt did not finish", u32::MAX, false)
+pub(crate) fn count_in_advance(message: &Message, queue: &str) -> Statement<'static> {
+    add_attempt(message, Some(queue), "the attempt did not finish", u32::MAX, false)
 }
 
 /// Records why a message waits without counting an attempt, so that `doctor` can name it.

@@ -6,9 +6,10 @@
 DECLARE @queue_id int;
 IF COL_LENGTH(N'ssbroker.attempts', N'queue_id') IS NOT NULL
 BEGIN
-    SET @queue_id = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
+    -- The queue comes first: a requeued dead letter stays with its old queue after its service has moved.
+    SET @queue_id = OBJECT_ID(@queue, N'SQ');
     IF @queue_id IS NULL
-        SET @queue_id = OBJECT_ID(@queue, N'SQ');
+        SET @queue_id = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
     -- Dynamic, because an older table would fail the whole request at this column.
     EXEC sp_executesql N'UPDATE [ssbroker].[attempts] SET queue_id = @queue_id
         WHERE conversation_handle = @handle AND message_sequence_number = @sequence AND queue_id IS NULL;',
