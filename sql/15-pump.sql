@@ -119,7 +119,9 @@ GO
 CREATE OR ALTER VIEW [ssbroker_internal].[codes] AS
 SELECT 16 AS unordered_lane, -- This lane and the 15 above it carry the rows of the log that have no key.
     32 AS separate_lane, -- Its rows have no key and come from failed separate dialogs. They stay separate, whatever the rule says.
-    33 AS options_lane, -- Separate dialogs with a lifetime or required encryption. The pump cannot repeat those, so it resends nothing.
+    33 AS options_lane, -- Separate dialogs with a lifetime. The pump cannot repeat that option, so it resends nothing.
+    34 AS encrypted_lane, -- The same for those that require encryption.
+    N'[encryption required] ' AS encryption_mark, -- It starts the reason of their messages in ssbroker.unsent.
     -1 AS wake_lane, -- Callers share its dialogs to wake the pump.
     -2 AS timer_lane, -- Its dialog has the pump's timer.
     -3 AS fence_lane, -- Its rows are not sent. The later rows of their route wait until the earlier ones have been consumed.
@@ -846,9 +848,10 @@ BEGIN
     WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
         AND to_service_name <> N'//ssbroker/pump';
     DECLARE @first bigint = (SELECT MIN(position) FROM @pending), @last bigint = (SELECT MAX(position) FROM @pending);
-    DECLARE @has_options bit = 0;
+    DECLARE @has_options bit = 0, @mark nvarchar(30) = N'';
     IF @first IS NOT NULL
-        SELECT @has_options = COUNT(*) FROM [ssbroker_internal].[destination_of](@handle) WHERE lane = (SELECT options_lane FROM [ssbroker_internal].[codes]);
+        SELECT @has_options = 1, @mark = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'')
+        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
     -- The messages up to this position are not sent again.
     DECLARE @rejected bigint = CASE
         WHEN @has_options = 1 THEN @last
@@ -861,7 +864,7 @@ BEGIN
         INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
             contract_name, broker_instance, message_type_name, error_code, reason, message_body)
         SELECT SYSUTCDATETIME(), @handle, p.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
-            p.type, @code, ISNULL(@reason, N'the conversation failed for an unknown reason'), p.body
+            p.type, @code, LEFT(@mark + ISNULL(@reason, N'the conversation failed for an unknown reason'), 3000), p.body
         FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position <= @rejected ORDER BY p.position;
         DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
         INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
@@ -905,8 +908,8 @@ BEGIN
     BEGIN
         DECLARE @reason nvarchar(3000), @code int = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
             ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
-        SELECT @reason = N'the conversation failed before the target received the message'
-        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane = c.options_lane;
+        SELECT @reason = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'') + N'the conversation failed before the target received the message'
+        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
         DECLARE @sql nvarchar(max) = N'
             DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
             RECEIVE message_sequence_number, message_type_name, message_body FROM ' + @queue + N' INTO @unread

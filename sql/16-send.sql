@@ -157,8 +157,9 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_target] @service nvarchar(25
     SET @rule = [ssbroker_internal].[target_rule](@service);
 GO
 -- Hands a dialog to the pump before its only message is sent. The names come from its endpoint, so that a caller cannot make the
--- pump resend from another service. @has_options says that the dialog has a lifetime or requires encryption.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[adopt_separate] @handle uniqueidentifier, @instance nvarchar(128), @has_options bit = 0
+-- pump resend from another service. @has_options says that the dialog has a lifetime or, with @is_encrypted, requires encryption.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[adopt_separate]
+    @handle uniqueidentifier, @instance nvarchar(128), @has_options bit = 0, @is_encrypted bit = 0
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
@@ -175,7 +176,7 @@ BEGIN
     REVERT;
     IF @may_send = 0 THROW 50000, N'The pump takes a dialog only from a user with RECEIVE on the queue of its service.', 1;
 
-    IF @has_options = 1 SELECT @lane = options_lane FROM [ssbroker_internal].[codes];
+    IF @has_options = 1 SELECT @lane = IIF(@is_encrypted = 1, encrypted_lane, options_lane) FROM [ssbroker_internal].[codes];
     EXEC [ssbroker_internal].[track_separate] @handle, @from, @to, @contract, @instance, @lane;
 END;
 GO

@@ -66,7 +66,9 @@ GO
 CREATE OR ALTER VIEW [ssbroker_internal].[codes] AS
 SELECT 16 AS unordered_lane, -- This lane and the 15 above it carry the rows of the log that have no key.
     32 AS separate_lane, -- Its rows have no key and come from failed separate dialogs. They stay separate, whatever the rule says.
-    33 AS options_lane, -- Separate dialogs with a lifetime or required encryption. The pump cannot repeat those, so it resends nothing.
+    33 AS options_lane, -- Separate dialogs with a lifetime. The pump cannot repeat that option, so it resends nothing.
+    34 AS encrypted_lane, -- The same for those that require encryption.
+    N'[encryption required] ' AS encryption_mark, -- It starts the reason of their messages in ssbroker.unsent.
     -1 AS wake_lane, -- Callers share its dialogs to wake the pump.
     -2 AS timer_lane, -- Its dialog has the pump's timer.
     -3 AS fence_lane, -- Its rows are not sent. The later rows of their route wait until the earlier ones have been consumed.

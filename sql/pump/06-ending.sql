@@ -101,9 +101,10 @@ BEGIN
     WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
         AND to_service_name <> N'//ssbroker/pump';
     DECLARE @first bigint = (SELECT MIN(position) FROM @pending), @last bigint = (SELECT MAX(position) FROM @pending);
-    DECLARE @has_options bit = 0;
+    DECLARE @has_options bit = 0, @mark nvarchar(30) = N'';
     IF @first IS NOT NULL
-        SELECT @has_options = COUNT(*) FROM [ssbroker_internal].[destination_of](@handle) WHERE lane = (SELECT options_lane FROM [ssbroker_internal].[codes]);
+        SELECT @has_options = 1, @mark = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'')
+        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
     -- The messages up to this position are not sent again.
     DECLARE @rejected bigint = CASE
         WHEN @has_options = 1 THEN @last
@@ -116,7 +117,7 @@ BEGIN
         INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
             contract_name, broker_instance, message_type_name, error_code, reason, message_body)
         SELECT SYSUTCDATETIME(), @handle, p.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
-            p.type, @code, ISNULL(@reason, N'the conversation failed for an unknown reason'), p.body
+            p.type, @code, LEFT(@mark + ISNULL(@reason, N'the conversation failed for an unknown reason'), 3000), p.body
         FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position <= @rejected ORDER BY p.position;
         DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
         INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
@@ -160,8 +161,8 @@ BEGIN
     BEGIN
         DECLARE @reason nvarchar(3000), @code int = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
             ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
-        SELECT @reason = N'the conversation failed before the target received the message'
-        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane = c.options_lane;
+        SELECT @reason = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'') + N'the conversation failed before the target received the message'
+        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
         DECLARE @sql nvarchar(max) = N'
             DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
             RECEIVE message_sequence_number, message_type_name, message_body FROM ' + @queue + N' INTO @unread

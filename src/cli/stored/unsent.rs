@@ -122,17 +122,21 @@ async fn resend_each(resender: &Resender, ids: &[i64]) -> Result<ExitStatus, Cli
 }
 
 /// Sends unsent messages again, in order.
-pub(in crate::cli) struct Resender(DialogPool);
+pub(in crate::cli) struct Resender {
+    plain: DialogPool,
+    encrypted: DialogPool,
+}
 
 impl Resender {
     pub(in crate::cli) fn new(broker: &Broker) -> Result<Self, Error> {
         // One dialog for each destination keeps the order, unless the target is separate.
-        broker.dialog_pool(PoolOptions::default().width(1)).map(Self)
+        let pool = |encrypts| broker.dialog_pool(PoolOptions::default().width(1).encryption(encrypts));
+        Ok(Self { plain: pool(false)?, encrypted: pool(true)? })
     }
 
     /// Returns whether there was such a message.
     pub(super) async fn send(&self, id: i64) -> Result<bool, Error> {
-        self.0.send_unsent(id).await
+        self.plain.send_unsent_using(&self.encrypted, id).await
     }
 
     /// Waits until the messages are delivered. `sent` becomes an error if some have failed again.
@@ -140,9 +144,9 @@ impl Resender {
         if sent.as_ref().is_err_and(|error| error.status() == ExitStatus::Unreachable) {
             return sent;
         }
-        let closed = self.0.close().await;
+        let closed = self.plain.close().await.and(self.encrypted.close().await);
         let outcome = sent?;
-        let returned = self.0.stats().unsent;
+        let returned = self.plain.stats().unsent + self.encrypted.stats().unsent;
         if returned == 0 || closed.as_ref().is_err_and(Error::is_unreachable) {
             return Ok(closed.map(|()| outcome)?);
         }

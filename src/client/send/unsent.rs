@@ -48,7 +48,7 @@ pub struct UnsentMessage {
     /// The code of the Error message that ended the conversation, or the number of the server's error; `None`
     /// if there was none.
     pub code: Option<i32>,
-    /// Why it was not sent.
+    /// Why it was not sent. It starts with `[encryption required]` if its dialog required encryption.
     pub reason: String,
     /// The length of its body in bytes.
     pub body_length: u64,
@@ -128,14 +128,29 @@ impl DialogPool {
     ///
     /// # Errors
     /// As [`Sender::send_all`](crate::Sender::send_all); `MessageRefused` and whatever else SEND rejects.
+    /// `Config` if the message requires [encryption](crate::client::PoolOptions::encryption) and this pool does not.
     /// The message then stays in the
     /// table. [`CommitUnknown`](crate::ErrorKind::CommitUnknown) when the response was lost: check whether it is still listed.
     /// Dropping the future leaves it unknown whether it happened; it is not sent twice.
     pub async fn send_unsent(&self, id: i64) -> Result<bool> {
+        self.send_unsent_using(self, id).await
+    }
+
+    /// Like [`send_unsent`](Self::send_unsent), but uses the pool `encrypted` for a message that requires encryption.
+    pub(crate) async fn send_unsent_using(&self, encrypted: &Self, id: i64) -> Result<bool> {
         let Some(row) = get_row(&mut *self.sessions().get().await?, id, false).await? else {
             return Ok(false);
         };
-        let slot = self.borrow_for_resend(&destination_of(&row)?).await?;
+        let destination = destination_of(&row)?;
+        let needs_encryption = row.get::<String>("reason")?.starts_with(statements::ENCRYPTION_MARK);
+        let pool = if needs_encryption { encrypted } else { self };
+        if needs_encryption && !pool.spec_of(&destination).encryption {
+            return Err(Error::config(format!(
+                "unsent message {id} requires encryption; send it through a pool with `encryption(true)`"
+            )));
+        }
+
+        let slot = pool.borrow_for_resend(&destination).await?;
         let sent = slot.send_with(&Resend { id }).await;
         sent.map_err(|error| error.during(format_args!("sending unsent message {id} again")))
     }

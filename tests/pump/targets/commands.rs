@@ -2,6 +2,8 @@
 
 use std::process::Stdio;
 
+use ssbroker::ErrorKind;
+use ssbroker::client::PoolOptions;
 use tokio::io::AsyncWriteExt;
 
 use super::*;
@@ -291,5 +293,31 @@ async fn init_does_not_share_a_service_that_has_another_reader() {
         run_script(&stage.broker, &stage.script_of_init(folder.path(), "mail", &[]).await).await;
         let found = stage.sql("SELECT ssbroker_internal.target_rule(N'//mail/service');").await;
         assert_eq!(found[0].get::<String>(0).unwrap(), rule);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unsent_message_keeps_the_encryption_that_its_sender_required() {
+    // The pump stores the message of a separate dialog, and the pool that of a shared one.
+    for setting in ["separate", "shared"] {
+        let stage = with_pump().await;
+        stage.set_target(Some(setting)).await;
+        let pool = stage.broker.dialog_pool(PoolOptions::default().encryption(true)).unwrap();
+        stage.sql("CREATE MASTER KEY ENCRYPTION BY PASSWORD = 'Password#1';").await;
+        stage.sql("ALTER SERVICE orders (DROP CONTRACT Classic);").await;
+        pool.send(&destination(), &outgoing(1)).await.unwrap();
+        sweep().await;
+        assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused, "{setting}");
+        // Without a master key, an encrypted dialog delivers nothing.
+        stage.sql("ALTER SERVICE orders (ADD CONTRACT Classic); DROP MASTER KEY;").await;
+
+        let id = stage.broker.unsent().list(0, 1).await.unwrap()[0].id;
+        let rejected = orders(&stage.broker).pool().send_unsent(id).await.unwrap_err();
+        assert_eq!(rejected.kind(), ErrorKind::Config, "{setting}");
+        stage.fail(&["unsent", "resend", &id.to_string()]).await;
+        assert_eq!((stage.count("ssbroker.unsent").await, stage.count(QUEUED).await), (0, 0), "{setting}");
+
+        stage.sql("CREATE MASTER KEY ENCRYPTION BY PASSWORD = 'Password#1';").await;
+        stage.has(1, QUEUED).await;
     }
 }

@@ -6,7 +6,7 @@
 
 use super::guard::COUNT_PENDING;
 use super::template::{Template, template};
-use super::unsent::INSERT_UNSENT;
+use super::unsent::{ENCRYPTION_MARK, INSERT_UNSENT};
 use super::{Argument, DialogSpec, Statement, rollback_to};
 use crate::client::values::{ConversationHandle, OutgoingMessage, QueueName, SqlValue};
 
@@ -99,6 +99,7 @@ pub(crate) fn note_unsent<'a>(
     let body =
         if message.body.is_empty() { Argument::NoBytes } else { Argument::Bytes(message.body.as_bytes()) };
     let instance = spec.broker_instance.as_deref().map_or(Argument::Value(SqlValue::Null), Argument::Text);
+    let mark = if spec.encryption { ENCRYPTION_MARK } else { "" };
     Statement::new(INSERT_UNSENT.text())
         .bind("@instance", "nvarchar(128)", instance)
         .bind("@handle", "uniqueidentifier", Argument::Value(handle))
@@ -108,7 +109,7 @@ pub(crate) fn note_unsent<'a>(
         .bind("@contract", "nvarchar(256)", Argument::Text(contract))
         .bind("@type", "nvarchar(256)", Argument::Text(message.message_type.as_str()))
         .bind("@code", "int", Argument::Value(code.map_or(SqlValue::Null, SqlValue::I32)))
-        .bind("@reason", "nvarchar(3000)", Argument::Text(reason))
+        .bind("@reason", "nvarchar(3000)", Argument::Value(SqlValue::Text(format!("{mark}{reason}"))))
         .bind("@body", "varbinary(max)", body)
 }
 

@@ -45,6 +45,7 @@ pub(in super::super) fn send_separately<'a>(
             identifiers.unwrap_or_default().iter().flat_map(Uuid::to_bytes_le).collect(),
         )
         .bind_int("@has_options", has_options.into())
+        .bind_int("@is_encrypted", spec.encryption.into())
         .bind_int("@is_own", (scope == Scope::Own).into())
 }
 

@@ -8,6 +8,10 @@ use crate::client::values::{Body, SqlValue};
 
 pub(super) static INSERT_UNSENT: &Template = template!("sql/insert_unsent.sql");
 
+/// Starts the reason of a message whose dialog required encryption. It is a stored format, which the pump writes too
+/// (`sql/pump/02-tables.sql`). Unlike a column, it also works with the tables of earlier versions.
+pub(crate) const ENCRYPTION_MARK: &str = "[encryption required] ";
+
 /// A page of unsent messages without their bodies, in the order in which they were recorded.
 pub(crate) fn list_unsent(after: i64, limit: u32) -> Statement<'static> {
     Statement::look(template!("sql/list_unsent.sql"))
