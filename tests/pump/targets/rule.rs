@@ -214,3 +214,30 @@ async fn repeated_ends_are_reported_despite_the_setting_but_emptying_a_queue_onc
         assert_eq!(stage.finding("target-ends-dialogs").await, None);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_login_that_is_denied_view_definition_follows_the_rule_and_finds_the_pump() {
+    let stage = without_pump().await;
+    stage.install().await;
+    stage.set_target(Some("separate")).await;
+    let app = restricted(&stage).await;
+    stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app; DENY VIEW DEFINITION TO app;").await;
+    let found = app.batch("SELECT OBJECT_ID(N'ssbroker_internal.read_rule') AS id;").await.unwrap();
+    assert_eq!(found.first_row().unwrap().get::<Option<i32>>("id").unwrap(), None);
+
+    orders(&app).send_all(messages(5)).await.unwrap();
+    orders(&app).flush().await.unwrap();
+    stage.sql("EXEC dbo.target_ends;").await;
+    sweep().await;
+    assert_eq!((stage.count(HANDLED).await, stage.count(OPEN).await), (5, 0));
+
+    // The target does not accept the default contract.
+    let rejected = app.sender("web", "orders");
+    rejected.send("DEFAULT", "x").await.unwrap();
+    sweep().await;
+    assert_eq!(rejected.flush().await.unwrap_err().kind(), ssbroker::ErrorKind::MessageRefused);
+
+    let log = crate::support::Log::capture();
+    orders(&app).delay(Duration::from_secs(60)).send("Work", "x").await.unwrap();
+    assert_eq!(log.lines_with("has no pump"), Vec::<String>::new());
+}

@@ -52,9 +52,9 @@ pub(in crate::engine) fn has_permission(
 }
 
 /// Whether the principal may see that the securable exists: it owns it or has some permission that covers it.
+/// DENY VIEW DEFINITION hides it despite such a permission.
 pub fn can_see(state: &State, principal: &Principal, securable: Securable) -> bool {
-    const TELLING: [Permission; 12] = [
-        Permission::ViewDefinition,
+    const TELLING: [Permission; 11] = [
         Permission::Alter,
         Permission::Receive,
         Permission::Send,
@@ -67,8 +67,20 @@ pub fn can_see(state: &State, principal: &Principal, securable: Securable) -> bo
         Permission::TakeOwnership,
         Permission::ViewChangeTracking,
     ];
-    let tells = |on| TELLING.into_iter().any(|permission| has_permission(state, principal, permission, on));
+    let tells = |on: Securable| {
+        let has = |permission: Permission| has_permission(state, principal, permission, on);
+        has(Permission::ViewDefinition) || (TELLING.into_iter().any(has) && !is_hidden(state, principal, on))
+    };
     tells(securable) || table_of_trigger(state, securable).is_some_and(tells)
+}
+
+/// Whether the principal is denied VIEW DEFINITION on a securable in a database, or on one of its containers.
+fn is_hidden(state: &State, principal: &Principal, securable: Securable) -> bool {
+    let Some(database) = securable.database() else { return false };
+    let Some(user) = user_in(state, principal, database) else { return false };
+    let identities = identities(state, database, user);
+    let grants = Grants { state, identities: &identities };
+    grants.any(&implied_by(state, Permission::ViewDefinition, securable), true)
 }
 
 /// The table or view of a trigger, whose permissions also make the trigger visible.

@@ -42,9 +42,10 @@ pub(crate) fn delay<'a>(
 }
 
 /// Returns one row: `has_pump`, 1 if the pump in the database sends delayed messages. A login may see only the procedure
-/// or only the trigger.
+/// or only the trigger, and DENY VIEW DEFINITION hides both.
 pub(crate) const HAS_PUMP: &str = "SELECT CASE WHEN OBJECT_ID(N'ssbroker.send', N'P') IS NULL AND \
-     OBJECT_ID(N'ssbroker.delayed_messages_wake_pump', N'TR') IS NULL THEN 0 ELSE 1 END AS has_pump;";
+     OBJECT_ID(N'ssbroker.delayed_messages_wake_pump', N'TR') IS NULL AND \
+     ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.send', N'OBJECT', N'EXECUTE'), 0) = 0 THEN 0 ELSE 1 END AS has_pump;";
 
 fn bind_delayed<'a>(
     statement: Statement<'a>,

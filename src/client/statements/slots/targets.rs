@@ -85,8 +85,7 @@ pub(crate) fn foreign_end(
 
 /// Keeps the rule from learning anything from the END CONVERSATION that follows in this transaction.
 pub(crate) fn announce_end(conversation: ConversationHandle) -> Statement<'static> {
-    let text = "IF OBJECT_ID(N'ssbroker_internal.announce_end') IS NOT NULL \
-         AND HAS_PERMS_BY_NAME(N'ssbroker_internal.announce_end', N'OBJECT', N'EXECUTE') = 1 \
+    let text = "IF HAS_PERMS_BY_NAME(N'ssbroker_internal.announce_end', N'OBJECT', N'EXECUTE') = 1 \
          EXEC [ssbroker_internal].[announce_end] @handle;";
     Statement::new(text).bind_handle("@handle", conversation)
 }

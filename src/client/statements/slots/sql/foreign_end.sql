@@ -13,8 +13,7 @@ SELECT @state = state, @sent = send_sequence, @conversation = conversation_id, @
 FROM sys.conversation_endpoints WITH (NOLOCK)
 WHERE conversation_handle = @handle;
 
-IF @learns = 1 AND OBJECT_ID(N'ssbroker_internal.learn_from_pool') IS NOT NULL
-    AND HAS_PERMS_BY_NAME(N'ssbroker_internal.learn_from_pool', N'OBJECT', N'EXECUTE') = 1
+IF @learns = 1 AND HAS_PERMS_BY_NAME(N'ssbroker_internal.learn_from_pool', N'OBJECT', N'EXECUTE') = 1
 BEGIN
     SET @is_learned = 1;
     EXEC [ssbroker_internal].[learn_from_pool] @handle, @from, @to, @may_have_lost OUTPUT;

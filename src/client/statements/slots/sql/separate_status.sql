@@ -2,8 +2,7 @@
 -- server's reason; unsent, how many the pump has moved to ssbroker.unsent after the id @after; and last_unsent.
 SET NOCOUNT ON;
 DECLARE @total bigint = 0, @reason nvarchar(4000), @handle uniqueidentifier, @pending bigint;
-IF OBJECT_ID(N'ssbroker_internal.count_undelivered') IS NOT NULL
-    AND HAS_PERMS_BY_NAME(N'ssbroker_internal.count_undelivered', N'OBJECT', N'EXECUTE') = 1
+IF HAS_PERMS_BY_NAME(N'ssbroker_internal.count_undelivered', N'OBJECT', N'EXECUTE') = 1
 BEGIN
     EXEC [ssbroker_internal].[count_undelivered] @from, @to, @contract, @after;
     RETURN;

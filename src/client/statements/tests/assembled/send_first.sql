@@ -1,14 +1,12 @@
 SET NOCOUNT ON;
 DECLARE @rule varchar(30), @rule_kind int, @may_adopt bit = 0, @is_version_6 bit = 0;
 BEGIN TRY
-    IF OBJECT_ID(N'ssbroker_internal.read_rule') IS NOT NULL
-        AND HAS_PERMS_BY_NAME(N'ssbroker_internal.read_rule', N'OBJECT', N'EXECUTE') = 1
+    IF HAS_PERMS_BY_NAME(N'ssbroker_internal.read_rule', N'OBJECT', N'EXECUTE') = 1
     BEGIN
         SET @is_version_6 = 1;
         EXEC [ssbroker_internal].[read_rule] @rule_service, @rule_instance, @rule OUTPUT;
     END
-    ELSE IF OBJECT_ID(N'ssbroker_internal.read_target') IS NOT NULL
-        AND HAS_PERMS_BY_NAME(N'ssbroker_internal.read_target', N'OBJECT', N'EXECUTE') = 1
+    ELSE IF HAS_PERMS_BY_NAME(N'ssbroker_internal.read_target', N'OBJECT', N'EXECUTE') = 1
         EXEC [ssbroker_internal].[read_target] @rule_service, @rule OUTPUT;
 END TRY
 BEGIN CATCH
