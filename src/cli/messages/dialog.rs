@@ -59,16 +59,19 @@ enum State {
     /// An existing dialog that this command did not begin.
     Found(Dialog),
     /// Each message gets a dialog like this one.
-    Separate(DialogBuilder, EarlierFailures),
+    Separate(DialogBuilder, Earlier),
     /// The server chooses the dialog, after the commit.
     Procedure(ProcedureCall),
 }
 
-/// What had failed for a destination before this command sent anything.
-struct EarlierFailures {
+/// The state of a destination before this command began its first separate dialog.
+struct Earlier {
+    /// The dialogs of other senders that had failed.
     dialogs: BTreeSet<ConversationHandle>,
     /// The id of its last message in `ssbroker.unsent`.
     last_unsent: i64,
+    /// The dialog on which this command had sent until then.
+    own_dialog: Option<ConversationHandle>,
 }
 
 #[derive(Serialize)]
@@ -98,9 +101,10 @@ impl Way {
         options: &DialogArguments,
     ) -> Result<Self, Error> {
         let dialog = options.describe(&broker, &destination.from, &destination.to);
-        let earlier = EarlierFailures {
+        let earlier = Earlier {
             dialogs: broker.admin().failed_dialogs(&destination).await?,
             last_unsent: dialog.status_of_all(0).await?.last_unsent,
+            own_dialog: None,
         };
         Ok(Self { broker, destination: Some(destination), state: State::Separate(dialog, earlier) })
     }
@@ -116,19 +120,24 @@ impl Way {
         Self { broker, destination: Some(destination), state: State::Procedure(call) }
     }
 
-    /// Leaves this command's own dialog if its target has become separate.
+    /// Leaves this command's own dialog if its target has become separate. [`Self::finish`] still checks it.
     pub(super) async fn follow_rule(self, options: &DialogArguments) -> Result<Self, Error> {
         if matches!(self.state, State::Planned(..) | State::Begun(..))
             && let Some(destination) = &self.destination
             && sharing::must_separate(&self.broker, &destination.to).await?
         {
-            if let Some(conversation) = self.conversation() {
+            let mut way = Self::separate(self.broker.clone(), destination.clone(), options).await?;
+            if let Some(conversation) = self.conversation()
+                && let State::Separate(_, earlier) = &mut way.state
+            {
                 terminal::remark(format_args!(
                     "the earlier lines were sent on conversation {}",
                     conversation.as_uuid()
                 ));
+                earlier.dialogs.remove(&conversation);
+                earlier.own_dialog = Some(conversation);
             }
-            return Self::separate(self.broker.clone(), destination.clone(), options).await;
+            return Ok(way);
         }
         Ok(self)
     }
@@ -226,8 +235,15 @@ async fn check_separate(
     broker: &Broker,
     destination: &Destination,
     dialogs: &DialogBuilder,
-    earlier: &EarlierFailures,
+    earlier: &Earlier,
 ) -> Result<Option<Trouble>, Error> {
+    if let Some(dialog) = earlier.own_dialog {
+        let trouble = delivery::of_conversation(broker, dialog, Some(destination)).await?;
+        if matches!(trouble, Some(Trouble::Failed(_))) {
+            return Ok(trouble);
+        }
+    }
+
     for &dialog in broker.admin().failed_dialogs(destination).await?.difference(&earlier.dialogs) {
         // A target can also answer a delivered message with an error, and that dialog may be another sender's.
         if broker.admin().undelivered(dialog).await?.pending != Some(0) {

@@ -237,6 +237,36 @@ async fn lines_from_an_open_pipe_follow_a_new_setting() {
     assert_eq!(stage.count(SEPARATE).await, 100);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn lines_fail_if_the_dialog_that_they_left_for_a_new_setting_has_failed() {
+    let stage = with_record().await;
+    let mut child = tokio::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"))
+        .args("send web orders --contract Classic --type Work --lines".split(' '))
+        .env("SSBROKER_CONNECTION", stage.backend.connection_string())
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let mut pipe = child.stdin.take().unwrap();
+    let batch = "{\"body\": \"x\"}\n".repeat(100);
+    pipe.write_all(batch.as_bytes()).await.unwrap();
+    stage.has(100, QUEUED).await;
+
+    let with_error = "WITH ERROR = 1 DESCRIPTION = N'out of stock'";
+    stage.sql(&crate::pump::dialogs::end_all("far_service = N'web'", with_error)).await;
+    stage.set_target(Some("separate")).await;
+    sweep().await;
+    pipe.write_all(batch.as_bytes()).await.unwrap();
+    drop(pipe);
+    let output = child.wait_with_output().await.unwrap();
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("the conversation has failed"), "{output:?}");
+    assert_eq!(stage.count(SEPARATE).await, 100);
+}
+
 #[tokio::test(start_paused = true)]
 async fn lines_fail_if_the_pump_has_closed_their_failed_dialogs_before_the_input_ends() {
     let stage = with_pump().await;
