@@ -219,6 +219,9 @@ async fn the_fixes_of_check_live_make_a_feed_work_and_keep_the_permissions_of_se
     assert_eq!(ids(&passed), ["right-receive", "right-end-conversation"]);
     let found = faults(&shop.config(&feed())).await;
     assert_eq!(ids(&found), ["right-receive", "right-end-conversation", "right-tables"]);
+    // Unlike SQL Server, the emulator runs a method of xml without this option, which sqlcmd turns off.
+    let before_xml_method = found[1].cure.split_once(".value(").unwrap().0;
+    assert!(before_xml_method.contains("SET QUOTED_IDENTIFIER ON;"), "{before_xml_method}");
     for fault in found {
         shop.owner.batch(&fault.cure).await.unwrap();
     }

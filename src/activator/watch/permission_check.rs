@@ -151,9 +151,10 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, Fou
     }
     if !foreign_services.is_empty() {
         let changes: String = foreign_services.iter().map(|service| change_owner(service, user)).collect();
+        // The methods of xml need QUOTED_IDENTIFIER, which sqlcmd turns off.
         let cure = format!(
-            "{in_database} DECLARE @senders nvarchar(max) = N'';{changes} EXEC (@senders); -- the new owner needs \
-             SEND on every service that these begin dialogs with; instead of all this: {db_owner}"
+            "{in_database} SET QUOTED_IDENTIFIER ON; DECLARE @senders nvarchar(max) = N'';{changes} EXEC (@senders); \
+             -- the new owner needs SEND on every service that these begin dialogs with; instead of all this: {db_owner}"
         );
         return not_owned(format!("service {}", foreign_services.join(", ")), cure);
     }
