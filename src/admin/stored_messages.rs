@@ -20,6 +20,8 @@ pub(crate) struct StoredMessages {
     dead_letters: HashMap<String, u64>,
     retries: HashMap<String, Retries>,
     jobs: JobsByQueue,
+    /// Whether row-level security hides the retries and jobs of the queues from which this login may not receive.
+    pub(crate) is_consumer: bool,
 }
 
 /// Where the dead letters were counted.
@@ -143,6 +145,8 @@ impl StoredMessages {
             let retries = self.retries.entry(queue).or_default();
             retries.count += count.unsigned_abs();
             retries.due_for = retries.due_for.max(due_for);
+        } else if optional::<i32>(row, "is_consumer")?.is_some() {
+            self.is_consumer = true;
         } else {
             self.jobs.add(row)?;
         }

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use super::daemon::shell;
 use super::endpoint::{Answer, Endpoint};
 use super::process::{FINISH_ALL, Process};
-use super::site::{Site, cured, order, status, until, warning};
+use super::site::{Site, cured, login, order, status, until, warning};
 use super::stored_messages::{DEAD_LETTERS, RETRIES, add_retry};
 use crate::support::run_script;
 
@@ -94,6 +94,26 @@ async fn a_due_retry_and_a_pending_message_count_without_the_pump() {
     warning(activator.state(), "Retry", STALLED).await;
     assert!(warning(activator.state(), "Pending", STALLED).await.text.contains("has not reached the queue"));
     assert_eq!(status(activator.state()).await.unwrap().apps[0].warnings, []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_queue_whose_retries_the_consumer_role_hides_does_not_look_healthy() {
+    let site = site(&["Orders"]).await;
+    run_script(&site.owner, include_str!("../../sql/18-roles.sql")).await;
+    add_retry(&site, "Orders", -1).await;
+    let connection = login(&site).await;
+    site.run("GRANT SELECT ON dbo.Orders TO ea; GRANT VIEW DEFINITION TO ea;").await;
+    site.run("ALTER ROLE ssbroker_consumer ADD MEMBER ea;").await;
+    let rest = format!("[alerts]\nstalled_after = \"1s\"\n{}", shell("Orders", "exit 0", ""));
+    let activator = Process::started(&connection, &rest);
+
+    let hidden = warning(activator.state(), "Orders", "table-unseen").await;
+    let page = activator.page("/metrics", |page| page.contains("id=\"table-unseen\"")).await;
+    assert!(!page.contains("retries_waiting{"), "{page}");
+
+    site.run(&hidden.cure).await;
+    cured(activator.state(), "Orders", "table-unseen").await;
+    warning(activator.state(), "Orders", STALLED).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -25,15 +25,21 @@ impl SummaryPart {
 /// - `queue`, `count` and `seconds`: the dead letters of a queue.
 /// - `queue`, `due_milliseconds` and `retries`: its retries, or its requeued dead letters. The time is that since the
 ///   first became due, and is negative before. Rows in flight are locked and left out.
+/// - `is_consumer`: the retries or jobs cover only the queues from which this login may receive.
 /// - Those of [`counts_if_permitted`](jobs::overview::counts_if_permitted).
 pub(crate) fn summary(database: &str, parts: &[SummaryPart]) -> Statement<'static> {
     let text = |part: &SummaryPart| match part {
         SummaryPart::DeadLetters => dead_letters(database),
         SummaryPart::Retries => {
             let table = format!("{}.[ssbroker].[retries]", quote(database));
-            format!("IF {} {}", may("SELECT", &table), count_retries(&table, "due", ""))
+            let count = count_retries(&table, "due", "");
+            format!("IF {} {count} {}", may("SELECT", &table), report_consumer(database, "retries"))
         }
-        SummaryPart::Jobs => jobs::overview::counts_if_permitted(database),
+        SummaryPart::Jobs => format!(
+            "{} {}",
+            jobs::overview::counts_if_permitted(database),
+            report_consumer(database, "work_items")
+        ),
         SummaryPart::Pump => watches::resume(Some(database)),
     };
     Statement::look(parts.iter().map(text).collect::<Vec<_>>().join(" "))
@@ -53,6 +59,15 @@ fn dead_letters(database: &str) -> String {
          ELSE IF {may_execute} BEGIN SELECT 'procedure' AS source; EXEC {procedure}; END; IF {may_select} {}",
         count_dead_letters(&table),
         count_retries(&table, "parked", " WHERE cause = N'requeued'"),
+    )
+}
+
+/// Returns the row `is_consumer` if the login reads this table as a member of `ssbroker_consumer`.
+fn report_consumer(database: &str, table: &str) -> String {
+    let database = quote(database);
+    format!(
+        "IF {} EXEC {database}.sys.sp_executesql N'IF IS_MEMBER(N''ssbroker_consumer'') = 1 SELECT 1 AS is_consumer;';",
+        may("SELECT", &format!("{database}.[ssbroker].[{table}]"))
     )
 }
 

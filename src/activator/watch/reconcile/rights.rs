@@ -89,3 +89,17 @@ pub(crate) fn no_receive(on: &QueueAddress, state: &QueueState) -> Found {
         cure: format!("USE {database}; GRANT RECEIVE ON {} TO {bracketed_login};", in_schema(on)),
     }
 }
+
+/// The warning for a queue whose rows the security policy hides from a member of `ssbroker_consumer`.
+pub(super) fn hidden_rows(on: &QueueAddress, login: &str) -> Found {
+    let (database, bracketed_login) = (bracketed(&on.database), bracketed(login));
+    Found {
+        id: "table-unseen",
+        text: format!(
+            "login {login} is in ssbroker_consumer but lacks RECEIVE on {}: its jobs and retries are hidden, so \
+             they raise no warning when they stall",
+            quoted(on)
+        ),
+        cure: format!("USE {database}; GRANT RECEIVE ON {} TO {bracketed_login};", in_schema(on)),
+    }
+}

@@ -6,7 +6,7 @@
 //! request serves all queues of a database. If it fails, each table is counted alone, so that a locked one hides only itself.
 
 use super::watched::Watched;
-use super::{Parts, concerns_only};
+use super::{Parts, concerns_only, rights};
 use crate::activator::config::Application;
 use crate::activator::connections::Health;
 use crate::activator::inbox::{Receipt, Until};
@@ -54,7 +54,18 @@ impl Counts {
         !self.failed.contains(&part)
     }
 
-    /// Passes on the numbers of one queue. Those whose count has failed become unknown.
+    /// Whether the role `ssbroker_consumer` hides the retries and jobs of a queue.
+    fn hides(&self, queue: &Watched) -> bool {
+        self.stored.is_consumer && !queue.can_receive
+    }
+
+    /// The warning that a count of this queue is unknown. A feed without RECEIVE has the warning `right-receive`.
+    fn warning(&self, queue: &Watched) -> Option<Found> {
+        let is_hidden = self.hides(queue) && queue.app.kind.feed().is_none();
+        self.unseen.clone().or_else(|| is_hidden.then(|| rights::hidden_rows(&queue.app.on, &queue.login)))
+    }
+
+    /// Passes on the numbers of one queue. Those that are hidden, or whose count has failed, become unknown.
     fn publish(&self, Parts { board, index, .. }: &Parts, queue: &mut Watched) {
         let (app, name) = (&queue.app.name, queue.location.queue());
         match self.has(SummaryPart::DeadLetters) {
@@ -66,10 +77,12 @@ impl Counts {
         }
         // The gauge includes the requeued dead letters.
         match self.has(SummaryPart::DeadLetters) && self.has(SummaryPart::Retries) {
+            true if self.hides(queue) => board.set_stored_retries(*index, app, None),
             true => board.set_stored_retries(*index, app, self.stored.retries(name).map(|it| it.count)),
             false => board.lose_retries(*index, app),
         }
         match self.has(SummaryPart::Jobs) {
+            true if self.hides(queue) => board.set_jobs(*index, app, None),
             true => board.set_jobs(*index, app, self.stored.jobs(name)),
             false => board.lose_jobs(*index, app),
         }
@@ -174,7 +187,7 @@ impl StoredPoll {
 
         for queue in queues.iter_mut() {
             counts.publish(parts, queue);
-            let found = queue.check_stall(parts).into_iter().chain(counts.unseen.clone()).collect();
+            let found = queue.check_stall(parts).into_iter().chain(counts.warning(queue)).collect();
             parts.board.set_delivery_warnings(parts.index, &queue.app.name, found);
 
             let (app, name) = (&queue.app, queue.location.queue());

@@ -45,6 +45,10 @@ pub(super) struct Watched {
     /// The ids of the warnings at the last full poll.
     warned: Vec<&'static str>,
     can_select: bool,
+    /// Whether the login had RECEIVE on the queue at the last full poll.
+    pub(super) can_receive: bool,
+    /// The name of that login.
+    pub(super) login: String,
     /// Whether the login could access the queue's database at the last poll.
     is_accessible: bool,
     /// The queue's database and `object_id`, if the login can see its monitor.
@@ -70,6 +74,8 @@ impl Watched {
             held: Held::default(),
             warned: Vec::new(),
             can_select: false,
+            can_receive: false,
+            login: String::new(),
             is_accessible: false,
             monitor: None,
             off_since: None,
@@ -310,6 +316,8 @@ impl Watched {
         });
         self.is_accessible = state.database.is_accessible;
         self.can_select = state.ready.missing().is_none();
+        self.can_receive = state.can_receive;
+        self.login.clone_from(&state.database.login);
         self.counted_as = state.depth.known().and(details).map(|details| details.id);
         let id = details.map(|details| details.id).filter(|_| state.monitor.missing().is_none());
         self.monitor = id.map(|id| (state.database.database.clone(), id));
