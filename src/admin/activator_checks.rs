@@ -33,6 +33,8 @@ pub(crate) struct Census {
     pub(crate) arrived: u64,
     /// Whether a transaction may hold some of them.
     pub(crate) has_locked: bool,
+    /// Whether `unfinished` leaves those out, because the login cannot see the server's row count.
+    pub(crate) omits_locked: bool,
     /// If the queue is too long to count, the lowest `queuing_order` of the ready messages that were read.
     pub(crate) first_of_many: Option<i64>,
     /// The server's time.
@@ -70,6 +72,7 @@ impl Admin<'_> {
             unfinished: with_locked.unwrap_or(ready).unsigned_abs(),
             arrived: row.get::<i64>("arrived")?.unsigned_abs(),
             has_locked: with_locked.is_none_or(|all| all > ready),
+            omits_locked: with_locked.is_none(),
             first_of_many: row.get::<Option<i64>>("first_ready")?.filter(|_| is_cut_off),
             taken: row.get("taken")?,
         })

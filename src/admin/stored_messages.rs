@@ -37,6 +37,8 @@ pub(crate) struct Retries {
     pub(crate) count: u64,
     /// How long the first has been due; `None` if none is due.
     pub(crate) due_for: Option<Duration>,
+    /// The highest id of the retries that were counted.
+    pub(crate) newest: Option<i64>,
 }
 
 /// The jobs of the queues of one database.
@@ -145,6 +147,7 @@ impl StoredMessages {
             let retries = self.retries.entry(queue).or_default();
             retries.count += count.unsigned_abs();
             retries.due_for = retries.due_for.max(due_for);
+            retries.newest = retries.newest.max(row.get::<Option<i64>>("newest")?);
         } else if optional::<i32>(row, "is_consumer")?.is_some() {
             self.is_consumer = true;
         } else {

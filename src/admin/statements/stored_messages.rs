@@ -23,8 +23,9 @@ impl SummaryPart {
 ///
 /// - `source`, which is `table` or `procedure`: the dead letters were counted there.
 /// - `queue`, `count` and `seconds`: the dead letters of a queue.
-/// - `queue`, `due_milliseconds` and `retries`: its retries, or its requeued dead letters. The time is that since the
-///   first became due, and is negative before. Rows in flight are locked and left out.
+/// - `queue`, `due_milliseconds`, `retries` and `newest`: its retries, or its requeued dead letters. The time is that
+///   since the first became due, and is negative before. Rows in flight are locked and left out. `newest` is the highest
+///   id of a retry, and NULL for dead letters, which keep their id when they are requeued.
 /// - `is_consumer`: the retries or jobs cover only the queues from which this login may receive.
 /// - Those of [`counts_if_permitted`](jobs::overview::counts_if_permitted).
 pub(crate) fn summary(database: &str, parts: &[SummaryPart]) -> Statement<'static> {
@@ -32,7 +33,7 @@ pub(crate) fn summary(database: &str, parts: &[SummaryPart]) -> Statement<'stati
         SummaryPart::DeadLetters => dead_letters(database),
         SummaryPart::Retries => {
             let table = format!("{}.[ssbroker].[retries]", quote(database));
-            let count = count_retries(&table, "due", "");
+            let count = count_retries(&table, "due", "MAX(id)", "");
             format!("IF {} {count} {}", may("SELECT", &table), report_consumer(database, "retries"))
         }
         SummaryPart::Jobs => format!(
@@ -58,7 +59,7 @@ fn dead_letters(database: &str) -> String {
          IF {may_select} AND ISNULL(@is_consumer, 0) = 0 BEGIN SELECT 'table' AS source; {} END \
          ELSE IF {may_execute} BEGIN SELECT 'procedure' AS source; EXEC {procedure}; END; IF {may_select} {}",
         count_dead_letters(&table),
-        count_retries(&table, "parked", " WHERE cause = N'requeued'"),
+        count_retries(&table, "parked", "CAST(NULL AS bigint)", " WHERE cause = N'requeued'"),
     )
 }
 
@@ -71,10 +72,11 @@ fn report_consumer(database: &str, table: &str) -> String {
     )
 }
 
-fn count_retries(table: &str, due: &str, filter: &str) -> String {
+fn count_retries(table: &str, due: &str, newest: &str, filter: &str) -> String {
     format!(
         "SELECT queue_name AS queue, DATEDIFF_BIG(millisecond, MIN({due}), SYSUTCDATETIME()) AS due_milliseconds, \
-         COUNT_BIG(*) AS retries FROM {table} WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK){filter} GROUP BY queue_name;"
+         COUNT_BIG(*) AS retries, {newest} AS newest FROM {table} WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK){filter} \
+         GROUP BY queue_name;"
     )
 }
 

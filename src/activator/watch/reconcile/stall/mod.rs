@@ -74,7 +74,8 @@ impl Watched {
         let own = parts.board.activity(parts.index, &self.app.name)?;
         let check = &mut self.stall;
 
-        let stored = own.jobs.stored().unsigned_abs() + check.retries.count;
+        let retries = check.departures.count_retries(check.retries.count, check.retries.newest);
+        let stored = own.jobs.stored().unsigned_abs() + retries;
         let has_departure = check.departures.see(check.is_counted.then_some(&check.census), stored);
         let has_finished = std::mem::replace(&mut check.finished, own.finished) != own.finished;
 
