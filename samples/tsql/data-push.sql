@@ -5,6 +5,7 @@
 -- Run it in a database of its own. Running it again deletes the messages and tables of the earlier run. Four dialogs let four
 -- procedures work side by side: the messages of one dialog are received in order, by one reader at a time.
 SET NOCOUNT ON;
+SET QUOTED_IDENTIFIER ON; -- The methods of xml need this option, which sqlcmd turns off.
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//push/source') DROP SERVICE [//push/source];
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//push/target') DROP SERVICE [//push/target];
 IF OBJECT_ID(N'dbo.PushSource', N'SQ') IS NOT NULL DROP QUEUE dbo.PushSource;

@@ -5,6 +5,7 @@
 -- Run it in a database of its own. Running it again deletes the messages and tables of the earlier run. The dialog fails because
 -- its lifetime expires while the target's queue is disabled, which stands for an unreachable target.
 SET NOCOUNT ON;
+SET QUOTED_IDENTIFIER ON; -- The methods of xml need this option, which sqlcmd turns off.
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//again/source') DROP SERVICE [//again/source];
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//again/target') DROP SERVICE [//again/target];
 IF OBJECT_ID(N'dbo.AgainSource', N'SQ') IS NOT NULL DROP QUEUE dbo.AgainSource;
