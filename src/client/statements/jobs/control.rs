@@ -76,6 +76,6 @@ fn has_permissions(table: &str, permissions: &[&str]) -> String {
 
 /// Copies the job `@id` to the history, if it has the lease in the variable `lease`.
 pub(super) fn record_finished(lease: &str, skips_locked: bool) -> String {
-    let skip_locked = if skips_locked { "ROWLOCK, READPAST, READCOMMITTEDLOCK, " } else { "" };
-    template!("sql/record_finished.sql").fill(&[("lease", lease), ("skip_locked", skip_locked)])
+    let row_hints = if skips_locked { "ROWLOCK, READPAST, READCOMMITTEDLOCK" } else { "ROWLOCK" };
+    template!("sql/record_finished.sql").fill(&[("lease", lease), ("row_hints", row_hints)])
 }

@@ -59,7 +59,7 @@ BEGIN TRY
                     SELECT id, queue_name, SYSUTCDATETIME(), started, stored, message_enqueue_time, attempts + 1, host,
                     process_id, service_name, message_type_name, conversation_handle, message_sequence_number,
                     ISNULL(DATALENGTH(message_body), 0), SUBSTRING(message_body, 1, 4000)
-                    FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+                    FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
                     WHERE id = @id AND lease = @held;
                 SET @got = @@ROWCOUNT;
                 IF @got > 0
