@@ -4,6 +4,7 @@
 -- to know: $(shared), $(unknown), $(separate) or $(set_separate), which are 0 to 3.
 --
 -- OBJECT_ID cannot tell whether the procedures exist, because DENY VIEW DEFINITION hides them from a login that may call them.
+-- Assumed: HAS_PERMS_BY_NAME still returns 1 for such a procedure.
 DECLARE @rule varchar(30), @rule_kind int, @may_adopt bit = 0, @is_version_6 bit = 0;
 BEGIN TRY
     IF HAS_PERMS_BY_NAME(N'ssbroker_internal.read_rule', N'OBJECT', N'EXECUTE') = 1
