@@ -168,6 +168,31 @@ async fn no_step_of_an_upgrade_keeps_waiting_for_a_table() {
     }
 }
 
+/// After an upgrade of the shared objects, `has_hidden_rows` is NULL until the pump has checked the watch.
+#[tokio::test(start_paused = true)]
+async fn the_script_of_an_unchecked_watch_does_not_keep_waiting_for_its_row() {
+    let (stage, server) =
+        restore_on_server(&["CREATE TABLE dbo.Orders (id int NOT NULL PRIMARY KEY);"]).await;
+    let script = stage.succeed(&["watch", "add", "dbo.Orders", "--capture", "trigger"]).await;
+    run_script(&stage.broker, &script).await;
+    let batch = script.split("\nGO\n").find(|batch| batch.contains("N'Orders', @is_forced = 1")).unwrap();
+
+    let (mut session, mut blocker) = (Session::open(&server).await, Session::open(&server).await);
+    blocker
+        .run("BEGIN TRANSACTION; UPDATE ssbroker_internal.watches SET has_hidden_rows = NULL;")
+        .await
+        .unwrap();
+    let outcome = timeout(LOCK_WAIT + Duration::from_secs(1), session.run(batch)).await;
+    assert_eq!(outcome, Ok(Err(Some(1222))));
+
+    blocker.run("ROLLBACK;").await.unwrap();
+    session.run(batch).await.unwrap();
+    session
+        .run("IF @@LOCK_TIMEOUT <> -1 THROW 50000, N'The script has left a lock timeout.', 1;")
+        .await
+        .unwrap();
+}
+
 #[tokio::test(start_paused = true)]
 async fn no_script_keeps_waiting_to_create_an_index() {
     let (stage, server) = restore_on_server(&FIRST).await;

@@ -5,7 +5,14 @@ SET ANSI_NULLS ON;
 SET QUOTED_IDENTIFIER ON;
 GO
 SET NOCOUNT ON;
-EXEC [ssbroker_internal].[check_hidden_rows] {{ name|text }}, @is_forced = 1;
+SET LOCK_TIMEOUT 5000;
+-- Outside TRY, the script would go on after a lock timeout.
+BEGIN TRY
+    EXEC [ssbroker_internal].[check_hidden_rows] {{ name|text }}, @is_forced = 1;
+END TRY
+BEGIN CATCH
+    THROW;
+END CATCH;
 {{ assess(true) }}
 IF @is_intact = 1
 BEGIN
@@ -14,6 +21,7 @@ BEGIN
 {% endif %}
     UPDATE [ssbroker_internal].[watches] SET last_repair = NULL, reloaded = NULL WHERE name = @name AND (last_repair >= 0 OR reloaded IS NOT NULL);
     EXEC [ssbroker].[resume_watches];
+    SET LOCK_TIMEOUT -1;
     RETURN;
 END;
 {{ begin_settings() }}
