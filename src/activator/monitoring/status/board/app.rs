@@ -413,7 +413,7 @@ impl AppBoard {
         changes.came.retain(|warning| warning.id == CONSUMER_FAILING);
         // A pause takes its place without resolving it.
         changes.went.retain(|warning| warning.id == CONSUMER_FAILING && self.totals().failures.is_none());
-        super::log_app_warnings(&self.app.name, changes);
+        super::polls::log_app_warnings(&self.app.name, changes);
     }
 
     /// Whether the warning about dead letters comes from their table, and not from the feeds' own count.

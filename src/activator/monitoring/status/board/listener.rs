@@ -1,7 +1,8 @@
-//! The status of one notification service.
+//! The status of the notification services and their listeners.
 
-use super::super::view::{ListenerState, ListenerStatus};
-use super::super::warnings::Warnings;
+use super::super::view::{ListenerState, ListenerStatus, Warning};
+use super::super::warnings::{Changes, Found, Warnings};
+use super::Board;
 use crate::activator::text::moments::rfc3339;
 use std::time::SystemTime;
 
@@ -49,5 +50,104 @@ impl ListenerBoard {
             depth: self.depth,
             warnings: [self.warnings.list(), self.shared_queue.list()].concat(),
         }
+    }
+}
+
+impl Board {
+    /// Records the warnings about a notification service itself, and the depth of its queue.
+    pub(crate) fn look_at_service(&self, listener: usize, depth: Option<u64>, mut found: Vec<Found>) {
+        let mut state = self.lock();
+        let Some(board) = state.listeners.get_mut(listener) else { return };
+        board.depth = depth;
+        if !board.shared_queue.list().is_empty() {
+            // The old messages are not notifications.
+            found.retain(|found| found.id != "notifications-wait");
+        }
+        let changes = board.warnings.replace(found, SystemTime::now());
+        let service = board.service.clone();
+        drop(state);
+        log_service_warnings(&service, changes);
+    }
+
+    /// Raises or clears the warning that a listener's queue holds messages for another reader.
+    pub(crate) fn set_shared_queue(&self, listener: usize, found: Option<Found>) {
+        let mut state = self.lock();
+        let Some(board) = state.listeners.get_mut(listener) else { return };
+        let changes = board.shared_queue.replace(found.into_iter().collect(), SystemTime::now());
+        let service = board.service.clone();
+        drop(state);
+        log_service_warnings(&service, changes);
+    }
+
+    /// The names of all configured notification services.
+    pub(crate) fn service_names(&self) -> Vec<String> {
+        self.lock().listeners.iter().map(|listener| listener.service.clone()).collect()
+    }
+
+    /// Records the state of a listener. While it is reconnecting, the values from its server are hidden. If it is
+    /// disabled or on standby, they are forgotten.
+    pub(crate) fn listener(&self, index: usize, state: ListenerState, error: Option<String>) {
+        let mut board = self.lock();
+        match state {
+            ListenerState::Disabled | ListenerState::Standby => {
+                board.apps.iter_mut().for_each(|app| drop(app.places.remove(&index)))
+            }
+            ListenerState::Reconnecting => board.lose_sight(index),
+            ListenerState::Connecting | ListenerState::Listening | ListenerState::Failing => {}
+        }
+        let Some(listener) = board.listeners.get_mut(index) else { return };
+        listener.error = error;
+        if matches!(state, ListenerState::Disabled | ListenerState::Standby) {
+            listener.shared_queue = Warnings::default();
+        }
+        if listener.state == state {
+            return;
+        }
+        (listener.state, listener.since) = (state, SystemTime::now());
+        drop(board);
+        if state == ListenerState::Listening {
+            self.wake();
+        }
+    }
+
+    /// Records that the server of this listener does not respond to polls.
+    pub(crate) fn lose_sight(&self, index: usize) {
+        self.lock().lose_sight(index);
+    }
+
+    /// Records that a full poll of this listener's server has completed.
+    pub(crate) fn has_looked(&self, index: usize) {
+        if let Some(listener) = self.lock().listeners.get_mut(index) {
+            listener.is_out_of_sight = false;
+        }
+    }
+
+    /// Whether the server of this listener needs an early poll, because it was unreachable and the listener is not
+    /// reconnecting.
+    pub(crate) fn wants_look(&self, index: usize) -> bool {
+        let state = self.lock();
+        let listener = state.listeners.get(index);
+        listener.is_some_and(|one| one.is_out_of_sight && one.state != ListenerState::Reconnecting)
+    }
+
+    /// The address of a listener's server, as it is shown.
+    pub(crate) fn server_of(&self, index: usize) -> String {
+        self.lock().listeners.get(index).map(|listener| listener.server.clone()).unwrap_or_default()
+    }
+
+    /// Records that a listener has received a message.
+    pub(crate) fn heard(&self, index: usize) {
+        if let Some(listener) = self.lock().listeners.get_mut(index) {
+            listener.last_event = Some(SystemTime::now());
+        }
+    }
+}
+
+fn log_service_warnings(service: &str, changes: Changes) {
+    for Warning { id, text, cure, .. } in changes.came {
+        tracing::warn!(target: "activator", service, warning = id, "{text}; to fix it: {cure}");
+    }
+    for Warning { id, text, .. } in changes.went {
+        tracing::info!(target: "activator", service, warning = id, "resolved: {text}");
     }
 }

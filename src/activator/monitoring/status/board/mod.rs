@@ -7,6 +7,7 @@
 mod activity;
 mod app;
 mod listener;
+mod polls;
 mod self_check;
 mod standstill;
 
@@ -16,18 +17,15 @@ pub(crate) use app::{Handlers, Silence, Work};
 use super::feed_totals::FeedTotals;
 use super::progress::FeedProgress;
 use super::quotes::Audience;
-use super::view;
 use super::view::{AppStatus, ListenerState, PairRole, PairStatus, QueueStatus, Status};
-use super::warnings::{Changes, Found, Warnings};
+use super::warnings::Warnings;
 use crate::activator::config::{Config, QueueAddress};
 use crate::activator::launch::{LaunchId, Target};
 use crate::activator::monitoring::readiness::Problem;
 use crate::activator::supervisor::{Record, Supervisor};
 use crate::activator::text::moments::rfc3339;
-use crate::client::inspect::snapshot::Jobs;
 use app::AppBoard;
 use listener::ListenerBoard;
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::watch;
@@ -211,87 +209,6 @@ impl Board {
         targets.any(|target| target.server.to_lowercase() == server.to_lowercase())
     }
 
-    /// Records the result of polling an application's queue on a listener's server. `target` is `None` if the queue is
-    /// not there.
-    pub(crate) fn look(
-        &self,
-        listener: usize,
-        app: &str,
-        target: Option<Target>,
-        queue: QueueStatus,
-        found: Vec<Found>,
-    ) {
-        let mut state = self.lock();
-        let Some(board) = state.app(app) else { return };
-        if queue.depth == Some(0) {
-            board.totals().queue_emptied();
-        }
-        let place = board.places.entry(listener).or_default();
-        (place.target, place.queue) = (target, queue);
-        let changes = place.warnings.replace(found, SystemTime::now());
-        drop(state);
-        log_app_warnings(app, changes);
-    }
-
-    /// Forgets what a listener has seen of an application's queue, because another one of its server polls that.
-    pub(crate) fn leave(&self, listener: usize, app: &str) {
-        self.lock().with(app, |board| drop(board.places.remove(&listener)));
-    }
-
-    /// Records how many dead letters a listener's server has for an application's queue; `None` if the table is missing
-    /// or not permitted.
-    pub(crate) fn set_dead_letters(&self, listener: usize, app: &str, count: Option<u64>) {
-        let now = SystemTime::now();
-        let changes = self.lock().app(app).map(|board| board.set_dead_letters(listener, count, now));
-        log_app_warnings(app, changes.unwrap_or_default());
-    }
-
-    /// Records how many retries and requeued dead letters a listener's server has for an application's queue.
-    pub(crate) fn set_stored_retries(&self, listener: usize, app: &str, count: Option<u64>) {
-        if let Some(place) = self.lock().app(app).and_then(|board| board.places.get_mut(&listener)) {
-            (place.stored_retries, place.knows_retries) = (count, true);
-        }
-    }
-
-    /// Records that the retries could not be counted.
-    pub(crate) fn lose_retries(&self, listener: usize, app: &str) {
-        if let Some(place) = self.lock().app(app).and_then(|board| board.places.get_mut(&listener)) {
-            place.knows_retries = false;
-        }
-    }
-
-    /// Records that the jobs could not be counted. Their last known pause, limits and warnings still apply.
-    pub(crate) fn lose_jobs(&self, listener: usize, app: &str) {
-        if let Some(place) = self.lock().app(app).and_then(|board| board.places.get_mut(&listener)) {
-            place.knows_jobs = false;
-        }
-    }
-
-    /// Records that the dead letters could not be counted, which does not resolve their warning.
-    pub(crate) fn lose_dead_letters(&self, listener: usize, app: &str) {
-        if let Some(place) = self.lock().app(app).and_then(|board| board.places.get_mut(&listener)) {
-            place.dead_letters = None;
-        }
-    }
-
-    /// The number behind each application's warning about dead letters, where it is known.
-    pub(crate) fn dead_letters(&self) -> HashMap<String, u64> {
-        let count = |board: &AppBoard| match board.follows_dead_letter_table() {
-            true => board.dead_letters(),
-            // Until the tables have been polled, as after a reload, it is open which number applies.
-            false => {
-                board.places.values().any(|place| place.knows_retries).then(|| board.totals().dead_lettered)
-            }
-        };
-        self.lock().apps.iter().filter_map(|board| Some((board.app.name.clone(), count(board)?))).collect()
-    }
-
-    /// Records the jobs that a listener's server has for an application's queue; `None` if they cannot be read.
-    pub(crate) fn set_jobs(&self, listener: usize, app: &str, jobs: Option<Jobs>) {
-        let changes = self.lock().app(app).map(|board| board.set_jobs(listener, jobs, SystemTime::now()));
-        log_app_warnings(app, changes.unwrap_or_default());
-    }
-
     /// Whether the last poll has found jobs that wait for a handler.
     pub(crate) fn has_due_jobs(&self, app: &str) -> bool {
         self.lock().app(app).is_some_and(|board| board.jobs(|jobs| jobs.due).is_some_and(|due| due > 0))
@@ -309,73 +226,10 @@ impl Board {
         });
     }
 
-    /// Updates the depth of an application's queue, and the age in seconds of its oldest ready message.
-    pub(crate) fn set_depth(&self, listener: usize, app: &str, depth: Option<u64>, oldest: Option<u64>) {
-        if let Some(place) = self.lock().app(app).and_then(|board| board.places.get_mut(&listener)) {
-            (place.queue.depth, place.queue.oldest) = (depth, oldest);
-        }
-    }
-
     /// Records the end of the wait that an application's endpoint has asked for with `Retry-After`.
     pub(crate) fn set_retry_after(&self, app: &str, end: Option<Instant>) {
         let end = end.map(|end| (end, SystemTime::now() + end.saturating_duration_since(Instant::now())));
         self.lock().with(app, |board| board.totals().retry_after = end);
-    }
-
-    /// Records the warnings about a notification service itself, and the depth of its queue.
-    pub(crate) fn look_at_service(&self, listener: usize, depth: Option<u64>, mut found: Vec<Found>) {
-        let mut state = self.lock();
-        let Some(board) = state.listeners.get_mut(listener) else { return };
-        board.depth = depth;
-        if !board.shared_queue.list().is_empty() {
-            // The old messages are not notifications.
-            found.retain(|found| found.id != "notifications-wait");
-        }
-        let changes = board.warnings.replace(found, SystemTime::now());
-        let service = board.service.clone();
-        drop(state);
-        log_service_warnings(&service, changes);
-    }
-
-    /// Raises or clears the warning that a listener's queue holds messages for another reader.
-    pub(crate) fn set_shared_queue(&self, listener: usize, found: Option<Found>) {
-        let mut state = self.lock();
-        let Some(board) = state.listeners.get_mut(listener) else { return };
-        let changes = board.shared_queue.replace(found.into_iter().collect(), SystemTime::now());
-        let service = board.service.clone();
-        drop(state);
-        log_service_warnings(&service, changes);
-    }
-
-    /// The names of all configured notification services.
-    pub(crate) fn service_names(&self) -> Vec<String> {
-        self.lock().listeners.iter().map(|listener| listener.service.clone()).collect()
-    }
-
-    /// Records the state of a listener. While it is reconnecting, the values from its server are hidden. If it is
-    /// disabled or on standby, they are forgotten.
-    pub(crate) fn listener(&self, index: usize, state: ListenerState, error: Option<String>) {
-        let mut board = self.lock();
-        match state {
-            ListenerState::Disabled | ListenerState::Standby => {
-                board.apps.iter_mut().for_each(|app| drop(app.places.remove(&index)))
-            }
-            ListenerState::Reconnecting => board.lose_sight(index),
-            ListenerState::Connecting | ListenerState::Listening | ListenerState::Failing => {}
-        }
-        let Some(listener) = board.listeners.get_mut(index) else { return };
-        listener.error = error;
-        if matches!(state, ListenerState::Disabled | ListenerState::Standby) {
-            listener.shared_queue = Warnings::default();
-        }
-        if listener.state == state {
-            return;
-        }
-        (listener.state, listener.since) = (state, SystemTime::now());
-        drop(board);
-        if state == ListenerState::Listening {
-            self.wake();
-        }
     }
 
     /// Records this activator's role in an active/standby pair, the machine of the active activator, and any error in
@@ -400,41 +254,9 @@ impl Board {
         self.lock().pair.clone()
     }
 
-    /// Records that the server of this listener does not respond to polls.
-    pub(crate) fn lose_sight(&self, index: usize) {
-        self.lock().lose_sight(index);
-    }
-
-    /// Records that a full poll of this listener's server has completed.
-    pub(crate) fn has_looked(&self, index: usize) {
-        if let Some(listener) = self.lock().listeners.get_mut(index) {
-            listener.is_out_of_sight = false;
-        }
-    }
-
-    /// Whether the server of this listener needs an early poll, because it was unreachable and the listener is not
-    /// reconnecting.
-    pub(crate) fn wants_look(&self, index: usize) -> bool {
-        let state = self.lock();
-        let listener = state.listeners.get(index);
-        listener.is_some_and(|one| one.is_out_of_sight && one.state != ListenerState::Reconnecting)
-    }
-
     /// Records that an application's queue was re-enabled.
     pub(crate) fn reenabled(&self, app: &str) {
         self.lock().with(app, |board| board.reenabled += 1);
-    }
-
-    /// The address of a listener's server, as it is shown.
-    pub(crate) fn server_of(&self, index: usize) -> String {
-        self.lock().listeners.get(index).map(|listener| listener.server.clone()).unwrap_or_default()
-    }
-
-    /// Records that a listener has received a message.
-    pub(crate) fn heard(&self, index: usize) {
-        if let Some(listener) = self.lock().listeners.get_mut(index) {
-            listener.last_event = Some(SystemTime::now());
-        }
     }
 
     /// The full status, for operators.
@@ -483,24 +305,6 @@ impl Board {
 
     fn lock(&self) -> MutexGuard<'_, State> {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-fn log_app_warnings(app: &str, changes: Changes) {
-    for view::Warning { id, text, cure, .. } in changes.came {
-        tracing::warn!(target: "activator", app, warning = id, "{text}; to fix it: {cure}");
-    }
-    for view::Warning { id, text, .. } in changes.went {
-        tracing::info!(target: "activator", app, warning = id, "resolved: {text}");
-    }
-}
-
-fn log_service_warnings(service: &str, changes: Changes) {
-    for view::Warning { id, text, cure, .. } in changes.came {
-        tracing::warn!(target: "activator", service, warning = id, "{text}; to fix it: {cure}");
-    }
-    for view::Warning { id, text, .. } in changes.went {
-        tracing::info!(target: "activator", service, warning = id, "resolved: {text}");
     }
 }
 
