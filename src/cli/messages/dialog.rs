@@ -212,6 +212,17 @@ impl Way {
         Ok(ExitStatus::Done)
     }
 
+    /// Warns if other code has ended the dialog on which this command has sent its lines.
+    pub(super) async fn warn_if_ended(&self) {
+        let shared = match &self.state {
+            State::Separate(_, earlier) => earlier.own_dialog,
+            _ => self.conversation(),
+        };
+        if let Some(conversation) = shared {
+            sharing::warn_if_ended(&self.broker, conversation).await;
+        }
+    }
+
     async fn check(&self) -> Result<Option<Trouble>, Error> {
         let Self { broker, destination, state } = self;
         if let Some(conversation) = self.conversation() {

@@ -210,6 +210,9 @@ pub(super) async fn send(
     }
     reading.await.map_err(|error| CliError::usage("cannot read the lines").because(error))?;
     progress.next_line = failure.as_ref().map(|(line, _)| *line);
+    if progress.sent > 1 {
+        way.warn_if_ended().await;
+    }
     let ending = match progress.sent {
         0 => Err(way.abandon(CliError::not_well("no message was sent")).await),
         _ => way.finish().await,

@@ -6,7 +6,7 @@ use crate::admin::destinations::Destination;
 use crate::cli::terminal;
 use crate::client::send::dialog_pool::{Choice, Sharing};
 use crate::client::statements::slots::rule::Rule;
-use crate::client::{Broker, Error};
+use crate::client::{Broker, ConversationHandle, ConversationState, Error};
 
 /// How often the rule is read while an error may pass, such as a lock of an upgrade.
 const MAX_READS: u32 = 20;
@@ -60,4 +60,20 @@ pub(super) async fn warn_of_risk(broker: &Broker, destination: &Destination) -> 
          unread messages; --dialog-per-message avoids that"
     ));
     Ok(())
+}
+
+/// Warns if other code has ended the lines' dialog. That is no error, because a reader may end it after the last line,
+/// and nothing shows how many lines it has received.
+pub(super) async fn warn_if_ended(broker: &Broker, conversation: ConversationHandle) {
+    use ConversationState::{Closed, DisconnectedInbound, DisconnectedOutbound};
+
+    // The check of the delivery comes next, and reports a status that cannot be read.
+    let Ok(status) = broker.admin().undelivered(conversation).await else { return };
+    if matches!(status.state, Some(DisconnectedInbound | DisconnectedOutbound | Closed)) {
+        terminal::remark(format_args!(
+            "warning: other code has ended conversation {}, so lines may be lost. Check what the target has handled; \
+             --dialog-per-message protects the lines from a reader that ends each conversation",
+            conversation.as_uuid()
+        ));
+    }
 }

@@ -5,6 +5,7 @@ use std::process::Stdio;
 use ssbroker::ErrorKind;
 use ssbroker::client::PoolOptions;
 use tokio::io::AsyncWriteExt;
+use tokio::process::{Child, ChildStdin, Command};
 
 use super::*;
 use crate::support::in_real_time;
@@ -211,37 +212,9 @@ async fn init_shares_its_service_unless_it_is_set_and_suggests_a_send_that_leave
     assert_eq!(stage.count("ssbroker_internal.targets WHERE setting = 'separate'").await, 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
-async fn lines_from_an_open_pipe_follow_a_new_setting() {
-    let stage = with_record().await;
-    let mut child = tokio::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"))
-        .args("send web orders --contract Classic --type Work --lines".split(' '))
-        .env("SSBROKER_CONNECTION", stage.backend.connection_string())
-        .stdin(Stdio::piped())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
-    let mut pipe = child.stdin.take().unwrap();
-    let batch = "{\"body\": \"x\"}\n".repeat(100);
-    pipe.write_all(batch.as_bytes()).await.unwrap();
-    stage.has(100, QUEUED).await;
-
-    stage.set_target(Some("separate")).await;
-    sweep().await;
-    pipe.write_all(batch.as_bytes()).await.unwrap();
-    drop(pipe);
-    assert!(child.wait().await.unwrap().success());
-    assert_eq!(stage.count(SEPARATE).await, 100);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
-async fn lines_fail_if_the_dialog_that_they_left_for_a_new_setting_has_failed() {
-    let stage = with_record().await;
-    let mut child = tokio::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"))
+/// Starts `send --lines`, and waits until its first batch has arrived.
+async fn send_from_open_pipe(stage: &Stage) -> (Child, ChildStdin) {
+    let mut child = Command::new(env!("CARGO_BIN_EXE_ssbroker"))
         .args("send web orders --contract Classic --type Work --lines".split(' '))
         .env("SSBROKER_CONNECTION", stage.backend.connection_string())
         .stdin(Stdio::piped())
@@ -251,15 +224,59 @@ async fn lines_fail_if_the_dialog_that_they_left_for_a_new_setting_has_failed() 
         .spawn()
         .unwrap();
     let mut pipe = child.stdin.take().unwrap();
-    let batch = "{\"body\": \"x\"}\n".repeat(100);
-    pipe.write_all(batch.as_bytes()).await.unwrap();
+    write_batch(&mut pipe).await;
     stage.has(100, QUEUED).await;
+    (child, pipe)
+}
+
+async fn write_batch(pipe: &mut ChildStdin) {
+    pipe.write_all("{\"body\": \"x\"}\n".repeat(100).as_bytes()).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lines_warn_if_their_reader_has_ended_their_dialog() {
+    for has_more_lines in [false, true] {
+        let stage = with_record().await;
+        let (child, mut pipe) = send_from_open_pipe(&stage).await;
+
+        stage.sql(&crate::pump::dialogs::end_all("far_service = N'web'", "")).await;
+        stage.has(1, &format!("{INITIATORS} AND state = 'DI'")).await;
+        if has_more_lines {
+            write_batch(&mut pipe).await;
+        }
+        drop(pipe);
+
+        let output = child.wait_with_output().await.unwrap();
+        assert_eq!(output.status.success(), !has_more_lines, "{output:?}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("lines may be lost"), "{output:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn lines_from_an_open_pipe_follow_a_new_setting() {
+    let stage = with_record().await;
+    let (mut child, mut pipe) = send_from_open_pipe(&stage).await;
+
+    stage.set_target(Some("separate")).await;
+    sweep().await;
+    write_batch(&mut pipe).await;
+    drop(pipe);
+    assert!(child.wait().await.unwrap().success());
+    assert_eq!(stage.count(SEPARATE).await, 100);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn lines_fail_if_the_dialog_that_they_left_for_a_new_setting_has_failed() {
+    let stage = with_record().await;
+    let (child, mut pipe) = send_from_open_pipe(&stage).await;
 
     let with_error = "WITH ERROR = 1 DESCRIPTION = N'out of stock'";
     stage.sql(&crate::pump::dialogs::end_all("far_service = N'web'", with_error)).await;
     stage.set_target(Some("separate")).await;
     sweep().await;
-    pipe.write_all(batch.as_bytes()).await.unwrap();
+    write_batch(&mut pipe).await;
     drop(pipe);
     let output = child.wait_with_output().await.unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
