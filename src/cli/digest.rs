@@ -1,8 +1,8 @@
 //! The demo's messages. A request has an identifier and bytes. A reply has the identifier, the digest and the process
 //! that computed it.
 
+use aws_lc_rs::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 /// Type of a request, from initiator to target.
 pub(super) const REQUEST: &str = "//ssbroker/digest/Request";
@@ -40,7 +40,7 @@ pub(super) fn read_request(body: &[u8]) -> Option<(u64, &[u8])> {
 
 /// SHA-256 in hexadecimal.
 pub(super) fn sha256(bytes: &[u8]) -> String {
-    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(digest(&SHA256, bytes))
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use sha2::Digest;
+use aws_lc_rs::digest::{SHA256, digest};
 
 /// The image recipes, each with the folder it is built in.
 const RECIPES: [(&str, &str); 2] =
@@ -99,7 +99,7 @@ fn the_packages_for_windows_and_macos_have_one_version_their_checksums_and_licen
         (format!("ssbroker-{version}-macos-arm64.tar.gz"), "ssbroker.rb"),
     ] {
         let index = fs::read_to_string(out.join(index)).unwrap().to_lowercase();
-        let checksum = hex::encode(sha2::Sha256::digest(fs::read(out.join(&archive)).unwrap()));
+        let checksum = hex::encode(digest(&SHA256, &fs::read(out.join(&archive)).unwrap()));
         assert!(index.contains(&format!("https://downloads.example/v1/{archive}")), "{index}");
         assert!(index.contains(&checksum), "{index}");
 

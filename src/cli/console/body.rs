@@ -1,7 +1,7 @@
 //! Message bodies as readable text, and edited text as a body again. Pure.
 
+use aws_lc_rs::digest::{SHA256, digest};
 use quick_xml::events::{BytesText, Event};
-use sha2::{Digest, Sha256};
 
 use crate::cli::preview::hex_lines;
 use crate::client::{Body, Envelope, Text, detect};
@@ -93,7 +93,7 @@ fn check_format(new: &str, old: &str) -> Result<(), String> {
 
 /// A hash of the body, so that one edit does not silently overwrite another.
 pub(super) fn version(body: &Body) -> String {
-    hex::encode(Sha256::digest(body.as_bytes()))
+    hex::encode(digest(&SHA256, body.as_bytes()))
 }
 
 /// Splits a body into its envelope and content. A damaged envelope counts as content.

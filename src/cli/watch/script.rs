@@ -1,8 +1,8 @@
 //! Writes the scripts of the `watch` commands from their templates. Pure.
 
+use aws_lc_rs::digest::{SHA256, digest};
 use minijinja::value::Serde;
 use minijinja::{Value, context};
-use sha2::{Digest, Sha256};
 
 use super::definition::{Backfill, Capture, Names, Operation, Repair, Subscriber, Watch};
 use super::row_json::json_text;
@@ -44,7 +44,7 @@ pub(super) fn dry_run(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> R
 fn fingerprint(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> Result<String, CliError> {
     let plain = Plan { repair: Repair::Auto, backfill: Backfill::Never, ..plan };
     let script = write(&format!("{ASSESS}{ADD}"), values(watch, selection, plain, ""))?;
-    Ok(hex::encode(Sha256::digest(script)))
+    Ok(hex::encode(digest(&SHA256, script.as_bytes())))
 }
 
 fn values(watch: &Watch, selection: &Selection<'_>, plan: Plan, fingerprint: &str) -> Value {
@@ -113,7 +113,7 @@ fn unwritable(error: minijinja::Error) -> CliError {
 fn route(service: &str) -> String {
     let text = format!("//ssbroker/pump\n{service}\nDEFAULT\n");
     let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    format!("0x{}", hex::encode_upper(Sha256::digest(bytes)))
+    format!("0x{}", hex::encode_upper(digest(&SHA256, &bytes)))
 }
 
 /// A row of VALUES for each column that the watch uses, with its type and what it is used for.
