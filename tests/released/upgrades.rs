@@ -11,7 +11,8 @@ use tokio::time::{Instant, timeout};
 use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
 
 use super::{
-    jobs_and_servers, pump_and_watches, schedules_and_history, separate_dialogs, subscribers_and_console,
+    jobs_and_servers, pump_and_watches, recorded_targets, schedules_and_history, separate_dialogs,
+    subscribers_and_console,
 };
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
@@ -131,6 +132,11 @@ async fn an_upgrade_from_version_5_ends_with_the_objects_of_a_new_installation()
     assert_upgrade_equals_installation(&separate_dialogs::SCRIPTS).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_upgrade_from_version_6_ends_with_the_objects_of_a_new_installation() {
+    assert_upgrade_equals_installation(&recorded_targets::SCRIPTS).await;
+}
+
 async fn assert_upgrade_equals_installation(scripts: &[&str]) {
     let upgraded = restore(scripts).await;
     let fresh = restore(&scripts[..1]).await;
@@ -166,6 +172,15 @@ async fn no_step_of_an_upgrade_keeps_waiting_for_a_table() {
         }
         assert_eq!(stage.succeed(&["setup", "upgrade"]).await, "");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_step_of_an_upgrade_from_version_6_keeps_waiting_for_a_table() {
+    let (stage, server) = restore_on_server(&recorded_targets::SCRIPTS).await;
+    let script = stage.succeed(&["setup", "upgrade"]).await;
+    let stopped = run_beside_locks(&server, &script).await;
+    assert!(stopped.iter().any(|batch| batch.contains("ALTER TABLE")), "{stopped:?}");
+    assert_eq!(stage.succeed(&["setup", "upgrade"]).await, "");
 }
 
 /// After an upgrade of the shared objects, `has_hidden_rows` is NULL until the pump has checked the watch.

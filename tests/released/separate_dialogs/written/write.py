@@ -9,25 +9,23 @@ from jobs_and_servers.written import write as previous
 from pump_and_watches.written.write import wait_until, write_state_folder
 from recording import check_commands, server, sql, write_findings, write_options
 
-HERE = Path(__file__).resolve().parent
 
-
-def write_snapshot() -> None:
+def write_snapshot(written: Path) -> None:
     sql("ALTER QUEUE dbo.Hooks WITH STATUS = OFF; EXEC ssbroker.send N'//Web', N'//Hooks', N'held', @key = N'7';")
     wait_until(lambda: previous.rows("SELECT COUNT(*) FROM ssbroker_internal.held_lanes") == [["2"]])
-    write_findings(HERE)
+    write_findings(written)
 
 
-def main() -> None:
-    write_options(HERE)
-    scripts = previous.write_scripts(HERE)
+def main(written: Path) -> None:
+    write_options(written)
+    scripts = previous.write_scripts(written)
     with server(scripts):
-        write_state_folder(HERE)
-    with server([*scripts, HERE / "targets.sql"]):
-        write_snapshot()
+        write_state_folder(written)
+    with server([*scripts, written / "targets.sql"]):
+        write_snapshot(written)
     with server(scripts):
-        check_commands(HERE)
+        check_commands(written)
 
 
 if __name__ == "__main__":
-    main()
+    main(Path(__file__).resolve().parent)
