@@ -10,7 +10,7 @@ use crate::tls::ServerTls;
 pub(super) enum Agreed<'a> {
     /// Nothing.
     Nothing,
-    /// The login; plain text after it.
+    /// The login's first packet; plain text after it.
     Login(&'a ServerTls),
     /// Everything from here on.
     Everything(&'a ServerTls),

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::BytesMut;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
@@ -66,13 +66,16 @@ where
     let hello = PreLogin::decode(message.payload)?;
     let (answer, agreed) = encryption::settle(&options.encryption, hello.encryption);
     answer_prelogin(&mut stream, &hello, answer).await?;
-    let (mut transport, login_only) = match agreed {
-        Agreed::Nothing => (Transport::Plain(stream), false),
-        Agreed::Login(tls) => (Transport::accept(stream, tls).await?, true),
-        Agreed::Everything(tls) => (Transport::accept(stream, tls).await?, false),
+    let (mut transport, already_read, login_only) = match agreed {
+        Agreed::Nothing => (Transport::Plain(stream), Vec::new(), false),
+        Agreed::Login(tls) => {
+            let (transport, already_read) = Transport::accept_for_login(stream, tls).await?;
+            (transport, already_read, true)
+        }
+        Agreed::Everything(tls) => (Transport::accept(stream, tls).await?, Vec::new(), false),
         Agreed::Disagreed => return Ok(None),
     };
-    let message = read_message(&mut transport, Phase::Login).await;
+    let message = read_message(&mut already_read.as_slice().chain(&mut transport), Phase::Login).await;
     if login_only {
         transport = transport.into_plain();
     }

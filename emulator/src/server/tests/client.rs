@@ -161,7 +161,7 @@ pub(super) async fn tls_handshake(stream: DuplexStream, tls: &ServerTls) -> TlsC
     stream
 }
 
-fn login(password: &str) -> Login {
+pub(super) fn login(password: &str) -> Login {
     let request = LoginRequest {
         user: "sa".into(),
         password: password.into(),

@@ -2,9 +2,10 @@
 
 use std::sync::atomic::Ordering;
 
+use bytes::BytesMut;
 use tokio::io::AsyncWriteExt;
 
-use super::client::{BATCH, END, LOGIN, TestClient, TestServer, tls_handshake};
+use super::client::{BATCH, END, LOGIN, TestClient, TestServer, login, tls_handshake};
 use crate::output::Change;
 use crate::server::Encryption;
 use crate::tds::prelogin::EncryptionOption;
@@ -95,6 +96,33 @@ async fn only_the_login_is_encrypted_when_both_say_off() {
     client.batch("rows 2").await;
     assert!(matches!(client.reply().await.unwrap()[0], Token::EnvChange(_)));
     assert_eq!(client.reply().await.unwrap().len(), 4);
+}
+
+#[tokio::test]
+async fn the_second_packet_of_a_login_may_be_plain_or_encrypted() {
+    let tls = ServerTls::self_signed(&[]).unwrap();
+    let mut payload = BytesMut::new();
+    login("secret").encode(&mut payload);
+    let (first, second) = payload.split_at(100);
+
+    for is_plain in [true, false] {
+        let mut server = TestServer::start(Encryption::Offered(tls.clone()));
+        let mut client = TestClient::new(server.stream.take().unwrap());
+        client.prelogin(EncryptionOption::Off).await;
+
+        let mut client = TestClient::new(tls_handshake(client.stream, &tls).await);
+        client.send_packet(LOGIN, 0, first).await;
+        if !is_plain {
+            client.send_packet(LOGIN, END, second).await;
+        }
+        client.stream.flush().await.unwrap();
+
+        let mut client = TestClient::new(client.stream.into_inner().0.into_inner());
+        if is_plain {
+            client.send_packet(LOGIN, END, second).await;
+        }
+        assert!(client.reply().await.unwrap().iter().any(|token| matches!(token, Token::LoginAck(_))));
+    }
 }
 
 #[tokio::test]
