@@ -230,3 +230,30 @@ async fn a_queue_is_switched_off_under_its_readers() {
     run(&mut connection, DRAIN).await.unwrap();
     assert_eq!(emulator.faults().disable_queue("d", "Missing").unwrap_err().number, 15151);
 }
+
+#[tokio::test]
+async fn nothing_runs_as_dbo_while_the_database_has_no_owner() {
+    let (emulator, _hands) = started().await;
+    let mut connection = connected(&emulator, "worker").await;
+    for sql in [
+        "CREATE DATABASE Shop",
+        "USE Shop; CREATE USER clerk WITHOUT LOGIN",
+        "CREATE PROCEDURE as_owner WITH EXECUTE AS OWNER AS RETURN",
+        "CREATE PROCEDURE as_clerk WITH EXECUTE AS 'clerk' AS RETURN",
+        "CREATE PROCEDURE as_caller AS RETURN",
+    ] {
+        run(&mut connection, sql).await.unwrap();
+    }
+    let as_dbo = ["EXECUTE AS USER = 'dbo'; REVERT", "EXEC as_owner"];
+
+    emulator.faults().orphan_database("Shop").unwrap();
+    for sql in as_dbo {
+        assert_eq!(code(run(&mut connection, sql).await), 15517, "{sql}");
+    }
+    run(&mut connection, "EXEC as_clerk; EXEC as_caller; EXECUTE AS USER = 'clerk'; REVERT").await.unwrap();
+
+    run(&mut connection, "ALTER AUTHORIZATION ON DATABASE::Shop TO sa").await.unwrap();
+    for sql in as_dbo {
+        run(&mut connection, sql).await.unwrap();
+    }
+}

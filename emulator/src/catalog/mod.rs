@@ -87,10 +87,10 @@ impl View {
         let is_keyword = column.name.ends_with("_desc")
             || matches!(column.name.as_str(), "type" | "state" | "permission_name");
         let of_server = OF_SERVER.iter().any(|start| self.name.starts_with(start));
-        if column.collation == Collation::Binary || is_keyword || of_server {
-            column.collation.into()
-        } else {
-            names
+        match column.collation {
+            Collation::CaseInsensitive if is_keyword => NamedCollation::OF_KEYWORDS,
+            Collation::CaseInsensitive if !of_server => names,
+            collation => collation.into(),
         }
     }
 

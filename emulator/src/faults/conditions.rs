@@ -28,7 +28,7 @@ impl Faults {
 
     /// Gives a database an owner that is not a login of this server, as a restore on another server does.
     /// Messages from and to the database stay in the transmission queue with error 15517 until
-    /// `ALTER AUTHORIZATION` sets a new owner.
+    /// `ALTER AUTHORIZATION` sets a new owner. EXECUTE AS `dbo` fails with the same error.
     ///
     /// # Errors
     /// 911 when there is no such database.

@@ -9,7 +9,7 @@ use super::collation::Collation;
 use crate::error::SqlError;
 
 /// A collation of [`KNOWN`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(crate) struct NamedCollation(u8);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ enum Rules {
     Binary,
 }
 
-const KNOWN: [(&str, Rules); 13] = [
+const KNOWN: [(&str, Rules); 14] = [
     ("SQL_Latin1_General_CP1_CI_AS", Rules::IgnoreCase),
     ("Latin1_General_BIN", Rules::Binary),
     ("Latin1_General_BIN2", Rules::Binary),
@@ -34,6 +34,7 @@ const KNOWN: [(&str, Rules); 13] = [
     ("SQL_Latin1_General_CP1_CI_AI", Rules::IgnoreCaseAndAccents),
     ("Latin1_General_CI_AI", Rules::IgnoreCaseAndAccents),
     ("Latin1_General_100_CI_AI", Rules::IgnoreCaseAndAccents),
+    ("Latin1_General_CI_AS_KS_WS", Rules::IgnoreCase),
 ];
 
 /// The letters from U+00E0 to U+017F without their accents; a dot where a letter has no such form.
@@ -44,6 +45,9 @@ const BASE_LETTERS: &[u8; 160] = b"aaaaaa.ceeeeiiiidnooooo.ouuuuy.y\
 impl NamedCollation {
     /// The collation of the server, and of databases that name no other.
     pub(crate) const DEFAULT: NamedCollation = NamedCollation(0);
+
+    /// The collation of the catalog's keywords, such as `type_desc`, in every database.
+    pub(crate) const OF_KEYWORDS: NamedCollation = NamedCollation(13);
 
     /// The collation of that name.
     ///

@@ -7,7 +7,7 @@ use super::statement::Call;
 use super::tx::Principal;
 use crate::engine::errors;
 use crate::engine::security::principals;
-use crate::engine::state::definitions::Login;
+use crate::engine::state::definitions::{Login, User};
 use crate::engine::state::ids::SessionId;
 use crate::error::SqlError;
 
@@ -38,7 +38,7 @@ impl Core {
     /// EXECUTE AS USER: acts as another user of the current database until [`Core::revert`].
     ///
     /// # Errors
-    /// 15517 when it does not exist, is a role, or IMPERSONATE is missing.
+    /// 15517 when it does not exist, is a role, is `dbo` without an owner, or IMPERSONATE is missing.
     pub fn execute_as_user(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
         let own = self.principal(call.session);
@@ -47,7 +47,20 @@ impl Core {
         if !principals::may_impersonate_user(&self.state, &own, principal.user) {
             return Err(refused());
         }
+        self.require_owner(&principal)?;
         self.push_context(call.session, principal);
+        Ok(())
+    }
+
+    /// Checks that an impersonated `dbo` has a login.
+    ///
+    /// # Errors
+    /// 15517 if the database's owner is not a login of this server, as after a restore.
+    pub(crate) fn require_owner(&self, principal: &Principal) -> Result<(), SqlError> {
+        let is_dbo = principal.confined && principal.user == User::DBO;
+        if is_dbo && principal.login.is_some_and(|login| self.state.logins.get(login).is_none()) {
+            return Err(errors::cannot_impersonate("database", "dbo"));
+        }
         Ok(())
     }
 

@@ -80,6 +80,7 @@ impl Execution<'_> {
         crate::recording::record_call(&frame.procedure);
         let session = self.state.id;
         let own = self.state.instance.look(|core| core.principal(session));
+        self.state.instance.look(|core| core.require_owner(&principal))?;
         if fixed {
             self.state.instance.call(|core| core.push_context(session, principal));
         } else if principal.database != own.database {

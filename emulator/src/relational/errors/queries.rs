@@ -15,6 +15,15 @@ pub(crate) fn mixed_assignment() -> SqlError {
     SqlError::with_severity(141, 15, "A SELECT that assigns to variables must not return columns as well.")
 }
 
+/// 130: an aggregate or a subquery in the argument of an aggregate.
+pub(crate) fn nested_in_aggregate() -> SqlError {
+    SqlError::with_severity(
+        130,
+        15,
+        "The argument of an aggregate may not contain an aggregate or a subquery.",
+    )
+}
+
 /// 144 and 147: an aggregate in a place where it is not allowed.
 pub(crate) fn misplaced_aggregate(place: &str) -> SqlError {
     SqlError::with_severity(147, 15, format!("An aggregate may not appear in {place}."))

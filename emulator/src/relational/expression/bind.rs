@@ -21,7 +21,7 @@ use crate::relational::query::window::Windows;
 use crate::relational::query::{CommonTables, bind_scalar_subquery};
 use crate::relational::types::declared::{DatabaseTypes, Declared, Types};
 use crate::relational::types::resolve_type::resolve_cast_type;
-use crate::relational::types::{common_type, digit_count, is_integer, is_number, type_name};
+use crate::relational::types::{common_type, digit_count, is_integer, is_number, is_unicode, type_name};
 use crate::stack::with_room;
 use crate::tsql::ast::expr::{BinaryOp, UnaryOp};
 use crate::tsql::ast::name::{DataTypeName, ObjectName};
@@ -41,6 +41,8 @@ pub(crate) struct Binder<'b, 'c, 't> {
     pub(crate) grouping: Option<Grouping<'b>>,
     /// How window functions are handled in this part of the statement.
     pub(crate) windows: Windows,
+    /// Whether the expressions are the arguments of an aggregate without OVER.
+    pub(super) in_aggregate: bool,
 }
 
 /// A grouped query while its select list, HAVING and ORDER BY are bound.
@@ -62,7 +64,12 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
         ctes: CommonTables<'b>,
         ctx: &'b mut Context<'c, 't>,
     ) -> Binder<'b, 'c, 't> {
-        Binder { scope, ctx, ctes, grouping: None, windows: Windows::Misplaced }
+        Binder { scope, ctx, ctes, grouping: None, windows: Windows::Misplaced, in_aggregate: false }
+    }
+
+    /// Checks that a subquery or an aggregate is not inside an aggregate.
+    pub(super) fn require_outside_aggregate(&self) -> Result<(), SqlError> {
+        if self.in_aggregate { Err(errors::nested_in_aggregate()) } else { Ok(()) }
     }
 
     /// Binds a scalar expression.
@@ -70,6 +77,15 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
     /// # Errors
     /// Name and type errors; 40510 for unsupported features.
     pub(crate) fn expression(&mut self, expr: &Expr) -> Op<Bound> {
+        let bound = self.without_collation(expr)?;
+        if let CollationSource::Conflict(other) = bound.collating.source {
+            return Err(errors::collation_conflict(bound.collating.collation.name(), other.name()).into());
+        }
+        Ok(bound)
+    }
+
+    /// Binds an expression that needs no collation, because it is concatenated, assigned or followed by COLLATE.
+    pub(crate) fn without_collation(&mut self, expr: &Expr) -> Op<Bound> {
         let bound = with_room(|| self.bind_level(expr))?;
         if matches!(bound.ty, SqlType::Decimal { .. }) && self.ctx.has_option(NUMERIC_ROUNDABORT) {
             return Err(SqlError::unsupported("decimal numbers with SET NUMERIC_ROUNDABORT ON").into());
@@ -96,7 +112,7 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
             Expr::Column(name) => self.column(name),
             Expr::Unary { op, operand } => self.unary(*op, operand),
             Expr::Binary { op, left, right } => {
-                let (left, right) = (self.expression(left)?, self.expression(right)?);
+                let (left, right) = (self.without_collation(left)?, self.without_collation(right)?);
                 let bound = binary(*op, left, right)?;
                 Ok(Bound { nullable: bound.nullable || self.overflow_is_null(bound.ty), ..bound })
             }
@@ -117,7 +133,10 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
                 self.conversion(operand, data_type, style.as_deref(), *is_try)
             }
             Expr::Function(call) => self.call(call),
-            Expr::Subquery(query) => bind_scalar_subquery(query, self.scope, self.ctes, self.ctx),
+            Expr::Subquery(query) => {
+                self.require_outside_aggregate()?;
+                bind_scalar_subquery(query, self.scope, self.ctes, self.ctx)
+            }
             Expr::Collate { operand, collation } => self.collate(operand, collation.as_str()),
             Expr::Method { target, method, arguments } => self.xml_method(target, method.as_str(), arguments),
             Expr::Parse { .. } => Err(SqlError::unsupported("PARSE and TRY_PARSE").into()),
@@ -307,7 +326,7 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
             }
             _ => NamedCollation::by_name(name)?,
         };
-        let bound = self.expression(operand)?;
+        let bound = self.without_collation(operand)?;
         Ok(Bound { collating: Collating { collation, source: CollationSource::Explicit }, ..bound })
     }
 }
@@ -320,6 +339,7 @@ pub(super) fn binary(op: BinaryOp, left: Bound, right: Bound) -> Result<Bound, S
     let (left_type, right_type) = operand_types(&left, &right);
     let types = operation(op, left_type, right_type)?;
     let collating = match types.result.is_text() {
+        true if is_unicode(types.result) => left.collating.concatenated(right.collating)?,
         true => left.collating.with(right.collating)?,
         false => Collating::COERCIBLE,
     };

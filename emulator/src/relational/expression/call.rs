@@ -87,11 +87,13 @@ impl Binder<'_, '_, '_> {
     }
 
     fn aggregate(&mut self, kind: AggregateKind, call: &FunctionCall) -> Op<Bound> {
+        self.require_outside_aggregate()?;
         let Some(grouping) = self.grouping.as_mut() else {
             return Err(errors::misplaced_aggregate("this place").into());
         };
         let mut binder = Binder::new(grouping.source, self.ctes, self.ctx);
         binder.windows = Windows::Nested;
+        binder.in_aggregate = true;
         let aggregate = bind_aggregate(kind, call, &mut binder)?;
         if aggregate.is_grouping() && aggregate.asked_key(grouping.keys).is_none() {
             return Err(errors::not_a_grouping_key().into());

@@ -51,6 +51,7 @@ impl Binder<'_, '_, '_> {
                 Ok(negate_if(*negated, self.quantified(CompareOp::Equal, false, operand, query)?))
             }
             Condition::Exists(query) => {
+                self.require_outside_aggregate()?;
                 Ok(Predicate::Exists(Box::new(bind_exists(query, self.scope, self.ctes, self.ctx)?)))
             }
             Condition::ColumnUpdated(column) => Ok(known(self.is_updated(column)?)),
@@ -80,6 +81,7 @@ impl Binder<'_, '_, '_> {
     }
 
     fn quantified(&mut self, op: CompareOp, all: bool, left: &Expr, query: &Query) -> Op<Predicate> {
+        self.require_outside_aggregate()?;
         let left = self.expression(left)?;
         let query = bind_subquery(query, self.scope, self.ctes, self.ctx)?;
         let [column] = query.columns() else { return Err(errors::subquery_columns().into()) };

@@ -211,6 +211,8 @@ pub(crate) enum CollationSource {
     Coercible,
     /// A column.
     Implicit,
+    /// A concatenation with a column of this other collation, which leaves the result without one.
+    Conflict(NamedCollation),
     /// COLLATE.
     Explicit,
 }
@@ -237,6 +239,16 @@ impl Collating {
             return Ok(self);
         }
         Err(errors::collation_conflict(self.collation.name(), other.collation.name()))
+    }
+
+    /// The collation of a concatenation of Unicode text. A conflict between columns is not an error yet.
+    fn concatenated(self, other: Collating) -> Result<Collating, SqlError> {
+        match self.with(other) {
+            Err(_) if self.source != CollationSource::Explicit => {
+                Ok(Collating { source: CollationSource::Conflict(other.collation), ..self })
+            }
+            shared => shared,
+        }
     }
 }
 

@@ -105,8 +105,8 @@ impl Aggregate {
 /// Binds a call of an aggregate over the rows before grouping.
 ///
 /// # Errors
-/// 174 for a wrong number of arguments, 8117 for a type the aggregate does not take, 147 for an aggregate
-/// inside.
+/// 174 for a wrong number of arguments, 8117 for a type the aggregate does not take, 130 for an aggregate
+/// or a subquery inside.
 pub(crate) fn bind_aggregate(
     kind: AggregateKind,
     call: &FunctionCall,

@@ -353,8 +353,8 @@ fn assignment(
     let declared = binder.ctx.env.variable(variable).map(|(ty, _)| *ty);
     let ty = declared.ok_or_else(|| binder.ctx.env.unknown_variable(variable))?;
     let bound = match op {
-        AssignOp::Set => binder.expression(value)?,
-        AssignOp::Combine(op) => binder.expression(&Expr::Binary {
+        AssignOp::Set => binder.without_collation(value)?,
+        AssignOp::Combine(op) => binder.without_collation(&Expr::Binary {
             op,
             left: Box::new(Expr::Variable(crate::tsql::ast::VariableName::new(variable))),
             right: Box::new(value.clone()),
