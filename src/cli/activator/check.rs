@@ -1,11 +1,15 @@
 //! `activator check`: reports all errors of a configuration file, and with `--live` those of its servers.
 
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
 use super::super::block_on_until_interrupted;
 use super::super::environment::Environment;
 use super::super::exit::{CliError, ExitStatus};
 use super::super::terminal;
 use super::configuration;
-use crate::activator::config::{Config, Reading};
+use super::init::update::warn_of_old_modules;
+use crate::activator::config::{Config, MacroValues, Reading};
 use crate::activator::{Severity, check_live, programs};
 use crate::client::counted;
 
@@ -39,10 +43,28 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
             terminal::remark(format_args!("warning: application {}: {obstacle}", app.name));
         }
     }
+    for folder in source_folders(file, &loaded.config) {
+        warn_of_old_modules(&folder);
+    }
     if !arguments.json {
         terminal::say(format_args!("{}: {summary}", file.display()));
     }
     if arguments.live { live(&loaded.config, arguments.json) } else { Ok(ExitStatus::Done) }
+}
+
+/// Where a runtime module can be: beside the configuration, in a working directory, or beside a handler's script.
+fn source_folders(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
+    let mut paths = vec![file.to_owned()];
+    for app in config.applications.iter().filter(|app| app.enabled) {
+        let work_dir = app.work_dir.clone().unwrap_or_default();
+        let arguments = app.arguments_for(MacroValues { server: "", database: "", schema: "", queue: "" });
+        paths.extend(arguments.iter().map(|argument| work_dir.join(argument)));
+        paths.extend([work_dir, app.command.clone()]);
+    }
+    let existing = paths.iter().filter_map(|path| path.canonicalize().ok());
+    existing
+        .filter_map(|path| if path.is_dir() { Some(path) } else { path.parent().map(Path::to_owned) })
+        .collect()
 }
 
 fn live(config: &Config, json: bool) -> Result<ExitStatus, CliError> {

@@ -14,13 +14,14 @@ mod status_table;
 use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
 
+pub(super) use init::Arguments as InitArguments;
 pub(super) use launch::{
     Arguments as LaunchArguments, GuardArguments, KeeperArguments, guard, keep_output, launch,
 };
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
-    /// Write a configuration, its SQL script and optionally a first handler or HTTP receiver
+    /// Write a configuration, its SQL script and optionally a first handler or HTTP receiver; the same as `ssbroker init`
     Init(init::Arguments),
     /// Run the activator until SIGTERM or SIGINT; a second signal kills the running handlers
     #[command(after_help = "Example:\n  ssbroker activator run --config activator.toml")]

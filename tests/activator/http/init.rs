@@ -167,6 +167,36 @@ async fn four_commands_lead_to_a_message_at_a_feed_or_launch_handler() {
 }
 
 #[tokio::test]
+async fn three_commands_deliver_the_backlog_of_an_existing_queue() {
+    for mode in ["", "--jobs"] {
+        let (user, endpoint) = (Newcomer::new().await, Endpoint::start(|_| Answer::status(200)));
+        user.owner.batch("CREATE QUEUE Old; CREATE SERVICE old ON QUEUE Old ([DEFAULT])").await.unwrap();
+        user.run("send old old waiting").await;
+
+        let (activator, commands) =
+            user.follow(&format!("--queue Old {mode} --url {}", endpoint.url())).await;
+
+        let request = endpoint.requests(1).await.remove(0);
+        assert_eq!((commands, request.text()), (3, "waiting"));
+        user.run("activator check --live").await;
+        stop(activator).await;
+    }
+}
+
+#[tokio::test]
+async fn the_id_that_an_endpoint_gets_finds_its_job() {
+    let (user, endpoint) = (Newcomer::new().await, Endpoint::start(|_| Answer::status(200)));
+    let (activator, _) = user.follow(&format!("--jobs --url {}", endpoint.url())).await;
+    let request = endpoint.requests(1).await.remove(0);
+    stop(activator).await;
+
+    for command in ["jobs show", "find"] {
+        let shown = user.run(&format!("{command} {}", request.header("webhook-id"))).await;
+        assert!(shown.contains("finished") && shown.contains("hello"), "{shown}");
+    }
+}
+
+#[tokio::test]
 async fn invalid_arguments_write_nothing_and_existing_files_are_kept() {
     let user = Newcomer::new().await;
     let init = "activator init orders --url http://127.0.0.1:8080/";
@@ -264,9 +294,10 @@ async fn microsofts_parser_accepts_the_scripts() {
     user.run("activator init a --dir a --login ea --url http://127.0.0.1:8080/").await;
     user.run("activator init b --dir b --login ea --watch Orders --kind launch -- handler").await;
     user.run("activator init c --dir b --add --login ea --watch A --watch B -- handler").await;
+    user.run("init d --dir d --login ea --queue dbo.Orders -- handler").await;
     succeed(
         Command::new(parser)
-            .args(["--sql-2016", "a/setup.sql", "b/setup.sql", "b/c-setup.sql"])
+            .args(["--sql-2016", "a/setup.sql", "b/setup.sql", "b/c-setup.sql", "d/setup.sql"])
             .current_dir(user.folder.path()),
     )
     .await;

@@ -38,3 +38,9 @@ fn python_handlers_take_modules_loggers_and_wrapped_errors() {
 fn node_handlers_take_modules_loggers_and_wrapped_errors() {
     run_pytest("test_handlers.py", "node", "node_modules");
 }
+
+#[test]
+#[ignore = "slow"]
+fn typescript_imports_the_runtime() {
+    run_pytest("test_typescript.py", "typescript", "node_modules/typescript");
+}

@@ -1,12 +1,17 @@
 """The generated handlers in an application of several files, and the errors that they and the samples report."""
 
+import base64
+import hmac
 import json
 import shutil
+import socket
+import time
 from dataclasses import dataclass
+from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
-from conftest import Desk
+from conftest import DEADLINE_SECONDS, Desk, until
 
 SAMPLES = Path(__file__).resolve().parents[3] / "samples"
 
@@ -94,7 +99,7 @@ pytestmark = pytest.mark.parametrize("language", [PYTHON, NODE], ids=lambda lang
 
 
 def init(desk: Desk, language: Language) -> str:
-    desk.run(f"ssbroker activator init mail --jobs --language {language.name}")
+    desk.run(f"ssbroker init mail --jobs --language {language.name}")
     return f"mail-handler.{language.extension}"
 
 
@@ -127,7 +132,7 @@ def test_a_handler_runs_as_the_main_module_of_its_folder(desk: Desk, language: L
 
 def test_an_import_has_no_side_effects(desk: Desk, language: Language) -> None:
     init(desk, language)
-    desk.run(f"ssbroker activator init web --add --kind http --language {language.name}")
+    desk.run(f"ssbroker init web --add --kind http --language {language.name}")
     desk.write(f"importer.{language.extension}", language.importer)
     assert desk.run(f"{language.program} importer.{language.extension}", "typed").endswith("A B typed\n")
 
@@ -143,8 +148,41 @@ def test_another_module_can_log_and_reject(desk: Desk, language: Language) -> No
     desk.write(f"work.{language.extension}", module)
     desk.start(f"ssbroker emulator --listen 127.0.0.1:{port} --database Shop --script setup.sql").expect("listening on")
 
-    desk.run("ssbroker send //mail/client //mail/service -", call)
+    desk.run("ssbroker jobs add mail -", call)
     desk.start("ssbroker activator run").expect("mail sent", "moved to the dead letters")
 
     letter = json.loads(desk.run("ssbroker dlq show 1"))
     assert (letter["attempts"], letter["reason"]) == (1, "no such user")
+
+
+def is_listening(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def test_a_receiver_finishes_its_job_on_sigterm(desk: Desk, language: Language) -> None:
+    port = int(desk.reserve_port())
+    url, program = f"http://127.0.0.1:{port}/", f"mail-receiver.{language.extension}"
+    desk.run(f"ssbroker init mail --jobs --language {language.name} --url {url}")
+    desk.edit(program, *language.body)
+    receiver = desk.start(f"exec {language.program} {program} {url} webhook.secret")
+    receiver.expect("listening")
+
+    job = "input()" if language is PYTHON else "new Promise((typed) => process.stdin.once('data', typed))"
+    key = base64.b64decode((desk.folder / "webhook.secret").read_text().removeprefix("whsec_"))
+    now = str(int(time.time()))
+    signature = base64.b64encode(hmac.digest(key, f"msg_1.{now}.{job}".encode(), "sha256")).decode()
+    headers = {"webhook-id": "msg_1", "webhook-timestamp": now, "webhook-signature": f"v1,{signature}"}
+    idle, busy = (HTTPConnection("127.0.0.1", port, timeout=DEADLINE_SECONDS) for _ in range(2))
+    idle.connect()
+    busy.request("POST", "/", job, headers)
+    receiver.expect("msg_1")
+
+    receiver.process.terminate()
+    until(lambda: not is_listening(port), receiver.text)
+    receiver.process.terminate()
+    receiver.type("go on")
+
+    response = busy.getresponse()
+    assert (response.status, response.getheader("connection")) == (204, "close")
+    assert receiver.process.wait(DEADLINE_SECONDS) == 0

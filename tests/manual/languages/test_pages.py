@@ -116,7 +116,7 @@ class Reader:
         self.run("--add")
         if self.language == "python":
             self.desk.edit("activator.toml", *re.findall("`(command = .*?)`", self.page))
-        self.run("//batch/service")
+        self.run("jobs add batch")
         self.activator.expect("Customers: 1")
 
 

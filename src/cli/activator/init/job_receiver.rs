@@ -10,6 +10,8 @@ pub(super) const PROJECT: &str = concat!(
     <ImplicitUsings>enable</ImplicitUsings>
     <Nullable>enable</Nullable>
     <UseAppHost>false</UseAppHost>
+    <!-- SsBroker is in no public feed. Before you add a feed here, map SsBroker to this folder in nuget.config. -->
+    <RestoreSources>$(MSBuildProjectDirectory)</RestoreSources>
   </PropertyGroup>
   <ItemGroup>
     <PackageReference Include="SsBroker" Version=""#,

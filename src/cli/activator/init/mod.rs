@@ -1,13 +1,16 @@
-//! `activator init`: writes a configuration and its SQL script, or adds to a configuration, and says what to run next.
+//! `init`: writes a configuration and its SQL script, or adds to a configuration, and says what to run next.
 //!
 //! It does not connect to a server. `plan.rs` decides what the files say, and `objects.rs` what the script installs.
 //! `starter.rs` has the programs of `--language`, and `existing.rs` reads the configuration for `--add`.
+//! `runtime.rs` has the modules that those programs import, and `update.rs` replaces old copies of them.
 
 mod existing;
 mod job_receiver;
 mod objects;
 mod plan;
+mod runtime;
 mod starter;
+pub(super) mod update;
 
 use std::fs::OpenOptions;
 use std::io::{self, Seek, SeekFrom, Write};
@@ -24,7 +27,7 @@ use super::super::terminal;
 use crate::activator::config::{self, Fault, Reading, Target};
 use crate::activator::platform;
 use crate::activator::text::errors;
-use crate::client::BrokerOptions;
+use crate::client::{BrokerOptions, JobNames, QueueName};
 use existing::Existing;
 use objects::Objects;
 use plan::{CONFIGURATION, Handler, Plan};
@@ -34,22 +37,25 @@ use starter::{Language, Starter, sends_no_responses};
 const LOCAL_URL: &str = "http://127.0.0.1:8080/";
 
 const EXAMPLES: &str = "Examples:
-  ssbroker activator init first --language python --dir first
-  ssbroker activator init orders --url http://127.0.0.1:8080/orders --dir orders
-  ssbroker activator init mails --jobs --dir mails -- python3 handler.py
-  ssbroker activator init changes --watch Orders --url http://127.0.0.1:8080/changes --dir changes
-  ssbroker activator init bills --add --language node --kind http --dir first";
+  ssbroker init mail --jobs --language python --dir mail
+  ssbroker init orders --url http://127.0.0.1:8080/orders --dir orders
+  ssbroker init reports --jobs --dir reports -- python3 handler.py
+  ssbroker init changes --watch Orders --url http://127.0.0.1:8080/changes --dir changes
+  ssbroker init bills --add --language node --kind http --dir mail
+  ssbroker init shop --queue dbo.OrderQueue --kind launch --dir shop -- ./order-reader
+  ssbroker init --update-runtime --dir mail";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 #[command(
-    override_usage = "ssbroker activator init [OPTIONS] NAME (--language LANGUAGE | --url URL | -- COMMAND...)"
+    override_usage = "ssbroker init [OPTIONS] NAME (--language LANGUAGE | --url URL | -- COMMAND...)\n       \
+    ssbroker init --update-runtime [--dir DIR]"
 )]
-#[command(group = clap::ArgGroup::new("handler").args(["language", "url", "command"]).required(true).multiple(true))]
+#[command(group = clap::ArgGroup::new("handler").args(["language", "url", "command", "update_runtime"]).required(true).multiple(true))]
 pub(in crate::cli) struct Arguments {
     /// Name of the application; its queues and services are named after it
-    #[arg(value_parser = name)]
-    name: String,
+    #[arg(value_parser = name, required_unless_present = "update_runtime")]
+    name: Option<String>,
     /// Also write a small feed-mode handler in this language, or a receiver with --url or --kind http
     #[arg(long, value_enum)]
     language: Option<Language>,
@@ -69,6 +75,9 @@ pub(in crate::cli) struct Arguments {
     /// one application for each watch
     #[arg(long, value_name = "NAME")]
     watch: Vec<String>,
+    /// Serve this existing queue instead of creating one; its settings and its services stay as they are
+    #[arg(long, value_name = "QUEUE", conflicts_with = "watch")]
+    queue: Option<QueueName>,
     /// Pin both files to this database [default: they use the database of their connection]
     #[arg(short = 'd', long, value_name = "NAME")]
     database: Option<String>,
@@ -90,6 +99,9 @@ pub(in crate::cli) struct Arguments {
     /// Replace an existing configuration and script; with --add, only the script
     #[arg(long)]
     force: bool,
+    /// Only replace the module ssbroker_runtime in --dir with this program's, and keep the old one as .bak
+    #[arg(long, conflicts_with = "add")]
+    update_runtime: bool,
     /// The handler program and its arguments
     #[arg(last = true, value_name = "COMMAND", conflicts_with_all = ["language", "url"])]
     command: Vec<String>,
@@ -106,19 +118,27 @@ enum Kind {
 }
 
 pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
+    match &arguments.name {
+        Some(name) if !arguments.update_runtime => create(name, arguments, environment),
+        _ => update::run(&arguments.dir, arguments.force),
+    }
+}
+
+fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let (dir, path) = (&arguments.dir, arguments.dir.join(CONFIGURATION));
     let existing = arguments.add.then(|| read_existing(&path)).transpose()?;
-    let (handler, mut starter) = handler(arguments)?;
+    let (handler, mut starter) = handler(name, arguments)?;
     let expects_204 = match (&handler, &mut starter) {
         (Handler::Http { .. }, Some(receiver)) => choose_responses(receiver, arguments),
         _ => false,
     };
     let plan = Plan {
-        name: &arguments.name,
+        name,
         database: pinned_database(arguments, environment, existing.as_ref())?,
         objects: objects(arguments, existing.as_ref()),
         enables_broker: !arguments.no_enable_broker,
         watches: &arguments.watch,
+        existing_queue: arguments.queue.as_ref(),
         login: arguments.login.as_deref(),
         runs_jobs: arguments.jobs,
         handler,
@@ -137,20 +157,19 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
         reject_existing(&script_path, true, "choose another name or --dir, or")?;
     }
 
-    write(&script_path, script.as_bytes())?;
-    // An endpoint may already use the secret, and a program may have been edited.
-    let secret = plan.secret_file().map(|name| (name, secret));
-    for (name, text) in plan.starter.iter().flat_map(|starter| starter.files.clone()).chain(secret) {
-        match dir.join(name) {
-            path if path.exists() => terminal::say(format_args!("kept {}", path.display())),
-            path => write(&path, text.as_bytes())?,
-        }
+    write(&script_path, script.as_bytes(), Access::Umask)?;
+    for (name, text) in plan.starter.iter().flat_map(|starter| &starter.files) {
+        write_unless_present(&dir.join(name), text, Access::Umask)?;
     }
+    if let Some(name) = plan.secret_file() {
+        write_unless_present(&dir.join(name), &secret, Access::Owner)?;
+    }
+    update::warn_of_old_modules(dir);
     // Last, because a running activator reloads it at once.
     if arguments.add {
         append(&path, &added)?
     } else {
-        write(&path, &added)?
+        write(&path, &added, Access::Owner)?
     }
     terminal::say(plan.next_steps(dir, environment.get(CONNECTION).is_some()));
     Ok(ExitStatus::Done)
@@ -203,8 +222,7 @@ fn reject_existing(path: &Path, is_replaced: bool, fix: &str) -> Result<(), CliE
 }
 
 fn name(text: &str) -> Result<String, &'static str> {
-    let is_valid = text.chars().all(|c| c.is_alphanumeric() || c == '-' || c == '_');
-    match is_valid && (1..=100).contains(&text.len()) && !text.starts_with('-') {
+    match JobNames::is_valid(text) {
         true => Ok(text.to_owned()),
         false => Err("use 1 to 100 letters, digits, hyphens and underscores"),
     }
@@ -248,6 +266,11 @@ fn objects(arguments: &Arguments, existing: Option<&Existing>) -> Objects {
             );
         }
         Objects::All
+    } else if !is_minimal && arguments.queue.is_some() {
+        match arguments.kind {
+            Some(Kind::Launch) => Objects::ForLaunches,
+            _ => Objects::ForReceiving { runs_jobs: arguments.jobs },
+        }
     } else if !is_minimal {
         Objects::WithoutWatches
     } else if arguments.kind == Some(Kind::Launch) {
@@ -259,8 +282,8 @@ fn objects(arguments: &Arguments, existing: Option<&Existing>) -> Objects {
     }
 }
 
-fn handler(arguments: &Arguments) -> Result<(Handler<'_>, Option<Starter>), CliError> {
-    let Arguments { name, language, kind, reply, .. } = arguments;
+fn handler<'a>(name: &str, arguments: &'a Arguments) -> Result<(Handler<'a>, Option<Starter>), CliError> {
+    let Arguments { language, kind, reply, .. } = arguments;
     if arguments.jobs && *kind == Some(Kind::Launch) {
         return Err(CliError::usage(
             "--jobs cannot be used with --kind launch, whose handlers receive their own messages",
@@ -321,11 +344,31 @@ fn check(configuration: &[u8], problem: &str, describe: fn(&Fault) -> String) ->
     })
 }
 
-/// A URL can contain a token, so only the owner can read a new file.
-fn write(path: &Path, bytes: &[u8]) -> Result<(), CliError> {
+/// Who can read a new file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Access {
+    /// For source code, which a service or a container may read as another user.
+    Umask,
+    /// For the secret, and for the configuration, whose URL can contain a token.
+    Owner,
+}
+
+/// An endpoint may already use the secret, and a program may have been edited.
+fn write_unless_present(path: &Path, text: &str, access: Access) -> Result<(), CliError> {
+    if path.exists() {
+        terminal::say(format_args!("kept {}", path.display()));
+        return Ok(());
+    }
+    write(path, text.as_bytes(), access)
+}
+
+fn write(path: &Path, bytes: &[u8], access: Access) -> Result<(), CliError> {
     path.parent().into_iter().try_for_each(|dir| std::fs::create_dir_all(dir).map_err(cannot_write(dir)))?;
     let mut options = OpenOptions::new();
-    let file = platform::for_own_user(options.write(true).create(true).truncate(true)).open(path);
+    if access == Access::Owner {
+        platform::for_own_user(&mut options);
+    }
+    let file = options.write(true).create(true).truncate(true).open(path);
     file.and_then(|mut file| file.write_all(bytes)).map_err(cannot_write(path))?;
     terminal::say(format_args!("wrote {}", path.display()));
     Ok(())

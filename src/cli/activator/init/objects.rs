@@ -22,6 +22,12 @@ pub(super) enum Objects {
     OrderedTables,
     /// `--minimal` for a handler that receives by itself.
     None,
+    /// `--queue` for a handler that receives by itself.
+    ForLaunches,
+    /// `--queue` for the other handlers: no pump, but the table that keeps undeliverable replies.
+    ForReceiving {
+        runs_jobs: bool,
+    },
 }
 
 impl Objects {
@@ -33,18 +39,33 @@ impl Objects {
                 Part::script_of([Part::DeadLetters, Part::JobControl, Part::HandledMessages, Part::Roles])
             }
             Self::OrderedTables => Part::script_of([Part::DeadLetters, Part::Retries, Part::Roles]),
-            Self::None => return String::new(),
+            Self::ForReceiving { runs_jobs: true } => Part::script_of([
+                Part::DeadLetters,
+                Part::Sending,
+                Part::JobControl,
+                Part::HandledMessages,
+                Part::Roles,
+            ]),
+            Self::ForReceiving { runs_jobs: false } => {
+                Part::script_of([Part::DeadLetters, Part::Sending, Part::Retries, Part::Roles])
+            }
+            Self::None | Self::ForLaunches => return String::new(),
         })
     }
 
     pub(super) fn is_minimal(self) -> bool {
-        !matches!(self, Self::All | Self::WithoutWatches)
+        matches!(self, Self::JobTables | Self::OrderedTables | Self::None)
     }
 
     /// What the user does without, unless the database has it already.
     pub(super) fn missing(self) -> Option<String> {
         let more = match self {
             Self::All | Self::WithoutWatches => return None,
+            Self::ForLaunches | Self::ForReceiving { .. } => {
+                return Some(format!(
+                    "The script installs only what the activator needs. For the rest of ssbroker's objects, run {CREATE_TABLES}."
+                ));
+            }
             Self::JobTables | Self::OrderedTables => {
                 "A reply whose conversation has ended is dropped, and a failed conversation can stay open."
             }

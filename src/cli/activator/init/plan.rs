@@ -11,7 +11,7 @@ use crate::cli::exit::CliError;
 use crate::cli::server::CONNECTION;
 use crate::cli::setup::{check_name, render};
 use crate::client::statements::setup_tables::{REQUIRE_OWNER, SKIP_UNLESS_OWNER};
-use crate::client::{WATCH_SCHEMA, quote};
+use crate::client::{JobNames, QueueName, WATCH_SCHEMA, quote};
 use crate::printable::{shell_command, shell_word};
 
 pub(super) const CONFIGURATION: &str = "activator.toml";
@@ -33,7 +33,7 @@ const JOB_TIMEOUT: &str =
 const ONLY_204: &str =
     "success = [204] # any other response, such as a fallback page, does not finish a job\n";
 
-/// The applications of one `init`: one for each watch, or one with a queue of its own.
+/// The applications of one `init`: one for each watch, or one with a new or an existing queue.
 pub(super) struct Plan<'a> {
     pub(super) name: &'a str,
     /// The database to which the files are pinned, if any.
@@ -41,6 +41,8 @@ pub(super) struct Plan<'a> {
     pub(super) objects: Objects,
     pub(super) enables_broker: bool,
     pub(super) watches: &'a [String],
+    /// The queue of `--queue`.
+    pub(super) existing_queue: Option<&'a QueueName>,
     pub(super) login: Option<&'a str>,
     pub(super) runs_jobs: bool,
     pub(super) handler: Handler<'a>,
@@ -161,7 +163,7 @@ impl Plan<'_> {
 
     /// Queues and services alone need fewer permissions.
     fn needs_owner(&self) -> bool {
-        self.objects != Objects::None || self.login.is_some()
+        !matches!(self.objects, Objects::None | Objects::ForLaunches) || self.login.is_some()
     }
 
     /// A pinned script needs the guard too, because its USE can fail.
@@ -172,7 +174,7 @@ impl Plan<'_> {
 
     fn script_for(&self, watch: Option<&str>) -> Result<String, CliError> {
         let (schema, queue) = self.queue(watch);
-        let in_dbo = |role: &str| format!("[dbo].[{}_{role}]", self.name);
+        let names = JobNames::of(self.name);
         let values = context! {
             database => self.database.as_deref(),
             wrong_database => self.avoids_system_databases().then_some(IN_SYSTEM_DATABASE),
@@ -180,12 +182,13 @@ impl Plan<'_> {
             client_owner => format!("{}_client_owner", self.name),
             enables_broker => self.enables_broker,
             is_watch => watch.is_some(),
+            is_existing => self.existing_queue.is_some(),
             login => self.login,
             queue => format!("{}.{}", quote(schema), quote(&queue)),
-            service => self.service(watch),
-            client_queue => in_dbo("replies"),
-            client => self.own_service("client"),
-            notification_queue => in_dbo("notifications"),
+            service => names.service,
+            client_queue => quote(&names.reply_queue),
+            client => names.client,
+            notification_queue => format!("[{}_notifications]", self.name),
             notifications => self.notifications(),
             is_added => self.existing_service.is_some(),
             name => self.name,
@@ -250,52 +253,50 @@ impl Plan<'_> {
             }
         });
         lines.push(format!("  ssbroker activator run --config {}", file(CONFIGURATION)));
-        if self.watches.is_empty() {
-            lines.push(self.first_send());
-        } else {
-            lines.push("Each change of a watched table is then delivered.".to_owned());
-        }
+        lines.push(self.last_step());
         lines.join("\n")
     }
 
-    /// A plain `send` leaves its dialog open. With a delay, even of zero, the pump owns the dialog and closes it.
-    fn first_send(&self) -> String {
-        let (from, to) = (self.own_service("client"), self.service(None));
+    /// How the first message arrives. `jobs add` needs the pump, and the services of an application's own queue.
+    fn last_step(&self) -> String {
+        if !self.watches.is_empty() {
+            return "Each change of a watched table is then delivered.".to_owned();
+        }
+        if let Some(queue) = self.existing_queue {
+            return format!(
+                "The handler then gets the messages of {queue}, including those that already wait.\n\
+                 The script changes no setting of that queue or its services, and prints the changes that it recommends."
+            );
+        }
+
         let body = self.starter.as_ref().and_then(Starter::first_message).unwrap_or("hello");
-        let (note, options) = if !self.objects.is_minimal() {
-            ("with --delay, ssbroker closes the dialog for you", "--delay 0s")
-        } else {
-            ("afterwards, give the conversation that it prints to `ssbroker end`", "")
-        };
-        format!(
-            "Send a message from another terminal ({note}):\n  {}",
-            shell_command("send", &[&from, &to, body], options)
-        )
+        if self.objects.is_minimal() {
+            let names = JobNames::of(self.name);
+            return format!(
+                "Send a message from another terminal (afterwards, give the conversation that it prints to `ssbroker end`):\n  {}",
+                shell_command("send", &[&names.client, &names.service, body], "")
+            );
+        }
+        let step = if self.runs_jobs { "Add a job" } else { "Send a message" };
+        format!("{step} from another terminal:\n  {}", shell_command("jobs add", &[self.name, body], ""))
     }
 
-    /// The watch of each application; `None` for one with a queue of its own.
+    /// The watch of each application; `None` for an application without one.
     fn sources(&self) -> impl Iterator<Item = Option<&str>> {
         self.watches.iter().map(|watch| Some(watch.as_str())).chain(self.watches.is_empty().then_some(None))
     }
 
     /// The schema and the name of the queue.
-    fn queue(&self, watch: Option<&str>) -> (&'static str, String) {
-        match watch {
-            Some(watch) => (WATCH_SCHEMA, watch.to_owned()),
-            None => ("dbo", format!("{}_queue", self.name)),
+    fn queue(&self, watch: Option<&str>) -> (&str, String) {
+        match (watch, self.existing_queue) {
+            (Some(watch), _) => (WATCH_SCHEMA, watch.to_owned()),
+            (None, Some(queue)) => (queue.schema().unwrap_or("dbo"), queue.name().to_owned()),
+            (None, None) => (JobNames::SCHEMA, JobNames::of(self.name).queue),
         }
     }
 
-    fn service(&self, watch: Option<&str>) -> String {
-        watch.map_or_else(|| self.own_service("service"), |watch| format!("//ssbroker/watch/{watch}"))
-    }
-
     fn notifications(&self) -> String {
-        self.existing_service.map_or_else(|| self.own_service("notifications"), str::to_owned)
-    }
-
-    fn own_service(&self, role: &str) -> String {
-        format!("//{}/{role}", self.name)
+        self.existing_service.map_or_else(|| format!("//{}/notifications", self.name), str::to_owned)
     }
 
     /// The files of an added application must not replace those of the first.

@@ -1,5 +1,11 @@
-{% from "shared" import fail, in_database, user, owner %}
+{% from "shared" import append_rows, check_owner, fail, in_database, user, owner %}
+{% set owns_queue = not is_watch and not is_existing %}
+{% if is_existing %}
+-- The database objects with which the activator serves an existing queue. Run this script as a member of db_owner. It can be run again.
+-- It changes no setting of that queue or its services, and prints the changes that it recommends.
+{% else %}
 -- The database objects for activator.toml. Run this script as a member of db_owner. It can be run again.
+{% endif %}
 {{ in_database(database) }}
 {% if wrong_database %}
 IF {{ wrong_database|word }}
@@ -17,11 +23,17 @@ IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
     THROW 50000, N'The watch does not exist, or has no queue of its own. Create it with `ssbroker watch add`, or see `ssbroker watch list`.', 1;
 GO
 {% endif %}
+{% if is_existing %}
+IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
+    {{ fail("The queue " ~ queue ~ " does not exist in this database. Give --queue a full name, as `ssbroker queues` lists it.") }}
+GO
+{% endif %}
 {% if is_added %}
 IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ notifications|text }})
     THROW 50000, N'The notification service of activator.toml is not in this database. Run its script first.', 1;
 GO
 {% endif %}
+{{ check_owner() }}
 {% if enables_broker %}
 -- Enabling Service Broker waits until no other session uses the database.
 IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
@@ -32,7 +44,7 @@ IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker
 {% endif %}
 GO
 -- (tables)
-{% if not is_watch %}
+{% if owns_queue %}
 -- The service that gets the messages.
 IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
     CREATE QUEUE {{ queue|queue }};
@@ -58,28 +70,29 @@ BEGIN
     END;
     IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ client|text }} AND principal_id = USER_ID({{ client_owner|text }}))
         GRANT SEND ON SERVICE::{{ service|name }} TO {{ client_owner|name }};
+    IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ client|text }} AND principal_id = USER_ID(N'dbo'))
+        PRINT CONCAT(N'Warning: dbo owns the service ', {{ client|text }}, N', so its senders can reach every service of this database. ',
+            N'To restrict them, run: IF USER_ID(', {{ client_owner|text|text }}, N') IS NULL CREATE USER ', {{ client_owner|name|text }},
+            N' WITHOUT LOGIN; GRANT SEND ON SERVICE::', {{ service|name|text }}, N' TO ', {{ client_owner|name|text }},
+            N'; ALTER AUTHORIZATION ON SERVICE::', {{ client|name|text }}, N' TO ', {{ client_owner|name|text }}, N';');
 {% else %}
         CREATE SERVICE {{ client|name }} ON QUEUE {{ client_queue|queue }};
 {% endif %}
 END;
 GO
 {% endif %}
-{% if receives %}
+{% if receives and not is_existing %}
 -- The activator dead-letters poison messages itself, so the rollbacks of a crash need not disable the queue.
 ALTER QUEUE {{ queue|queue }} WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
 GO
 {% endif %}
-{% if receives and not is_watch %}
--- The activator keeps dialogs open, so senders can share them. A setting that the service already has stays. So does the rule for a
--- service that is separate or on another queue, because its present reader may end each conversation.
-IF OBJECT_ID(N'ssbroker.set_target', N'P') IS NOT NULL
-    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = {{ service|text }} AND setting IN ('shared', 'separate'))
-        AND [ssbroker_internal].[target_rule]({{ service|text }}) NOT LIKE 'separate%'
-        AND EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND service_queue_id = OBJECT_ID({{ queue|queue|text }}))
-        EXEC [ssbroker].[set_target] {{ service|text }}, N'shared';
+{% if receives and owns_queue %}
+-- The activator keeps dialogs open, so senders can share them until another reader ends one. A setting of the service stays.
+IF OBJECT_ID(N'ssbroker_internal.record_reader', N'P') IS NOT NULL
+    EXEC [ssbroker_internal].[record_reader] {{ queue|queue|text }};
 GO
 {% endif %}
-{% if runs_jobs %}
+{% if runs_jobs and owns_queue %}
 -- Finished jobs are kept for a day, unless the queue has run jobs before. `ssbroker jobs set` changes that.
 IF NOT EXISTS (SELECT 1 FROM [ssbroker].[job_queues] WHERE OBJECT_ID(queue_name) = OBJECT_ID({{ queue|queue|text }}))
     EXEC [ssbroker].[set_jobs] @queue = {{ queue|queue|text }}, @keep_seconds = 86400;
@@ -95,9 +108,15 @@ IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ notifications|text }})
         ([http://schemas.microsoft.com/SQL/Notifications/PostEventNotification]);
 GO
 {% endif %}
+{% macro queue_has(condition) -%}
+EXISTS (SELECT 1 FROM sys.service_queues WHERE object_id = OBJECT_ID({{ queue|queue|text }}) AND {{ condition|word }})
+{%- endmacro %}
 {% macro notify(title, event) %}
 IF NOT EXISTS (SELECT 1 FROM sys.event_notifications
                WHERE name = {{ title|text }} AND parent_id = OBJECT_ID({{ queue|queue|text }}))
+{% if is_existing and event == "QUEUE_ACTIVATION" %}
+    AND NOT {{ queue_has("activation_procedure IS NOT NULL") }}
+{% endif %}
     CREATE EVENT NOTIFICATION {{ title|name }} ON QUEUE {{ queue|queue }}
         FOR {{ event|word }} TO SERVICE {{ notifications|text }}, N'current database';
 GO
@@ -110,7 +129,7 @@ GO
 -- The permissions of the activator's login.
 {{ user(login, login) }}
 GO
-{% if not is_watch %}
+{% if owns_queue %}
 -- Only the owner of a service may end its conversations. Those of a watch are ended by the pump.
 {{ owner(service, login) }}
 {% endif %}
@@ -125,6 +144,38 @@ ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
 {% else %}
 -- The role shows the dead letters of the login's own queues, and wakes the pump.
 IF DATABASE_PRINCIPAL_ID(N'ssbroker_consumer') IS NOT NULL ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
+{% endif %}
+GO
+{% endif %}
+{% if is_existing %}
+-- The recommendations.
+IF {{ queue_has("activation_procedure IS NOT NULL") }}
+    PRINT CONCAT(N'Warning: the queue has an activation procedure, which competes for its messages and rules out notifications. ',
+        N'To replace it, run this statement and then this script again: ALTER QUEUE ', {{ queue|queue|text }}, N' WITH ACTIVATION (DROP);');
+IF {{ queue_has("is_receive_enabled = 0") }}
+    PRINT CONCAT(N'Warning: the queue is disabled. To enable it, run: ALTER QUEUE ', {{ queue|queue|text }}, N' WITH STATUS = ON;');
+{% if receives %}
+IF {{ queue_has("is_poison_message_handling_enabled = 1") }}
+    PRINT CONCAT(N'Five rollbacks in a row disable the queue, although the activator dead-letters poison messages itself. ',
+        N'Recommended: ALTER QUEUE ', {{ queue|queue|text }}, N' WITH POISON_MESSAGE_HANDLING (STATUS = OFF);');
+{% endif %}
+DECLARE @notifications nvarchar(max) = N'';
+{% call append_rows("notifications") %}
+    SELECT CONCAT(N' DROP EVENT NOTIFICATION ', QUOTENAME(n.name), N' ON QUEUE ', {{ queue|queue|text }}, N';')
+    FROM sys.event_notifications AS n JOIN sys.events AS e ON e.object_id = n.object_id
+    WHERE n.parent_id = OBJECT_ID({{ queue|queue|text }}) AND e.type_desc = N'QUEUE_ACTIVATION' AND n.service_name <> {{ notifications|text }};
+{% endcall %}
+IF @notifications <> N''
+    PRINT CONCAT(N'Warning: the queue notifies another activator. To replace that one, run this and then this script again:', @notifications);
+{% if login %}
+DECLARE @owners nvarchar(max) = N'';
+{% call append_rows("owners") %}
+    SELECT CONCAT(N' ALTER AUTHORIZATION ON SERVICE::', QUOTENAME(name), N' TO ', {{ login|name|text }}, N';')
+    FROM sys.services WHERE service_queue_id = OBJECT_ID({{ queue|queue|text }}) AND principal_id <> USER_ID({{ login|text }});
+{% endcall %}
+IF @owners <> N''
+    PRINT CONCAT(N'Warning: the login can end conversations only if it owns their service. A new owner drops the SEND permissions on a ',
+        N'service and affects dialog security, so prefer the script of `ssbroker setup print grants`, which handles both. It runs:', @owners);
 {% endif %}
 GO
 {% endif %}

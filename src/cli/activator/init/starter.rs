@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::job_receiver;
+use super::{job_receiver, runtime};
 use crate::cli::exit::CliError;
 
 const PROJECT: &str = include_str!("../../../../samples/csharp/Handler.csproj");
@@ -101,9 +101,9 @@ impl Starter {
     fn new(language: Language, app: &str, role: &str, text: &'static str) -> Self {
         let name = format!("{app}-{}", role.to_lowercase());
         let (interpreter, extension, runtime) = match language {
-            Language::Python => ("python3", "py", Some(include_str!("python/ssbroker_runtime.py"))),
-            Language::Node => ("node", "mjs", Some(include_str!("node/ssbroker_runtime.mjs"))),
-            Language::Shell => ("sh", "sh", None),
+            Language::Python => ("python3", "py", runtime::PYTHON.files()),
+            Language::Node => ("node", "mjs", runtime::NODE.files()),
+            Language::Shell => ("sh", "sh", Vec::new()),
             Language::Csharp => {
                 let files = vec![
                     (format!("{name}/{role}.cs"), text.to_owned()),
@@ -122,7 +122,7 @@ impl Starter {
         let entry = format!("{name}.{extension}");
         let mut files = vec![(entry.clone(), text.to_owned())];
         // All applications of a folder share this module, so their common code needs only one `Reject`.
-        files.extend(runtime.map(|text| (format!("ssbroker_runtime.{extension}"), text.to_owned())));
+        files.extend(runtime);
         Self { files, project: None, plain_project: None, interpreter, entry }
     }
 

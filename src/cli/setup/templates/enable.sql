@@ -1,9 +1,10 @@
-{% from "shared" import in_database %}
+{% from "shared" import check_owner, in_database %}
 -- Turns Service Broker on, where it is off.
 --
 -- Needs ALTER on the database. It waits until nobody else uses the database, and throws nobody out.
 {% macro enable(database) %}
 {{ in_database(database) }}
+{{ check_owner() }}
 IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
     ALTER DATABASE CURRENT SET ENABLE_BROKER;
 GO

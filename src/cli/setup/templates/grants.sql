@@ -49,7 +49,23 @@ GO
 -- The activator receives notifications, and polls the queue and its dead letters.
 {{ user(activator_user, activator.login) }}
 GO
-GRANT RECEIVE ON {{ (activator.queue or "NotificationQueue")|queue }} TO {{ activator_user|name }};
+{% if activator.queue %}
+GRANT RECEIVE ON {{ activator.queue|queue }} TO {{ activator_user|name }};
+{% else %}
+DECLARE @grant nvarchar(max) = (
+    SELECT TOP (1) CONCAT(N'GRANT RECEIVE ON ', QUOTENAME(SCHEMA_NAME(q.schema_id)), N'.', QUOTENAME(q.name), N' TO ', {{ activator_user|name|text }})
+    FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
+{% if activator.service %}
+    WHERE s.name = {{ activator.service|text }}
+{% else %}
+    -- The notification service that `ssbroker init` has connected to the queue.
+    WHERE s.name LIKE N'//%/notifications' AND s.name COLLATE Latin1_General_BIN2 IN (
+        SELECT service_name FROM sys.event_notifications WHERE parent_id = OBJECT_ID({{ to.queue|queue|text }}))
+{% endif %}
+    ORDER BY s.name);
+IF @grant IS NOT NULL EXEC (@grant);
+ELSE GRANT RECEIVE ON [dbo].[NotificationQueue] TO {{ activator_user|name }};
+{% endif %}
 GRANT SELECT ON {{ to.queue|queue }} TO {{ activator_user|name }};
 GRANT VIEW DEFINITION TO {{ activator_user|name }};
 GRANT VIEW DATABASE STATE TO {{ activator_user|name }};

@@ -1,8 +1,10 @@
+{% from "shared" import check_owner %}
 -- For a database that went back in time, by a restore or by a failover with data loss. It deletes no message.
 --
 -- The dialogs that senders share would count through the same sequence numbers again, and receivers would take new messages for
 -- duplicates. So this script retires them. Run it as a member of db_owner before the senders start, and if possible before you
 -- enable Service Broker. It can be run again.
+{{ check_owner() }}
 SET NOCOUNT ON;
 IF DB_NAME() IN (N'master', N'model', N'msdb', N'tempdb')
     THROW 50000, N'This is a system database. Connect to the restored database.', 1;

@@ -6,6 +6,22 @@ GO
 {% endif %}
 {% endmacro %}
 
+{# The test of doctor's finding database-owner-gone. Without VIEW ANY DEFINITION, the name of another login may be hidden. #}
+{% macro check_owner() %}
+-- After a restore from another server, the owner of the database may be a login that this server lacks.
+DECLARE @new_owner nvarchar(128) = ISNULL((SELECT SUSER_SNAME(owner_sid) FROM sys.databases WHERE database_id = 1), N'sa');
+IF EXISTS (SELECT 1 FROM sys.databases AS d JOIN sys.database_principals AS p ON p.principal_id = 1
+    WHERE d.database_id = DB_ID()
+        AND (p.sid <> d.owner_sid OR SUSER_SNAME(d.owner_sid) IS NULL AND HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW ANY DEFINITION') = 1))
+BEGIN
+    PRINT CONCAT(N'Warning: the owner of this database does not match a login of this server, so messages may not arrive (error 15517). ',
+        N'To fix that, run: ALTER AUTHORIZATION ON DATABASE::', QUOTENAME(DB_NAME()), N' TO ', QUOTENAME(@new_owner), N';');
+    IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_trustworthy_on = 1)
+        PRINT N'The database is TRUSTWORTHY, so its db_owner members gain the permissions of the new owner. Prefer a login that has few.';
+END;
+GO
+{% endmacro %}
+
 {% macro user(name, login) %}
 IF NOT EXISTS (SELECT 1 FROM sys.database_principals WHERE name = {{ name|text }})
 {% if login %}

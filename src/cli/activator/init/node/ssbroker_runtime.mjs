@@ -1,4 +1,4 @@
-// Connects your handlers to the activator. `ssbroker activator init` wrote this file, and you need not edit it.
+// Connects your handlers to the activator. Written by ssbroker VERSION; `ssbroker init --update-runtime` replaces it.
 //
 // Deploy it with your code. It needs no package, and importing it has no side effects.
 import { createHmac, timingSafeEqual } from 'node:crypto';
@@ -191,6 +191,34 @@ function isSigned(headers, body, key) {
   return isRecent && signatures.split(' ').some((signature) => matches(Buffer.from(signature)));
 }
 
+// On SIGTERM, the server stops listening and answers its open requests, and then the process exits.
+export function finishOnSigterm(server) {
+  const open = new Set();
+  let isStopping = false;
+
+  function proceed() {
+    if (!isStopping) return;
+    // Otherwise the activator would send its next job on the same connection.
+    for (const response of open) if (!response.headersSent) response.setHeader('connection', 'close');
+    // An open connection pool or timer would keep the process alive.
+    if (open.size === 0) process.exit(0);
+  }
+
+  server.prependListener('request', (request, response) => {
+    open.add(response);
+    response.once('close', () => {
+      open.delete(response);
+      proceed();
+    });
+    proceed();
+  });
+  process.on('SIGTERM', () => {
+    isStopping = true;
+    server.close();
+    proceed();
+  });
+}
+
 // Serves `requestListener` on this machine. The program's arguments are its URL and the file of its secret.
 export async function runReceiver(handle, options) {
   const [, program, url, secretFile] = process.argv;
@@ -200,5 +228,6 @@ export async function runReceiver(handle, options) {
 
   const port = Number(new URL(url).port || 80);
   const server = createServer(requestListener(handle, readFileSync(secretFile, 'utf8'), options));
+  finishOnSigterm(server);
   server.listen(port, '127.0.0.1', () => console.log(`listening on port ${port}`));
 }

@@ -1,4 +1,4 @@
-"""Connects your handlers to the activator. `ssbroker activator init` wrote this file, and you need not edit it.
+"""Connects your handlers to the activator. Written by ssbroker VERSION; `ssbroker init --update-runtime` replaces it.
 
 Deploy it with your code. It needs no package, and importing it has no side effects.
 """
@@ -12,6 +12,7 @@ import inspect
 import io
 import json
 import os
+import signal
 import sys
 import threading
 import time
@@ -242,17 +243,27 @@ def run_receiver(handle: Callable[..., Any], *, sends_responses: bool = False) -
     if len(sys.argv) < 3:
         sys.exit(f"usage: python3 {sys.argv[0]} URL SECRET_FILE")
     secret = Path(sys.argv[2]).read_text(encoding="utf-8-sig")
+    stopping = threading.Event()
+    running: set[object] = set()
 
     class Receiver(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
         disable_nagle_algorithm = True
 
         def do_POST(self) -> None:
-            body, status, headers = self.answer()
+            running.add(self)
+            try:
+                self.respond(*self.answer())
+            finally:
+                running.discard(self)
+
+        def respond(self, body: bytes, status: int, headers: dict[str, str]) -> None:
             self.send_response(status)
             for name, value in headers.items():
                 self.send_header(name, value)
             self.send_header("content-length", str(len(body)))
+            if stopping.is_set():
+                self.send_header("connection", "close")
             self.end_headers()
             self.wfile.write(body)
 
@@ -264,9 +275,19 @@ def run_receiver(handle: Callable[..., Any], *, sends_responses: bool = False) -
                     length -= len(part)
                 return response(413, "the body is too large", "dead")
             body = self.rfile.read(length)
+            if stopping.is_set():
+                return response(503, decision="retry=1s")
             return answer_request(handle, self.headers, body, secret, sends_responses=sends_responses)
 
     ThreadingHTTPServer.request_queue_size = 256
     server = ThreadingHTTPServer(("127.0.0.1", urlsplit(sys.argv[1]).port or 80), Receiver)
+    if threading.current_thread() is threading.main_thread():
+        signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
     print(f"listening on port {server.server_port}", flush=True)
-    server.serve_forever()
+    server.serve_forever(poll_interval=0.1)
+
+    # After SIGTERM, the running jobs finish.
+    stopping.set()
+    server.server_close()
+    while running:
+        time.sleep(0.05)
