@@ -31,7 +31,8 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Arguments {
-    /// Text in a body, an error or the name of a schedule, also with JSON or XML escapes. It is case-sensitive and has no wildcards
+    /// Text in a body, an error or the name of a schedule, also with JSON or XML escapes. It is case-sensitive and has no wildcards.
+    /// An HTTP handler's webhook-id finds its message
     text: String,
     /// Print one JSON object per line
     #[arg(long)]

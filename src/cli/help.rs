@@ -2,17 +2,20 @@
 
 use std::fmt::Write;
 
-const EXAMPLE: &str = "  ssbroker demo --keep    # needs no SQL Server, and prints the address of a console";
+const FIRST_JOB: &str = "  ssbroker init mail --jobs --language python
+  ssbroker setup run setup.sql
+  ssbroker jobs add mail ann@example.com
+  ssbroker activator run";
 
-const GROUPS: [(&str, &[&str]); 6] = [
+const DEMO: &str = "  ssbroker demo --keep    # prints the address of a console";
+
+const GROUPS: [(&str, &[&str]); 7] = [
+    ("Job commands", &["init", "jobs", "schedule", "find", "dlq"]),
     ("Setup commands", &["demo", "emulator", "verify", "setup"]),
-    ("Service commands", &["activator", "jobs", "watch", "scaler"]),
-    (
-        "Message commands",
-        &["send", "request", "receive", "peek", "tail", "find", "end", "timer", "schedule", "drain"],
-    ),
+    ("Service commands", &["activator", "watch", "scaler"]),
+    ("Message commands", &["send", "request", "receive", "peek", "tail", "end", "timer", "drain"]),
     ("Monitoring commands", &["console", "doctor", "top", "queues", "dialogs", "outbox", "waits", "routes"]),
-    ("Recovery commands", &["dlq", "unsent", "requests", "reroute"]),
+    ("Recovery commands", &["unsent", "requests", "reroute"]),
     ("Other commands", &["bench", "completions"]),
 ];
 
@@ -20,8 +23,10 @@ const GROUPS: [(&str, &[&str]); 6] = [
 pub(super) fn with_groups(program: clap::Command) -> clap::Command {
     let styles = program.get_styles();
     let (header, literal) = (styles.get_header(), styles.get_literal());
-    let mut text =
-        format!("{{about}}\n\n{header}Example:{header:#}\n{EXAMPLE}\n\n{{usage-heading}} {{usage}}\n");
+    let mut text = format!(
+        "{{about}}\n\n{header}A first job, in the database of SSBROKER_CONNECTION:{header:#}\n{FIRST_JOB}\n\n\
+         {header}Example without SQL Server:{header:#}\n{DEMO}\n\n{{usage-heading}} {{usage}}\n"
+    );
     for (heading, names) in GROUPS {
         // Writing to a string cannot fail.
         let _ = write!(text, "\n{header}{heading}:{header:#}\n");

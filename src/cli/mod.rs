@@ -36,6 +36,7 @@ mod script;
 mod selector;
 mod server;
 mod setup;
+mod short_name;
 mod state_folder;
 mod stop;
 mod stored;
@@ -56,7 +57,7 @@ pub use exit::{CliError, ExitStatus};
 use crate::activator::config::{LogLevel, LogSettings};
 use arguments::Words;
 
-/// SQL Server Service Broker from outside the server.
+/// Run background jobs from your SQL Server database, with Service Broker.
 #[derive(Debug, Parser)]
 #[command(name = "ssbroker", version, max_term_width = 100)]
 pub struct Arguments {
@@ -66,6 +67,8 @@ pub struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Write the files for a queue: its SQL script, a configuration and a first handler
+    Init(activator::InitArguments),
     /// Run an end-to-end demo on the emulator: send, activate, receive, reply, verify
     #[command(after_help = "Example:\n  ssbroker demo --messages 100")]
     Demo(demo::Arguments),
@@ -107,7 +110,7 @@ enum Command {
     /// Put the changes of a table on a queue
     #[command(subcommand)]
     Watch(watch::Command),
-    /// List, run and cancel jobs, and pause or limit their queues
+    /// Add, list, run and cancel jobs, and pause or limit their queues
     #[command(subcommand)]
     Jobs(jobs::Command),
     /// List, edit, requeue and delete the messages in the dead-letter queue
@@ -226,6 +229,7 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
             log_warnings();
             block_on(emulator::run(arguments, environment))
         }
+        Command::Init(arguments) => activator::run(activator::Command::Init(arguments), environment),
         Command::Activator(command) => activator::run(command, environment),
         #[cfg(feature = "scaler")]
         Command::Scaler(arguments) => {
@@ -237,6 +241,8 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         Command::Verify(arguments) => block_on(verify::run(&arguments, environment)),
         Command::Schedule(command) => block_on_until_interrupted(schedule::run(command, environment)),
         Command::Watch(command) => block_on_until_interrupted(watch::run(command, environment)),
+        // Like `send`, it handles the signals itself.
+        Command::Jobs(command @ jobs::Command::Add(_)) => block_on(jobs::run(command, environment)),
         Command::Jobs(command) => block_on_until_interrupted(jobs::run(command, environment)),
         Command::Dlq(command) => block_on_until_interrupted(stored::dead_letters(command, environment)),
         Command::Unsent(command) => block_on_until_interrupted(stored::unsent(command, environment)),

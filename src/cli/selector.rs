@@ -1,7 +1,7 @@
 //! The options by which `jobs`, `dlq` and `unsent` select messages.
 
 use super::exit::CliError;
-use super::terminal;
+use super::{short_name, terminal};
 use crate::admin::jobs::QueueAccess;
 use crate::admin::{Selector, parse_searched};
 use crate::client::{Broker, QueueName};
@@ -34,10 +34,18 @@ pub(super) struct SelectorArguments {
     pub(super) texts: TextArguments,
 }
 
+/// Whether `mail` may stand for `dbo.mail_queue`.
+#[derive(Clone, Copy)]
+pub(super) enum ShortNames {
+    Accepted,
+    /// For a command that removes messages.
+    Rejected,
+}
+
 impl SelectorArguments {
     /// The selector, with its queue spelled as the tables have it. The queue may have been dropped.
-    pub(super) async fn resolve(&self, broker: &Broker) -> Result<Selector, CliError> {
-        let queue = check_access(broker, self.queue.as_ref()).await?;
+    pub(super) async fn resolve(&self, broker: &Broker, names: ShortNames) -> Result<Selector, CliError> {
+        let queue = check_access(broker, self.queue.as_ref(), names).await?;
         if let Some(missing) = queue.as_ref().filter(|queue| queue.is_missing()) {
             terminal::remark(lacks_receive(missing));
         }
@@ -45,8 +53,12 @@ impl SelectorArguments {
     }
 
     /// Like `resolve`, but a queue that does not exist is an error unless it has left jobs or settings behind.
-    pub(super) async fn resolve_for_jobs(&self, broker: &Broker) -> Result<Selector, CliError> {
-        let queue = check_access(broker, self.queue.as_ref()).await?;
+    pub(super) async fn resolve_for_jobs(
+        &self,
+        broker: &Broker,
+        names: ShortNames,
+    ) -> Result<Selector, CliError> {
+        let queue = check_access(broker, self.queue.as_ref(), names).await?;
         if let Some(missing) = queue.as_ref().filter(|queue| queue.is_missing()) {
             let known = broker.admin().job_queues().await?;
             if !known.iter().any(|it| it.queue.eq_ignore_ascii_case(&missing.name)) {
@@ -61,9 +73,14 @@ impl SelectorArguments {
 pub(super) async fn check_access(
     broker: &Broker,
     queue: Option<&QueueName>,
+    names: ShortNames,
 ) -> Result<Option<QueueAccess>, CliError> {
     let Some(queue) = queue else { return Ok(None) };
-    let access = broker.admin().queue_access(queue).await?;
+    let queue = match names {
+        ShortNames::Accepted => short_name::resolve(broker, queue).await?,
+        ShortNames::Rejected => short_name::reject(broker, queue).await.map(|()| queue.clone())?,
+    };
+    let access = broker.admin().queue_access(&queue).await?;
     if access.hides_jobs { Err(lacks_receive(&access)) } else { Ok(Some(access)) }
 }
 

@@ -17,7 +17,10 @@ const SENDS: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; GRANT SEND ON SERVICE::
 
 const SCHEDULES: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; ALTER ROLE ssbroker_sender ADD MEMBER u;";
 
-const STEERS: &str = "GRANT RECEIVE ON dbo.OrderQueue TO u; ALTER ROLE ssbroker_consumer ADD MEMBER u;";
+const ADDS_JOBS: &str = "GRANT RECEIVE ON dbo.mail_replies TO u; ALTER ROLE ssbroker_sender ADD MEMBER u;";
+
+const STEERS: &str = "GRANT RECEIVE ON dbo.OrderQueue TO u; GRANT RECEIVE ON dbo.mail_queue TO u; \
+                      ALTER ROLE ssbroker_consumer ADD MEMBER u;";
 
 /// What a login needs, besides CONNECT, to run the examples of a command.
 const COMMANDS: &[(&str, &[&str])] = &[
@@ -44,6 +47,7 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("unsent list", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("unsent resend", &[SENDS, "GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO u;"]),
     ("unsent purge", &["ALTER ROLE db_owner ADD MEMBER u;"]),
+    ("jobs add", &[ADDS_JOBS]),
     ("jobs list", &[STEERS]),
     ("jobs show", &[STEERS]),
     ("jobs run", &[STEERS]),
@@ -54,7 +58,7 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("jobs set", &[STEERS]),
     ("retries", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("requests", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
-    ("schedule add", &[SCHEDULES]),
+    ("schedule add", &[SCHEDULES, ADDS_JOBS]),
     ("schedule list", &[SCHEDULES]),
     ("schedule run", &[SCHEDULES]),
     ("schedule pause", &[SCHEDULES]),
@@ -92,7 +96,7 @@ const ADMINISTRATION: &[&str] = &[
     "setup print",
     "setup run",
     "completions",
-    "activator init",
+    "init",
     "activator check",
     "activator convert",
     "activator status",
@@ -131,6 +135,7 @@ const KEPT: &str = "INSERT INTO ssbroker.dead_letters (parked, queue_name, servi
 async fn every_example_runs_with_the_rights_of_its_role() {
     let server = start_with_tables().await;
     server.owner.ensure_tables(&[ssbroker::client::Table::WorkItems]).await.unwrap().into_result().unwrap();
+    server.owner.job_queue("mail").create().await.unwrap();
     server.batch(KEPT).await;
     add_jobs(&server, "VALUES (N'mail', N'timeout')").await;
     server
@@ -213,7 +218,8 @@ async fn the_examples_for_administrators_run() {
 
 #[tokio::test]
 async fn every_command_has_an_example_that_a_test_runs() {
-    let tested = [ADMINISTRATION, SERVERS, SERVICE].concat();
+    assert_eq!(examples("activator init").await, examples("init").await);
+    let tested = [ADMINISTRATION, SERVERS, SERVICE, &["activator init"]].concat();
     let mut commands = vec![String::new()];
     while let Some(command) = commands.pop() {
         let help = help(&command).await;

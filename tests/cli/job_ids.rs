@@ -114,3 +114,29 @@ async fn a_dead_letter_is_text_on_a_terminal_and_json_in_a_pipe() {
     let page = String::from_utf8(terminal.output().await.unwrap().stdout).unwrap().replace('\r', "");
     assert!(page.ends_with("KeyError\nStack trace:\n\nBody:\n\"ann\"\\u001b\n"), "{page}");
 }
+
+#[tokio::test]
+async fn each_state_that_show_prints_lists_jobs_under_ids_that_show_takes() {
+    let server = start_with_jobs().await;
+    add_jobs(&server, "VALUES (N'ann', N'no'), (N'bob', N'no'), (N'eve', N'no')").await;
+    expect(&server, "sa", "jobs cancel 2", 0).await;
+    reject_first_job(&server, &server.owner, "dbo.OrderQueue").await;
+
+    for (id, state) in [(1, "dead"), (2, "cancelled"), (3, "waiting")] {
+        let job = show(&server, "sa", id).await;
+        let webhook_id = format!("msg_{}_0", job["conversation"].as_str().unwrap().replace('-', ""));
+        for line in [format!("jobs list --state {state} --json"), format!("jobs show {webhook_id} --json")] {
+            let listed: Value = serde_json::from_str(&expect(&server, "sa", &line, 0).await.out).unwrap();
+            assert_eq!(listed, job, "{line}");
+        }
+        let found = expect(&server, "sa", &format!("find {webhook_id} --json"), 0).await;
+        assert_eq!(serde_json::from_str::<Value>(&found.out).unwrap()["body"], job["body"]);
+        expect(&server, "sa", &format!("jobs show {webhook_id}1"), 1).await;
+    }
+    assert_eq!(expect(&server, "sa", "jobs list 2 --state dead", 0).await.out, "");
+
+    // The number of a dead letter would name another job.
+    server.batch("DELETE FROM ssbroker.dead_jobs").await;
+    let listed = expect(&server, "sa", "jobs list --state failed", 0).await.out;
+    assert!(listed.contains("\nmsg_") && listed.contains("ann"), "{listed}");
+}

@@ -71,9 +71,9 @@ async fn every_form_of_send_warns_of_an_unknown_target_and_names_the_nearest() {
                 .await;
         }
     }
-    let fix = fix_of(&server, "target-missing").await;
+    let fix = fix_of(&server, "held-no-service").await;
     assert!(
-        fix.starts_with("Correct the target in the sender, probably to 'orders'")
+        fix.starts_with("/* Correct the target in the sender, probably to 'orders'")
             && fix.contains("([DEFAULT])"),
         "{fix}"
     );
@@ -156,7 +156,11 @@ async fn an_error_names_the_kind_of_a_missing_object_and_the_database() {
 #[tokio::test]
 async fn a_guessed_command_names_the_real_one() {
     for (guess, command) in [
-        ("init mail --jobs", "activator init"),
+        ("queue create mail", "init"),
+        ("jobs get 1", "jobs show"),
+        ("enqueue mail x", "jobs add"),
+        ("dashboard", "console"),
+        ("migrate", "setup upgrade"),
         ("status", "activator status"),
         ("jobs retry 1", "jobs run"),
         ("dlq retry 1", "dlq requeue"),

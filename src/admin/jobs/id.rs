@@ -4,7 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::Job;
-use crate::admin::Place;
+use crate::admin::{Place, Selector};
+use crate::client::ConversationHandle;
 
 /// Each table numbers its rows, so all but those of jobs need a prefix. A finished job keeps its id.
 const PREFIXES: [(&str, Place); 4] = [
@@ -44,6 +45,9 @@ impl FromStr for JobId {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         const INVALID: &str = "an id looks like 12, retries-12, requeued-12, sql-12 or lib-12";
+        if WebhookId::parse(text).is_some() {
+            return Err("this is a webhook-id; `ssbroker jobs show` takes it, and prints the id of its job");
+        }
         let (place, number) = match text.split_once('-') {
             None => (Place::Jobs, text),
             Some((prefix, number)) => {
@@ -71,5 +75,30 @@ impl serde::Serialize for JobId {
             Some(_) => serializer.collect_str(self),
             None => serializer.serialize_i64(self.number),
         }
+    }
+}
+
+/// The header `webhook-id` of an HTTP request. A message keeps both of its parts in every table.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct WebhookId {
+    pub(crate) conversation: ConversationHandle,
+    pub(crate) sequence: i64,
+}
+
+impl WebhookId {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let (handle, sequence) = text.strip_prefix("msg_")?.split_once('_')?;
+        let conversation = ConversationHandle::from_uuid(handle.parse().ok()?);
+        Some(Self { conversation, sequence: sequence.parse().ok()? })
+    }
+
+    pub(crate) fn selector(self) -> Selector {
+        Selector { message: Some((self.conversation, self.sequence)), ..Selector::default() }
+    }
+}
+
+impl fmt::Display for WebhookId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "msg_{}_{}", self.conversation.as_uuid().simple(), self.sequence)
     }
 }

@@ -6,6 +6,7 @@ mod id;
 pub(crate) mod incoming;
 mod model;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use uuid::Uuid;
@@ -20,7 +21,7 @@ use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::statements::{Statement, jobs};
 use crate::client::values::QueueName;
-pub(crate) use id::JobId;
+pub(crate) use id::{JobId, WebhookId};
 pub(crate) use model::{Activity, Backlog, Job, JobGroup, QueueAccess};
 
 /// How often a change tries a job or a conversation group that is locked, and the pause in between.
@@ -132,6 +133,12 @@ impl Admin<'_> {
         };
         let message = Some((row.get("conversation_handle")?, row.get("message_sequence_number")?));
         Ok(Some((row.get("dead_letter_id")?, Selector { message, ..Selector::default() })))
+    }
+
+    /// The ids of the jobs that have become the dead letters from `first` to `last`, by the id of the letter.
+    pub(crate) async fn jobs_of_letters(self, first: i64, last: i64) -> Result<BTreeMap<i64, i64>> {
+        let rows = self.rows(&texts::jobs_of_letters(first, last)).await?;
+        rows.iter().map(|row| Ok((row.get("dead_letter_id")?, row.get("id")?))).collect()
     }
 
     /// Counts the matching jobs for each queue and state, and with `by_error` for each last error. It returns at most

@@ -2,6 +2,7 @@
 
 use super::containing::Searched;
 use super::places::{NO_ERROR, Place};
+use crate::admin::jobs::WebhookId;
 use crate::client::statements::Statement;
 use crate::client::statements::guard::IS_USER_MESSAGE;
 use crate::client::statements::template::template;
@@ -74,7 +75,7 @@ impl Place {
 }
 
 /// Two result sets: up to `matches` messages among the first `rows`, and one row about what was not searched.
-/// It searches the body, the error, the column `further_error` and the name of a schedule.
+/// It searches the body, the error, the column `further_error` and the name of a schedule. A `webhook-id` also finds its message.
 pub(crate) fn search(
     place: &Place,
     text: &str,
@@ -82,11 +83,18 @@ pub(crate) fn search(
     rows: i32,
     matches: i32,
 ) -> Statement<'static> {
+    let has_arrived =
+        matches!(place, Place::Queue(_) | Place::Retries | Place::Jobs | Place::DeadLetters | Place::History);
+    let id = WebhookId::parse(text).filter(|_| has_arrived);
     let text = Searched::new("@searched", text);
     let errors = [place.error()].into_iter().chain(further_error).filter(|error| *error != NO_ERROR);
     let columns = errors.chain((*place == Place::Schedules).then_some("name"));
-    let conditions: Vec<String> =
+    let mut conditions: Vec<String> =
         columns.map(|column| text.in_text(column)).chain([text.in_body()]).collect();
+    if id.is_some() {
+        conditions.push("(conversation_handle = @handle AND message_sequence_number = @sequence)".to_owned());
+    }
+
     let query = template!("sql/search.sql").fill(&[
         ("columns", &place.columns()),
         ("source", place.name()),
@@ -94,10 +102,15 @@ pub(crate) fn search(
         ("contains", &conditions.join(" OR ")),
         ("is_partial", place.is_partial()),
     ]);
-    text.bind(Statement::look(query))
-        .bind_int("@rows", rows)
-        .bind_int("@matches", matches)
-        .bind_int("@bytes", BODY_BYTES)
+    let mut statement = text.bind(Statement::look(query));
+    if let Some(id) = id {
+        statement = statement.bind_handle("@handle", id.conversation).bind_value(
+            "@sequence",
+            "bigint",
+            Some(id.sequence),
+        );
+    }
+    statement.bind_int("@rows", rows).bind_int("@matches", matches).bind_int("@bytes", BODY_BYTES)
 }
 
 /// One row if the table has this column. A table that hides its columns cannot be read either.

@@ -3,21 +3,22 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use serde_json::json;
 
 use super::dead::{self, Fate};
 use super::unlisted;
 use crate::activator::{BodyFields, Content, Decoding, rfc3339};
 use crate::admin::Place;
-use crate::admin::jobs::{BodyPart, Job, JobId, JobState, JobTable, JobTables};
+use crate::admin::jobs::{BodyPart, Job, JobId, JobState, JobTable, JobTables, WebhookId};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::preview::{hex_lines, preview};
-use crate::cli::selector::SelectorArguments;
+use crate::cli::selector::{SelectorArguments, ShortNames};
 use crate::cli::server::ServerArguments;
 use crate::cli::table::table;
 use crate::cli::{inspect, terminal};
-use crate::client::{Body, Broker, Error, ErrorKind, SqlDateTime, detect};
+use crate::client::{Body, Broker, DeadLetterCause, Error, ErrorKind, SqlDateTime, detect};
 use crate::diagnosis::age;
 
 #[derive(Debug, clap::Args)]
@@ -27,9 +28,9 @@ pub(in crate::cli) struct ListArguments {
     ids: Vec<JobId>,
     #[command(flatten)]
     filter: SelectorArguments,
-    /// List only jobs that are running, due, waiting or finished [default: all but finished]
+    /// List only jobs that are running, due, waiting, finished, dead or cancelled [default: the first three]
     #[arg(long, value_parser = parse_state)]
-    state: Option<JobState>,
+    state: Option<State>,
     /// Maximum number of rows
     #[arg(long, value_name = "NUMBER", default_value_t = 100)]
     max: u32,
@@ -42,8 +43,9 @@ pub(in crate::cli) struct ListArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ShowArguments {
-    /// Id of the job, as in `jobs list` or after `job=` in the log
-    id: JobId,
+    /// Id of the job, as in `jobs list` or after `job=` in the log, or an HTTP handler's webhook-id
+    #[arg(value_parser = parse_id)]
+    id: AnyId,
     /// Print one JSON object
     #[arg(long)]
     json: bool,
@@ -51,8 +53,37 @@ pub(in crate::cli) struct ShowArguments {
     server: ServerArguments,
 }
 
-fn parse_state(word: &str) -> Result<JobState, &'static str> {
-    JobState::from_word(word).ok_or("use running, due, waiting or finished")
+#[derive(Clone, Copy, Debug)]
+enum State {
+    Stored(JobState),
+    Dead,
+    Cancelled,
+}
+
+fn parse_state(word: &str) -> Result<State, &'static str> {
+    match word {
+        "dead" | "dead-letter" | "failed" => Ok(State::Dead),
+        "cancelled" => Ok(State::Cancelled),
+        "queue" | "queued" | "ready" => {
+            Err("`ssbroker peek QUEUE` shows the jobs that are still in their queue")
+        }
+        "delayed" | "recurring" | "scheduled" => {
+            Err("`ssbroker schedule list` shows the delayed and recurring jobs")
+        }
+        _ => JobState::from_word(word)
+            .map(State::Stored)
+            .ok_or("use running, due, waiting, finished, dead or cancelled"),
+    }
+}
+
+#[derive(Clone, Debug)]
+enum AnyId {
+    Job(JobId),
+    Webhook(WebhookId),
+}
+
+fn parse_id(text: &str) -> Result<AnyId, &'static str> {
+    WebhookId::parse(text).map_or_else(|| text.parse().map(AnyId::Job), |id| Ok(AnyId::Webhook(id)))
 }
 
 /// A delayed message is in none of the tables that these commands read, so it would seem to be gone.
@@ -70,7 +101,12 @@ pub(super) async fn list(
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     arguments.ids.iter().try_for_each(reject_delayed)?;
-    let is_history = arguments.state == Some(JobState::Finished);
+    let state = match arguments.state {
+        Some(State::Dead | State::Cancelled) => return list_dead(arguments, environment).await,
+        Some(State::Stored(state)) => Some(state),
+        None => None,
+    };
+    let is_history = state == Some(JobState::Finished);
     if is_history && arguments.filter.texts.error.is_some() {
         return Err(CliError::usage(
             "--error cannot be used with --state finished, because the history keeps no errors",
@@ -82,8 +118,8 @@ pub(super) async fn list(
     } else {
         broker.admin().unfinished_tables().await?
     };
-    let mut selector = arguments.filter.resolve_for_jobs(&broker).await?;
-    selector.state = arguments.state;
+    let mut selector = arguments.filter.resolve_for_jobs(&broker, ShortNames::Accepted).await?;
+    selector.state = state;
     let body = if arguments.json { BodyPart::Whole } else { BodyPart::Start };
     let mut jobs = Vec::new();
     for &table in tables.readable.iter().rev() {
@@ -117,6 +153,20 @@ pub(super) async fn list(
     status
 }
 
+async fn list_dead(arguments: &ListArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
+    let broker = arguments.server.connect(environment).await?;
+    let mut selector = arguments.filter.resolve(&broker, ShortNames::Accepted).await?;
+    if matches!(arguments.state, Some(State::Cancelled)) {
+        selector.cause = Some(DeadLetterCause::Cancelled);
+    } else {
+        selector.other_than = vec![DeadLetterCause::Cancelled, DeadLetterCause::Requeued];
+    }
+    if !arguments.ids.is_empty() {
+        selector.ids = Some(dead::letters_of(&broker, &arguments.ids).await?);
+    }
+    dead::list(&broker, &selector, arguments.max, arguments.json).await
+}
+
 pub(super) fn print(jobs: &[Job], is_json: bool, nothing: &str) -> Result<ExitStatus, CliError> {
     let rows: Vec<ShownJob<'_>> = jobs.iter().map(ShownJob::of).collect();
     let heading = ["id", "state", "when", "queue", "attempts", "body", "error"];
@@ -127,29 +177,30 @@ pub(super) async fn show(
     arguments: &ShowArguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
-    let id = &arguments.id;
-    reject_delayed(id)?;
+    if let AnyId::Job(id) = &arguments.id {
+        reject_delayed(id)?;
+    }
     let broker = arguments.server.connect(environment).await?;
-    let job = match id.place {
-        Place::Retries => broker.admin().job(JobTable::Retries, id.number).await?,
-        Place::DeadLetters => broker.admin().job(JobTable::Requeued, id.number).await?,
-        _ => find(&broker, id.number).await?,
+    let fate = match &arguments.id {
+        AnyId::Job(id) => fate_of(&broker, id).await?,
+        AnyId::Webhook(id) => dead::locate(&broker, &id.selector()).await?.ok_or_else(|| {
+            CliError::not_well(format!(
+                "there is no job {id}; it may have finished, or be an ordered message (see `ssbroker find {id}`)"
+            ))
+        })?,
     };
-    let job = match job {
-        Some(job) => job,
-        None => match dead::follow(&broker, id).await? {
-            Fate::Dead(letter) => {
-                dead::print(id, &letter, arguments.json);
-                return Ok(ExitStatus::Done);
-            }
-            Fate::Requeued(job) => {
-                terminal::remark(format_args!(
-                    "job {id} was a dead letter, and was requeued as {}",
-                    JobId::of(&job)
-                ));
-                *job
-            }
-        },
+    let job = match fate {
+        Fate::Job(job) => *job,
+        Fate::Dead(letter) => {
+            let id = match &arguments.id {
+                AnyId::Job(id) => json!(id),
+                AnyId::Webhook(_) => {
+                    dead::ids_of(&broker, std::slice::from_ref(&*letter)).await?.pop().unwrap_or_default()
+                }
+            };
+            dead::print(&id, &letter, arguments.json);
+            return Ok(ExitStatus::Done);
+        }
     };
 
     if arguments.json {
@@ -174,6 +225,23 @@ pub(super) async fn show(
         terminal::say(format_args!("\n{label}:\n{text}"));
     }
     Ok(ExitStatus::Done)
+}
+
+async fn fate_of(broker: &Broker, id: &JobId) -> Result<Fate, CliError> {
+    let stored = match id.place {
+        Place::Retries => broker.admin().job(JobTable::Retries, id.number).await?,
+        Place::DeadLetters => broker.admin().job(JobTable::Requeued, id.number).await?,
+        _ => find(broker, id.number).await?,
+    };
+    if let Some(job) = stored {
+        return Ok(Fate::Job(Box::new(job)));
+    }
+
+    let fate = dead::follow(broker, id).await?;
+    if let Fate::Job(job) = &fate {
+        terminal::remark(format_args!("job {id} was a dead letter, and was requeued as {}", JobId::of(job)));
+    }
+    Ok(fate)
 }
 
 /// A job with its body, from the table or else from the history.

@@ -1,7 +1,8 @@
-//! `jobs`: lists, runs and cancels jobs, and pauses or limits their queues.
+//! `jobs`: adds, lists, runs and cancels jobs, and pauses or limits their queues.
 //!
 //! `change`, `backlog` and `settings` also do the work of the console's buttons.
 
+mod add;
 pub(super) mod backlog;
 pub(super) mod change;
 mod dead;
@@ -18,16 +19,18 @@ mod unlisted;
 use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
 use super::server::ServerArguments;
-use super::terminal;
+use super::{short_name, terminal};
 use crate::admin::jobs::{JobChange, JobSettings};
 use crate::client::QueueName;
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
-    /// List the jobs and retries that are running or wait for an attempt, or those that have finished
+    /// Add a job to a queue of `ssbroker init`
+    Add(Box<add::Arguments>),
+    /// List the jobs and retries that are running or wait for an attempt, or the finished or dead ones
     #[command(after_help = "Examples:\n  \
         ssbroker jobs list --containing ann@example.com\n  \
-        ssbroker jobs list --queue dbo.OrderQueue --state finished --json")]
+        ssbroker jobs list --queue mail --state finished --json")]
     List(list::ListArguments),
     /// Show a job with its body, errors, host and running time, also if it is dead or cancelled
     #[command(after_help = "Example:\n  ssbroker jobs show 1")]
@@ -42,15 +45,15 @@ pub(super) enum Command {
     #[command(after_help = "Example:\n  ssbroker jobs purge --containing ann@example.com --yes")]
     Purge(purge::Arguments),
     /// Stop starting the jobs of a queue in all replicas; running jobs finish
-    #[command(after_help = "Example:\n  ssbroker jobs pause dbo.OrderQueue --reason migration")]
+    #[command(after_help = "Example:\n  ssbroker jobs pause mail --reason migration")]
     Pause(PauseArguments),
     /// Start the jobs of a paused queue again
-    #[command(after_help = "Example:\n  ssbroker jobs resume dbo.OrderQueue")]
+    #[command(after_help = "Example:\n  ssbroker jobs resume mail")]
     Resume(QueueArguments),
     /// Set the limits and the history of a queue's jobs, or print its settings
     #[command(after_help = "Examples:\n  \
-        ssbroker jobs set dbo.OrderQueue --max-running 10 --rate 100/m --keep 1d\n  \
-        ssbroker jobs set dbo.OrderQueue")]
+        ssbroker jobs set mail --max-running 10 --rate 100/m --keep 1d\n  \
+        ssbroker jobs set mail")]
     Set(SetArguments),
 }
 
@@ -66,7 +69,7 @@ A running job stops within ten seconds, and may finish before that. An HTTP endp
 
 #[derive(Debug, clap::Args)]
 pub(super) struct QueueArguments {
-    /// The queue, such as dbo.OrderQueue
+    /// The queue: the name that `ssbroker init` got, or a full name such as dbo.Orders
     queue: QueueName,
     #[command(flatten)]
     server: ServerArguments,
@@ -123,6 +126,7 @@ impl Report {
 pub(super) async fn run(command: Command, environment: &Environment) -> Result<ExitStatus, CliError> {
     let unchanged = JobSettings::default();
     let (target, change) = match command {
+        Command::Add(arguments) => return add::run(&arguments, environment).await,
         Command::List(arguments) => return list::list(&arguments, environment).await,
         Command::Show(arguments) => return list::show(&arguments, environment).await,
         Command::Run(arguments) => return select::run(&arguments, JobChange::Run, environment).await,
@@ -137,5 +141,6 @@ pub(super) async fn run(command: Command, environment: &Environment) -> Result<E
         }
     };
     let broker = target.server.connect(environment).await?;
-    settings::apply(&broker, &target.queue, &change).await?.print()
+    let queue = short_name::resolve(&broker, &target.queue).await?;
+    settings::apply(&broker, &queue, &change).await?.print()
 }

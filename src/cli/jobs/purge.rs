@@ -6,7 +6,7 @@ use crate::admin::jobs::{BodyPart, JobTable};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::purge::{Purge, selection};
-use crate::cli::selector::{LISTED, SelectorArguments};
+use crate::cli::selector::{LISTED, SelectorArguments, ShortNames};
 use crate::cli::server::ServerArguments;
 
 #[derive(Debug, clap::Args)]
@@ -25,7 +25,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         return Err(CliError::usage("--error cannot be used here, because the history keeps no errors"));
     }
     let broker = arguments.server.connect(environment).await?;
-    let selector = arguments.purge.narrow(arguments.filter.resolve(&broker).await?);
+    let selector = arguments.purge.narrow(arguments.filter.resolve(&broker, ShortNames::Rejected).await?);
     if !arguments.purge.yes {
         let jobs =
             broker.admin().list_jobs((JobTable::Finished, &selector), None, LISTED, BodyPart::Start).await?;

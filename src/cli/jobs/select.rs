@@ -9,7 +9,7 @@ use crate::admin::Selector;
 use crate::admin::jobs::{BodyPart, JOB_BATCH, JobChange, JobId, JobOutcome, JobState, JobTable};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
-use crate::cli::selector::{LISTED, SelectorArguments};
+use crate::cli::selector::{LISTED, SelectorArguments, ShortNames};
 use crate::cli::server::ServerArguments;
 use crate::cli::{progress, terminal};
 use crate::client::inspect::snapshot::Jobs;
@@ -50,10 +50,11 @@ pub(super) async fn run(
     }
     let broker = arguments.server.connect(environment).await?;
     let tables = broker.admin().unfinished_tables().await?;
+    let names = if change == JobChange::Run { ShortNames::Accepted } else { ShortNames::Rejected };
     let mut command = Selected {
         broker: &broker,
         tables: tables.readable,
-        selector: arguments.filter.resolve_for_jobs(&broker).await?,
+        selector: arguments.filter.resolve_for_jobs(&broker, names).await?,
         change,
         changing: Changing::new(&broker, change),
         queues: BTreeSet::new(),

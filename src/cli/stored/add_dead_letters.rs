@@ -4,7 +4,7 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
-use crate::cli::{inspect, progress, terminal};
+use crate::cli::{inspect, progress, short_name, terminal};
 use crate::client::{ConversationHandle, DeadLetters, QueueName, counted};
 
 pub(super) const ADD_EXAMPLES: &str = "Examples:
@@ -47,7 +47,9 @@ pub(in crate::cli) struct AddArguments {
 }
 
 pub(super) async fn add(arguments: &AddArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let (letters, queue) = (arguments.server.connect(environment).await?.dead_letters(), &arguments.queue);
+    let broker = arguments.server.connect(environment).await?;
+    let (letters, queue) = (broker.dead_letters(), &arguments.queue);
+    short_name::reject(&broker, queue).await?;
     match arguments.conversation.zip(arguments.sequence) {
         Some((conversation, sequence)) => match letters.add(queue, conversation, sequence).await? {
             true => Ok(ExitStatus::Done),

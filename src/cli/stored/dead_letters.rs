@@ -14,7 +14,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::messages::{BodyArguments, EncodingArgument};
 use crate::cli::purge::{Purge, selection};
-use crate::cli::selector::{LISTED, SelectorArguments, given_ids};
+use crate::cli::selector::{LISTED, SelectorArguments, ShortNames, given_ids};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal, watch};
 use crate::client::{Broker, DeadLetter, DeadLetterCause, Error, ErrorKind, counted};
@@ -143,6 +143,8 @@ enum Cause {
 fn cause(name: &str) -> Result<Cause, &'static str> {
     match DeadLetterCause::read(name) {
         _ if name == "failed" => Ok(Cause::Failed),
+        // The generated handlers call it `Reject`.
+        _ if name == "rejected" => Ok(Cause::Exactly(DeadLetterCause::Refused)),
         DeadLetterCause::Other => {
             Err("use attempts, refused, retries, timed_out, expired, interrupted, cancelled or failed")
         }
@@ -151,8 +153,8 @@ fn cause(name: &str) -> Result<Cause, &'static str> {
 }
 
 impl LetterArguments {
-    async fn resolve(&self, broker: &Broker) -> Result<Selector, CliError> {
-        let mut selector = self.common.resolve(broker).await?;
+    async fn resolve(&self, broker: &Broker, names: ShortNames) -> Result<Selector, CliError> {
+        let mut selector = self.common.resolve(broker, names).await?;
         match self.cause {
             Some(Cause::Exactly(cause)) => selector.cause = Some(cause),
             Some(Cause::Failed) => selector.other_than.push(DeadLetterCause::Cancelled),
@@ -176,7 +178,10 @@ pub(in crate::cli) async fn run(command: Command, environment: &Environment) -> 
 async fn list(arguments: &ListArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let Page { after, max, json } = arguments.page;
-    let selector = Selector { ids: given_ids(&arguments.ids), ..arguments.filter.resolve(&broker).await? };
+    let selector = Selector {
+        ids: given_ids(&arguments.ids),
+        ..arguments.filter.resolve(&broker, ShortNames::Accepted).await?
+    };
     let found = broker.admin().list_dead_letters(&selector, Start::After(after), to_fetch(max)).await?;
     let found = Listing::new(found, max);
     let status = print(&found.items, json);
@@ -236,8 +241,10 @@ async fn edit(arguments: &EditArguments, environment: &Environment) -> Result<Ex
 
 async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    let mut selector =
-        Selector { ids: given_ids(&arguments.ids), ..arguments.filter.resolve(&broker).await? };
+    let mut selector = Selector {
+        ids: given_ids(&arguments.ids),
+        ..arguments.filter.resolve(&broker, ShortNames::Accepted).await?
+    };
     if selector.ids.is_none() && arguments.filter.cause.is_none() {
         if selects_any(&broker, &Selector { cause: Some(DeadLetterCause::Cancelled), ..selector.clone() })
             .await?
@@ -294,7 +301,7 @@ async fn requeue_named(
 async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let queue = arguments.filter.common.queue.as_ref();
-    let mut selector = arguments.purge.narrow(arguments.filter.resolve(&broker).await?);
+    let mut selector = arguments.purge.narrow(arguments.filter.resolve(&broker, ShortNames::Rejected).await?);
     let is_by_age = selector.older_than.is_some()
         && Selector { queue: None, older_than: None, ..selector.clone() } == Selector::default();
     if !is_by_age && selector.cause.is_none_or(|cause| cause == DeadLetterCause::Requeued) {

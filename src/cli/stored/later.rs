@@ -5,7 +5,7 @@ use super::shown::{ShownRequest, ShownRetry};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
-use crate::cli::selector::check_access;
+use crate::cli::selector::{ShortNames, check_access};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal};
 use crate::client::{ErrorKind, QueueName};
@@ -41,8 +41,8 @@ pub(in crate::cli) async fn retries(
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let Page { after, max, json } = &arguments.page;
-    let queue = &arguments.queue;
-    check_access(&broker, queue.as_ref()).await?;
+    let access = check_access(&broker, arguments.queue.as_ref(), ShortNames::Accepted).await?;
+    let queue = access.map(|access| QueueName::new(access.name)).transpose()?;
     // A hidden table of jobs would look like a missing one.
     let has_jobs = match broker.admin().job_table().await {
         Ok(_) => true,

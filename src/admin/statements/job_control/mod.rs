@@ -54,6 +54,15 @@ pub(crate) fn dead_job(id: i64) -> Statement<'static> {
     .bind_value("@id", "bigint", Some(id))
 }
 
+/// The `id` and the `dead_letter_id` of the jobs whose letters are in this range.
+pub(crate) fn jobs_of_letters(first: i64, last: i64) -> Statement<'static> {
+    Statement::look(
+        "SELECT id, dead_letter_id FROM [ssbroker].[dead_jobs] WITH (NOLOCK) WHERE dead_letter_id BETWEEN @first AND @last;",
+    )
+    .bind_value("@first", "bigint", Some(first))
+    .bind_value("@last", "bigint", Some(last))
+}
+
 /// Fails if the database has no settings for jobs, or if this login may not read them.
 pub(crate) fn check_settings() -> Statement<'static> {
     Statement::look("SELECT TOP (0) queue FROM [ssbroker].[job_counts] WITH (NOLOCK);")
@@ -91,6 +100,7 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         super::later::failed_jobs(None, 0, 50),
         job_columns(),
         dead_job(1),
+        jobs_of_letters(1, 9),
         incoming::search(queue, "a&b", 9, 9),
         queue_access(queue),
         check_settings(),
