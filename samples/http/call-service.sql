@@ -1,6 +1,6 @@
 -- Calls an HTTP service from T-SQL and waits for its response, which returns as a reply.
 --
--- It uses the objects of `ssbroker activator init orders --url URL --reply`, and the activator has to run.
+-- It uses the objects of `ssbroker init orders --url URL --reply`, and the activator has to run.
 IF OBJECT_ID(N'dbo.call_service', N'P') IS NULL EXEC (N'CREATE PROCEDURE dbo.call_service AS RETURN;');
 GO
 ALTER PROCEDURE dbo.call_service @request nvarchar(max), @response nvarchar(max) OUTPUT, @timeout_ms int = 30000

@@ -10,6 +10,9 @@ use serde_json::Value;
 
 use super::page::Page;
 
+/// The emulator's port, as part of a connection string in single quotes.
+const CHOSEN_PORT: &str = ",'\"$(sed -n '1s/.*://p' emulator.out)\"'";
+
 /// Runs a script in a directory that has the example handler and configuration, and returns its stdout.
 fn run_script(script: &str) -> String {
     let directory = tempfile::tempdir().unwrap();
@@ -29,6 +32,11 @@ fn run_script(script: &str) -> String {
     stdout
 }
 
+/// The page's port may be in use here, so the system chooses one.
+fn start_emulator() -> String {
+    Page::read("docs/getting-started.md").code("sh")[0].replace(":14330", ":0").replace(",14330", CHOSEN_PORT)
+}
+
 fn json_lines<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Value> {
     lines.map(|line| serde_json::from_str(line).unwrap()).collect()
 }
@@ -42,14 +50,13 @@ fn sample_exchange(direction: &str) -> Vec<Value> {
 #[test]
 fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
     let (first, second) = (Page::read("docs/getting-started.md"), Page::read("docs/activator/installing.md"));
-    let [start, create, send, stop_emulator] = first.code("sh")[..] else {
+    let [_start, create, send, stop_emulator] = first.code("sh")[..] else {
         panic!("{} has other blocks", first.path)
     };
     let [notify, run, control, stop, _systemd] = second.code("sh")[..] else {
         panic!("{} has other blocks", second.path)
     };
-    // The page's port may be in use here, so the system chooses one.
-    let start = start.replace(":14330", ":0").replace(",14330", ",'\"$(sed -n '1s/.*://p' emulator.out)\"'");
+    let start = start_emulator();
     let wait = "wait \"$(cat activator.pid)\"\n";
     let stdout =
         run_script(&[&start, create, send, notify, run, control, stop, wait, stop_emulator].concat());
@@ -67,13 +74,15 @@ fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
 
 #[test]
 fn the_blocks_of_the_readme_run_in_an_empty_database() {
-    let (first, readme) = (Page::read("docs/getting-started.md"), Page::read("README.md"));
-    let start = first.code("sh")[0]
-        .replace(":14330", ":0")
-        .replace(",14330", ",'\"$(sed -n '1s/.*://p' emulator.out)\"'");
+    let (start, readme) = (start_emulator(), Page::read("README.md"));
     // The Rust block is a doctest.
-    let [_build, jobs, steer, watch] = readme.code("sh")[..] else { panic!("the README has other blocks") };
-    let sql = readme.code("sql").concat();
+    let [_build, _docker, jobs, steer, watch] = readme.code("sh")[..] else {
+        panic!("the README has other blocks")
+    };
+    let sql = format!(
+        "CREATE TABLE dbo.Customers (address nvarchar(200) PRIMARY KEY);\n{}",
+        readme.code("sql").concat()
+    );
     let stdout = run_script(&format!(
         "{start}mkdir jobs; cd jobs\n{{\n{jobs}}} > log 2>&1\nssbroker setup run - <<'END'\n{sql}END\n\
          for try in $(seq 600); do [ \"$(grep -c @example.com log)\" -ge 2 ] && break; sleep 0.1; done\n\
@@ -83,6 +92,15 @@ fn the_blocks_of_the_readme_run_in_an_empty_database() {
     for expected in ["jobs = true", "handling ann@", "handling bob@", "digest", "rate 100/m", event] {
         assert!(stdout.contains(expected), "{expected} in {stdout}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_lines_for_docker_run_on_the_emulator() {
+    let readme = Page::read("README.md");
+    let (_compose, lines) = readme.code("sh")[1].split_once('\n').unwrap();
+    let start = start_emulator().replace(" --database Shop", "");
+    run_script(&format!("{start}{}ssbroker queues -d Shop", lines.replace(",14322", CHOSEN_PORT)));
 }
 
 #[test]
