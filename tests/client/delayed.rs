@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use ssbroker::client::{Destination, ErrorKind, MessageTypeName, PoolOptions, Table};
+use ssbroker::client::{Destination, DialogPool, ErrorKind, MessageTypeName, PoolOptions, Table};
 
 use super::shared_dialogs::Shop;
 use super::stage::Stage;
@@ -210,5 +210,55 @@ async fn the_pump_sends_a_message_without_a_key_on_time_and_leaves_a_key_to_run_
     {
         tokio::time::sleep(pause).await;
         assert_eq!(shop.queued("Orders").await, expected);
+    }
+}
+
+/// Stores a message that requires encryption and one that does not, and waits until they are due.
+async fn store_secret_and_plain(shop: &Shop) -> DialogPool {
+    shop.run("CREATE MASTER KEY ENCRYPTION BY PASSWORD = 'Password#1'").await;
+    let encrypted = shop.admin.dialog_pool(PoolOptions::default().encryption(true)).unwrap();
+    encrypted.send_due().await.unwrap();
+
+    let second = Duration::from_secs(1);
+    encrypted.sender("web", "orders").delay(second).send("DEFAULT", "secret").await.unwrap();
+    shop.admin.sender("web", "orders").delay(second).send("DEFAULT", "plain").await.unwrap();
+    tokio::time::sleep(2 * second).await;
+    encrypted
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_message_that_would_lose_its_encryption_becomes_unsent_and_can_be_sent_again() {
+    for installs_pump in [false, true] {
+        let shop = Shop::start(&[Table::DelayedMessages, Table::Sending]).await;
+        let encrypted = store_secret_and_plain(&shop).await;
+        let plain = shop.admin.dialog_pool(PoolOptions::default()).unwrap();
+        if installs_pump {
+            shop.admin.install().await.unwrap().into_result().unwrap();
+            tokio::time::sleep(Duration::from_secs(30)).await;
+        } else {
+            let done = plain.send_due().await.unwrap();
+            assert_eq!((done.sent, done.unsent), (1, 1));
+        }
+        assert_eq!(shop.queued("Orders").await, ["plain"]);
+        assert_eq!(shop.count("ssbroker.delayed_messages").await, 0);
+
+        let id = shop.admin.unsent().list(0, 1).await.unwrap()[0].id;
+        assert_eq!(plain.send_unsent(id).await.unwrap_err().kind(), ErrorKind::Config);
+        assert!(encrypted.send_unsent(id).await.unwrap());
+        assert_eq!(shop.queued("Orders").await, ["plain", "secret"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pool_with_encryption_sends_its_messages_and_warns_of_a_table_without_the_column() {
+    for is_old in [false, true] {
+        let shop = Shop::start(&[Table::DelayedMessages]).await;
+        if is_old {
+            shop.run("ALTER TABLE ssbroker.delayed_messages DROP COLUMN requires_encryption").await;
+        }
+        let log = crate::support::Log::capture();
+        store_secret_and_plain(&shop).await.send_due().await.unwrap();
+        assert_eq!(shop.queued("Orders").await, ["secret", "plain"]);
+        assert_eq!(log.lines_with("cannot record").len(), usize::from(is_old));
     }
 }

@@ -31,8 +31,8 @@ const WHILE_LOCKED: Duration = Duration::from_millis(100);
 pub struct DueSent {
     /// Messages sent.
     pub sent: u64,
-    /// Messages that were moved to the table of unsent messages, because the server rejected them or no dialog can be
-    /// begun to their destination.
+    /// Messages that were moved to the table of unsent messages, because the server rejected them, no dialog can be
+    /// begun to their destination, or they require encryption and this pool does not.
     pub unsent: u64,
     /// How long until the next one is due; `None` when there is none.
     pub next: Option<Duration>,
@@ -124,6 +124,7 @@ impl DialogPool {
     /// Several processes may run this, and each message is still sent once. They share the dialog of each key,
     /// so its messages stay in the order of their times. It sends the messages of all pools on the dialogs of this one, so
     /// every pool that runs it needs [`encryption`](crate::client::PoolOptions::encryption) if any of them does.
+    /// A pool without it moves a message that requires encryption to the unsent messages.
     ///
     /// # Errors
     /// Errors that a retry does not fix, such as a missing table. Dropping the future is safe.
@@ -201,7 +202,7 @@ impl DialogPool {
         message: &OutgoingMessage,
     ) -> Result<()> {
         let spec = self.spec_of(destination);
-        // The row does not record the encryption, so the message gets that of the dialog's owner.
+        // Only a pool that requires encryption can send the message.
         if spec.encryption && (has_pump(session).await? || !self.sends_delayed()) {
             return Err(Error::config(
                 "a delayed message would lose the `encryption` that its pool requires; send it without a delay, or \
@@ -210,8 +211,14 @@ impl DialogPool {
         }
 
         let kept = session.execute(&statements::delay(due, &spec, destination.order_key(), message)).await;
-        kept.map_err(|error| error.during("storing a message in ssbroker.delayed_messages"))?;
-        if !self.sends_delayed() && self.begin_pump_check() {
+        let kept = kept.map_err(|error| error.during("storing a message in ssbroker.delayed_messages"))?;
+        if spec.encryption && kept.first_row().is_some() && self.begin_delay_check() {
+            tracing::warn!(
+                "ssbroker.delayed_messages cannot record that a message requires encryption, so a pump or another pool \
+                 would send it unencrypted; run `ssbroker setup upgrade`"
+            );
+        }
+        if !self.sends_delayed() && self.begin_delay_check() {
             warn_without_pump(session).await?;
         }
         Ok(())
@@ -246,6 +253,7 @@ struct Kept {
     id: i64,
     destination: Destination,
     message: OutgoingMessage,
+    requires_encryption: bool,
 }
 
 enum Outcome {
@@ -311,9 +319,18 @@ async fn send_claimed(
     destination: &Destination,
 ) -> Result<Outcome> {
     let due = read_due_to(session, slot.spec(), destination).await?;
-    if due.is_empty() {
-        return Ok(Outcome::Done(DueSent::default()));
+    let (unprotected, due): (Vec<_>, Vec<_>) =
+        due.into_iter().partition(|kept| kept.requires_encryption && !slot.spec().encryption);
+    let mut done = DueSent::default();
+    if !unprotected.is_empty() {
+        let reason = Error::config("a pool without `encryption` found the delayed message due");
+        done.unsent = store_unsent(session, slot.spec(), &unprotected, &reason).await?;
+        tracing::error!(to = %slot.spec().to, unsent = done.unsent, %reason, "delayed messages cannot be sent");
     }
+    if due.is_empty() {
+        return Ok(Outcome::Done(done));
+    }
+
     let messages: Vec<&OutgoingMessage> = due.iter().map(|kept| &kept.message).collect();
     slot.sending(messages.iter().copied());
     let opening = slot.opening()?;
@@ -331,7 +348,6 @@ async fn send_claimed(
     if answer.rolled_back {
         return dooming(answer.outcomes, &due);
     }
-    let mut done = DueSent::default();
     for (outcome, kept) in answer.outcomes.into_iter().zip(&due) {
         match outcome.into_result() {
             Ok(()) => done.sent += 1,
@@ -355,17 +371,22 @@ async fn move_to_unsent(
 ) -> Result<u64> {
     let mut due = read_due_to(session, spec, destination).await?;
     due.retain(|kept| only.is_none_or(|only| only == kept.id));
-    for kept in &due {
+    store_unsent(session, spec, &due, reason).await
+}
+
+async fn store_unsent(session: &mut Session, spec: &DialogSpec, due: &[Kept], reason: &Error) -> Result<u64> {
+    for kept in due {
         note_unsent(session, spec, kept, reason).await?;
     }
-    delete(session, &due).await?;
+    delete(session, due).await?;
     Ok(due.len() as u64)
 }
 
 async fn note_unsent(session: &mut Session, spec: &DialogSpec, kept: &Kept, error: &Error) -> Result<()> {
     let code = error.server_number().and_then(|number| i32::try_from(number).ok());
     let reason = error.to_string();
-    let note = statements::note_unsent(spec, None, &kept.message, code, &reason);
+    let spec = DialogSpec { encryption: spec.encryption || kept.requires_encryption, ..spec.clone() };
+    let note = statements::note_unsent(&spec, None, &kept.message, code, &reason);
     let noted = session.execute(&note).await;
     noted.map(drop).map_err(|error| error.during("storing a rejected message in ssbroker.unsent"))
 }
@@ -413,7 +434,15 @@ fn kept(mut row: Row) -> Result<Kept> {
         SqlValue::Bytes(bytes) => bytes,
         _ => Vec::new(),
     };
-    Ok(Kept { id: row.get("id")?, destination, message: OutgoingMessage::new(message_type, body) })
+    // The tables of earlier versions lack the column.
+    let requires_encryption = row.value("requires_encryption").is_ok()
+        && row.get::<Option<bool>>("requires_encryption")? == Some(true);
+    Ok(Kept {
+        id: row.get("id")?,
+        destination,
+        message: OutgoingMessage::new(message_type, body),
+        requires_encryption,
+    })
 }
 
 #[cfg(test)]
@@ -428,7 +457,12 @@ mod tests {
         };
         let message = OutgoingMessage::new(MessageTypeName::new("//t/m").unwrap(), Vec::new());
         let destination = Destination::new("//t/a", "//t/b").unwrap();
-        let kept = |id| Kept { id, destination: destination.clone(), message: message.clone() };
+        let kept = |id| Kept {
+            id,
+            destination: destination.clone(),
+            message: message.clone(),
+            requires_encryption: false,
+        };
         let due: Vec<Kept> = (10..).take(numbers.len()).map(kept).collect();
         dooming(numbers.iter().enumerate().map(outcome).collect(), &due)
     }

@@ -16,7 +16,7 @@ pub(crate) enum Due {
     At(SqlDateTime),
 }
 
-/// Stores a message until it is due.
+/// Stores a message until it is due. Returns a row if the table cannot record that it requires encryption.
 pub(crate) fn delay<'a>(
     due: Due,
     spec: &'a DialogSpec,
@@ -29,7 +29,10 @@ pub(crate) fn delay<'a>(
         }
         Due::At(_) => "@due",
     };
-    let text = template!("sql/delay.sql").fill(&[("due", moment)]);
+    let mut text = template!("sql/delay.sql").fill(&[("due", moment)]);
+    if spec.encryption {
+        text = template!("sql/delay_encrypted.sql").fill(&[("delay", &text), ("due", moment)]);
+    }
     let statement = match due {
         Due::After { seconds, milliseconds } => {
             Statement::new(text).bind_int("@seconds", seconds).bind_int("@milliseconds", milliseconds)

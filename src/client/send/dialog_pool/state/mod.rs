@@ -31,8 +31,8 @@ pub(crate) struct State {
     /// Whether the catalog hides the state of its dialogs from this login.
     pub(crate) hides_dialogs: bool,
     pub(crate) has_warned_of_pending: bool,
-    /// Whether it is known, or has been logged, who sends the delayed messages.
-    pub(crate) has_checked_pump: bool,
+    /// Whether the pool has checked how its delayed messages will be sent, so that it warns only once.
+    pub(crate) has_checked_delays: bool,
     /// Whether this pool sends them itself.
     pub(crate) sends_delayed: bool,
 }
