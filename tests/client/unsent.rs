@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{Destination, ErrorKind, PoolOptions, UnsentMessage};
+use ssbroker::client::{Destination, ErrorKind, OutgoingMessage, PoolOptions, Table, UnsentMessage};
 
+use super::shared_dialogs::Shop;
 use super::stage::Stage;
 use crate::support::Backend;
 
@@ -118,4 +119,33 @@ async fn unsent_messages_are_purged_by_age() {
     assert_eq!(unsent.purge(day).await.unwrap(), 2);
     stage.run("DROP TABLE ssbroker.unsent").await;
     assert_eq!(unsent.purge(day).await.unwrap_err().kind(), ErrorKind::ObjectMissing);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_message_that_was_alone_gets_its_own_dialog_to_an_unknown_target() {
+    for (setting, expected) in
+        [("NULL", ["a0", "b0", "c0", "d1", "e2"]), ("N'shared'", ["a0", "b1", "c2", "d3", "e4"])]
+    {
+        let shop = Shop::start(&[Table::SendProcedure]).await;
+        shop.run("ALTER SERVICE orders (DROP CONTRACT [DEFAULT])").await;
+        let sender = shop.admin.sender("web", "orders");
+        for body in ["a", "b"] {
+            sender.send("DEFAULT", body).await.unwrap();
+            tokio::time::sleep(Duration::from_secs(30)).await;
+        }
+        let ordered = ["c", "d", "e"].map(|body| OutgoingMessage::new("DEFAULT".parse().unwrap(), body));
+        sender.pool().send(&Destination::new("web", "orders").unwrap().key("k"), &ordered).await.unwrap();
+        assert_eq!(sender.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused);
+        shop.run(&format!(
+            "ALTER SERVICE orders (ADD CONTRACT [DEFAULT]); EXEC ssbroker.set_target N'orders', {setting};"
+        ))
+        .await;
+
+        let pool = shop.admin.dialog_pool(PoolOptions::default().width(1)).unwrap();
+        for message in shop.admin.unsent().list(0, 10).await.unwrap() {
+            assert!(pool.send_unsent(message.id).await.unwrap());
+        }
+        let numbered = "SELECT CONCAT(CAST(message_body AS varchar(1)), message_sequence_number) FROM dbo.Orders ORDER BY queuing_order";
+        assert_eq!(shop.texts(numbered).await, expected);
+    }
 }

@@ -124,7 +124,8 @@ impl DialogPool {
     /// removes it in the same transaction. Returns false if there is no such message.
     ///
     /// Its key is not stored. To keep the order of several messages, send them in the order of their ids through a pool
-    /// with a `width` of 1. A separate target gets a dialog for each message, and so no order.
+    /// with a `width` of 1. A separate target gets a dialog for each message, and so no order. An unknown target gets one for
+    /// a message that was the first and only one of its conversation.
     ///
     /// # Errors
     /// As [`Sender::send_all`](crate::Sender::send_all); `MessageRefused` and whatever else SEND rejects.
@@ -150,7 +151,8 @@ impl DialogPool {
             )));
         }
 
-        let slot = pool.borrow_for_resend(&destination).await?;
+        let was_alone = was_alone(self.sessions(), &row).await?;
+        let slot = pool.borrow_for_resend(&destination, was_alone).await?;
         let sent = slot.send_with(&Resend { id }).await;
         sent.map_err(|error| error.during(format_args!("sending unsent message {id} again")))
     }
@@ -186,6 +188,15 @@ async fn get(session: &mut Session, id: i64, lock: bool) -> Result<Option<Unsent
 
 async fn get_row(session: &mut Session, id: i64, lock: bool) -> Result<Option<Row>> {
     Ok(session.execute(&statements::get_unsent(id, lock)).await?.into_rows().into_iter().next())
+}
+
+/// Whether the message of this row was the first and only one of its conversation, and so has no order to keep.
+async fn was_alone(sessions: &SessionPool, row: &Row) -> Result<bool> {
+    let conversation: Option<ConversationHandle> = row.get("conversation_handle")?;
+    let sequence_number: Option<i64> = row.get("message_sequence_number")?;
+    let (Some(conversation), Some(0)) = (conversation, sequence_number) else { return Ok(false) };
+    let later = sessions.get().await?.execute(&statements::later_unsent(conversation)).await?;
+    Ok(later.first_row().is_none())
 }
 
 fn destination_of(row: &Row) -> Result<Destination> {

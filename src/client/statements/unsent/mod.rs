@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::template::{Template, template};
 use super::{Argument, Statement};
-use crate::client::values::{Body, SqlValue};
+use crate::client::values::{Body, ConversationHandle, SqlValue};
 
 pub(super) static INSERT_UNSENT: &Template = template!("sql/insert_unsent.sql");
 
@@ -27,6 +27,15 @@ pub(crate) fn get_unsent(id: i64, lock: bool) -> Statement<'static> {
         "SELECT *, DATALENGTH(message_body) AS body_length FROM [ssbroker].[unsent]{hint} WHERE id = @id;"
     ))
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
+}
+
+/// Returns a row if the conversation has an unsent message after its first one.
+pub(crate) fn later_unsent(conversation: ConversationHandle) -> Statement<'static> {
+    Statement::new(
+        "SELECT TOP (1) id FROM [ssbroker].[unsent] WITH (NOLOCK) \
+         WHERE conversation_handle = @handle AND message_sequence_number > 0;",
+    )
+    .bind_handle("@handle", conversation)
 }
 
 /// Replaces the body of an unsent message.

@@ -50,10 +50,17 @@ impl DialogPool {
     }
 
     /// Like [`borrow_in_order`](Self::borrow_in_order), but a width of 1 only asks for the order here. An unsent message has
-    /// lost its place anyway.
-    pub(crate) async fn borrow_for_resend(&self, destination: &Destination) -> Result<BorrowedSlot> {
-        let sharing =
-            if self.shared.end_of_stream.is_some() { Sharing::Required } else { Sharing::UnlessSeparate };
+    /// lost its place anyway. One that `was_alone` on its conversation shares only where that is known to be safe.
+    pub(crate) async fn borrow_for_resend(
+        &self,
+        destination: &Destination,
+        was_alone: bool,
+    ) -> Result<BorrowedSlot> {
+        let sharing = match self.shared.end_of_stream {
+            Some(_) => Sharing::Required,
+            None if was_alone => Sharing::IfShared,
+            None => Sharing::UnlessSeparate,
+        };
         self.borrow_using(self.shared.sessions.clone(), destination, sharing).await
     }
 
