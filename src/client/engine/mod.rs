@@ -40,6 +40,7 @@ mod lifecycle;
 mod parallelism;
 mod reader;
 mod reading;
+mod rejection;
 mod replies;
 mod run;
 mod settings;

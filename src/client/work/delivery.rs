@@ -234,8 +234,10 @@ impl Delivery {
     /// Ending with an error deletes pending messages. So after a reply, the conversation is ended in a second
     /// transaction, once that reply is delivered.
     ///
-    /// The dialogs of a [`Sender`] and of `ssbroker.send` are shared with other senders. On those, this acts as
-    /// [`HandlerError::refuse`]: the handler's work is undone, and only this message is dead-lettered.
+    /// The dialogs of a [`Sender`] and of `ssbroker.send` can be shared with other senders. On those, this acts as
+    /// [`HandlerError::refuse`]: the handler's work is undone, and only this message is dead-lettered. If such a message has
+    /// a dialog of its own, which the pump manages, the work commits and the error is sent. The message is then also kept
+    /// as a dead letter, if the login can store one.
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for a code below 1 or a description of more than 3,000 characters. Cancelling is

@@ -8,7 +8,7 @@ use crate::client::engine::{EndRequest, HandlerError};
 use crate::client::error::Error;
 use crate::client::runtime::HashMap;
 use crate::client::send::{DialogPool, Repair};
-use crate::client::values::{MessageTypeName, ServiceName};
+use crate::client::values::{MessageKind, MessageTypeName, ServiceName};
 
 /// What to do with messages of a type that has no handler. Use it as a worker's main handler.
 ///
@@ -62,12 +62,19 @@ pub(super) struct Routes {
     main: Box<dyn AnyHandler>,
     by_type: HashMap<String, Box<dyn AnyHandler>>,
     by_service: HashMap<String, Box<dyn AnyHandler>>,
+    for_errors: Option<Box<dyn AnyHandler>>,
     pool: Option<DialogPool>,
 }
 
 impl Routes {
     pub(super) fn new(main: Box<dyn AnyHandler>) -> Self {
-        Self { main, by_type: HashMap::default(), by_service: HashMap::default(), pool: None }
+        Self {
+            main,
+            by_type: HashMap::default(),
+            by_service: HashMap::default(),
+            for_errors: None,
+            pool: None,
+        }
     }
 
     pub(super) fn add(&mut self, message_type: &MessageTypeName, handler: impl Handler) {
@@ -76,6 +83,10 @@ impl Routes {
 
     pub(super) fn add_service(&mut self, service: &ServiceName, handler: impl Handler) {
         self.by_service.insert(service.as_str().to_owned(), Box::new(handler));
+    }
+
+    pub(super) fn set_for_errors(&mut self, handler: impl Handler) {
+        self.for_errors = Some(Box::new(handler));
     }
 
     pub(super) fn set_pool(&mut self, pool: DialogPool) {
@@ -99,7 +110,10 @@ impl Routes {
         {
             return Err(HandlerError::not_now(IN_HAND));
         }
-        at_service.unwrap_or(&self.main).call_hook(delivery).await
+        match (&message.kind, &self.for_errors) {
+            (MessageKind::Error(_), Some(handler)) => handler.handle(delivery).await,
+            _ => at_service.unwrap_or(&self.main).call_hook(delivery).await,
+        }
     }
 
     /// Ends a conversation. If there is a pool, the pool repairs the dialogs that this side began. Returns `None` if a

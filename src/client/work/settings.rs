@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use super::broker_errors::{WhenBrokerChanges, WhenUnavailable};
 use super::circuit_breaker::BreakerPolicy;
+use super::delivery::{Delivery, HandlerResult};
 use super::handler::Handler;
 use super::tasks::GIVING_BACK;
 use super::worker::Worker;
 use crate::client::engine::{EngineSettings, Leasing, PoisonAction, PoisonPolicy, RetryDelay, RetryRule};
 use crate::client::error::{Error, Result};
 use crate::client::send::DialogPool;
-use crate::client::values::{Backoff, MessageTypeName, QueueName, ServiceName};
+use crate::client::values::{Backoff, ErrorBody, MessageTypeName, QueueName, ServiceName};
 
 /// Defaults of a worker.
 pub(crate) const DEFAULT_READERS: usize = 1;
@@ -164,6 +165,33 @@ impl<H: Handler> Worker<H> {
     {
         self.routes.add(&message_type.try_into()?, handler);
         Ok(self)
+    }
+
+    /// Calls a function for each Error message of the queue, instead of any handler's [`Handler::on_error`]. Such a
+    /// message arrives when the peer ends a conversation with an error, or when the conversation fails.
+    ///
+    /// The function runs like a handler: its statements commit with the receipt of the message, and it is tried again
+    /// if it fails. The worker ends our side of the conversation afterwards.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, read_reply: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// let worker = broker.worker("dbo.WebQueue", read_reply).on_error(|delivery, error| async move {
+    ///     delivery.execute("INSERT INTO dbo.Problems (text) VALUES (@P1)", &[error.description.into()]).await?;
+    ///     Ok(())
+    /// });
+    /// # Ok(()) }
+    /// ```
+    pub fn on_error<F, Fut>(mut self, handle: F) -> Self
+    where
+        F: Fn(Delivery, ErrorBody) -> Fut + Send + Sync + 'static,
+        Fut: Future<Output = HandlerResult> + Send + 'static,
+    {
+        self.routes.set_for_errors(move |delivery: Delivery| {
+            let error = ErrorBody::read(&delivery.message().body);
+            handle(delivery, error)
+        });
+        self
     }
 
     /// Gives one service of the queue its own handler, which also gets the system messages for that service. It takes

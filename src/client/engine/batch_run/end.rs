@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use super::super::consumer::EndRequest;
 use super::super::endings::WantedEnd;
-use super::super::failure::Disposal;
+use super::super::failure::{DeadLetterCause, Disposal};
+use super::super::rejection;
 use super::settle::Setback;
 use super::{BatchRun, NOT_NOW};
 use crate::client::conversation::Ending;
@@ -15,7 +16,7 @@ use crate::client::conversation::guard::{self, EndReport, EndReports, EndRule};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::{HashMap, Instant};
-use crate::client::statements::{self, Statement};
+use crate::client::statements::{self, Failed, Statement};
 use crate::client::values::ConversationHandle;
 
 /// The conversations to end, each with the position of the message that leaves the queue only if the conversation
@@ -31,6 +32,8 @@ pub(super) struct Ended {
     pub(super) is_new: bool,
     /// The end that follows right after the commit.
     pub(super) after_commit: Option<WantedEnd>,
+    /// The reasons of the dead letters that this batch has stored for its rejected messages.
+    pub(super) rejections: Vec<String>,
 }
 
 impl BatchRun<'_> {
@@ -142,6 +145,10 @@ impl BatchRun<'_> {
                 matches!(wanted.rule, EndRule::WithError { .. }) && self.effects.has_sent_on(conversation);
             let rule = if has_sent { wanted.rule.before_error() } else { wanted.rule.clone() };
             let ends_after_commit = rule != wanted.rule;
+            let rejections = match depends {
+                Some(_) => Box::pin(self.keep_rejected(batch, conversation)).await?,
+                None => Vec::new(),
+            };
             let request = EndRequest {
                 batch,
                 conversation,
@@ -170,9 +177,45 @@ impl BatchRun<'_> {
             // Before the commit, because another reader may get the next batch of the conversation at once.
             let is_new = report.ending != Ending::Ended
                 && self.engine.state().endings.postpone(conversation, wanted, Instant::now());
-            self.ended.push(Ended { conversation, report, is_new, after_commit });
+            self.ended.push(Ended { conversation, report, is_new, after_commit, rejections });
         }
         Ok(None)
+    }
+
+    /// Stores the dead letters that the rejected messages of a conversation need, and returns their reasons.
+    async fn keep_rejected(
+        &mut self,
+        batch: &mut Batch,
+        conversation: ConversationHandle,
+    ) -> Result<Vec<String>> {
+        let mut rejected = BTreeMap::new();
+        for (position, ended, rule) in self.effects.ends(self.handled) {
+            if ended == conversation
+                && let Some(reason) = rejection::reason(&self.messages[position], &rule)
+            {
+                rejected.entry(position).or_insert(reason);
+            }
+        }
+        if rejected.is_empty()
+            || batch.run(statements::guard::keeps_rejected(conversation)).await?.first_row().is_none()
+        {
+            return Ok(Vec::new());
+        }
+
+        for (&position, reason) in &rejected {
+            let message = self.messages[position].clone();
+            let failed = Failed {
+                attempts: self.next_attempt(&message).unwrap_or(1),
+                message,
+                queue: self.engine.queue.to_string(),
+                retries: 0,
+                reason: reason.clone(),
+            };
+            batch
+                .run(statements::park_if_possible(&failed, DeadLetterCause::Refused.as_str()).into_owned())
+                .await?;
+        }
+        Ok(rejected.into_values().collect())
     }
 
     /// Leaves a shared dialog open. Returns a setback if ending it with an error was meant to dispose of the message at

@@ -362,7 +362,10 @@ impl BatchRun<'_> {
         }
         let left = self.messages[..self.held].iter().map(|it| (it.key(), engine.settings.unit_of(it)));
         engine.state().outage.forget(left);
-        for Ended { conversation, report, after_commit, .. } in &self.ended {
+        for Ended { conversation, report, after_commit, rejections, .. } in &self.ended {
+            for reason in rejections {
+                engine.note_rejection(*conversation, reason);
+            }
             engine.note_ending(*conversation, *report);
             if let Some(wanted) = after_commit {
                 engine.state().endings.add(*conversation, wanted.clone(), Instant::now());
@@ -387,7 +390,8 @@ impl BatchRun<'_> {
             is_retried: !matches!(failure.verdict.decision, Decision::GiveUp(_)),
             is_counted: failure.verdict.is_counted,
         });
-        let moved: u64 = self.ended.iter().map(|ended| ended.report.dead_letters).sum();
+        let moved: u64 =
+            self.ended.iter().map(|ended| ended.report.dead_letters + ended.rejections.len() as u64).sum();
         let outcome = Outcome {
             messages: self.messages,
             committed: self.held,

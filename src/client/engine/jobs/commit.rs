@@ -6,6 +6,7 @@ use super::super::batch_run::COMMITTED_BY_HANDLER;
 use super::super::effects::Effects;
 use super::super::endings::WantedEnd;
 use super::super::failure::{DeadLetterCause, FailedAttempt, FailureKind, PoisonAction};
+use super::super::rejection;
 use super::super::replies::Undelivered;
 use super::super::shared::Engine;
 use super::board::LeasedRow;
@@ -17,6 +18,7 @@ use crate::client::runtime::Instant;
 use crate::client::send::dialog_pool::TransactionSession;
 use crate::client::send::staged::{Sent, Staged, send_staged};
 use crate::client::statements::consuming;
+use crate::client::statements::guard::keeps_rejected;
 use crate::client::statements::jobs::{Completion, JobSchema};
 use crate::client::statements::slots::committing;
 use crate::client::values::{END_OF_STREAM, Message, Row};
@@ -42,11 +44,12 @@ pub(super) fn wanted_end(message: &Message, effects: Option<&Effects>) -> Option
 }
 
 impl Commit<'_> {
-    /// After success the connection has a new, empty transaction.
+    /// After success the connection has a new, empty transaction. Returns whether the job has become a dead letter
+    /// because its handler has ended the conversation with an error.
     ///
     /// # Errors
     /// `CommitUnknown` if the response was lost. After any other error nothing is committed.
-    pub(super) async fn run(self, session: &mut Session) -> Result<()> {
+    pub(super) async fn run(self, session: &mut Session) -> Result<bool> {
         let Self { engine, row, effects, dead_letter, schema } = self;
         let message = &row.message;
         let mut completion = Completion::new(row.key);
@@ -59,12 +62,24 @@ impl Commit<'_> {
             completion.record(&engine.settings.queue);
         }
         let mut wanted = wanted_end(message, effects);
+        let mut rejected = None;
         if let Some((cause, failure, attempts)) = dead_letter {
             completion.dead_letter(cause.as_str(), &failure.stored_reason(), attempts);
             if tells_sender(engine, session, message).await? {
                 wanted = Some(WantedEnd::because_of(&failure.reason));
             }
+        } else if let Some(reason) =
+            wanted.as_ref().and_then(|wanted| rejection::reason(message, &wanted.rule))
+            && session.execute(&keeps_rejected(message.conversation)).await?.first_row().is_some()
+        {
+            completion.dead_letter(
+                DeadLetterCause::Refused.as_str(),
+                &reason,
+                row.attempts.saturating_add(1),
+            );
+            rejected = Some(reason);
         }
+
         // Ending with an error deletes pending messages, and only the commit shows whether the replies are pending.
         let has_sent = effects.is_some_and(|effects| effects.has_sent_on(message.conversation));
         if let Some(WantedEnd { rule, .. }) = &wanted {
@@ -92,7 +107,12 @@ impl Commit<'_> {
             }
             None => commit(session, completion, &staged).await?,
         };
-        note_results(engine, message, wanted, &rows, has_sent)
+
+        if let Some(reason) = &rejected {
+            engine.note_rejection(message.conversation, reason);
+        }
+        note_results(engine, message, wanted, &rows, has_sent)?;
+        Ok(rejected.is_some())
     }
 }
 

@@ -31,6 +31,8 @@ use crate::client::telemetry;
 /// How an attempt has ended.
 enum End {
     Handled,
+    /// The handler has ended the conversation with an error, and its work has committed with a dead letter.
+    Rejected,
     Retried {
         failure: FailedAttempt,
         is_counted: bool,
@@ -114,10 +116,10 @@ impl Attempt<'_> {
             Handled::Failed(failure) => failure,
             Handled::Done if !self.needs_transaction() => return Ok(self.delete(lease).await),
             Handled::Done => match self.commit(true, None).await {
-                Ok(()) => {
+                Ok(is_rejected) => {
                     self.note_success();
                     self.committed(lease);
-                    return Ok(End::Handled);
+                    return Ok(if is_rejected { End::Rejected } else { End::Handled });
                 }
                 Err(error) if self.effects.take_failed_statement().is_some() => {
                     failure_of_statement(self.transaction.session().await?, error)
@@ -220,13 +222,13 @@ impl Attempt<'_> {
         &mut self,
         keeps_effects: bool,
         dead_letter: Option<(DeadLetterCause, &FailedAttempt, u32)>,
-    ) -> Result<()> {
+    ) -> Result<bool> {
         let effects = Some(&*self.effects).filter(|_| keeps_effects);
         let schema = self.reader.dispatcher.leases.board().schema;
         let commit = Commit { engine: self.engine, row: self.row, effects, dead_letter, schema };
         let committed = Box::pin(commit.run(self.transaction.session().await?)).await;
         match &committed {
-            Ok(()) => self.transaction.committed().await,
+            Ok(_) => self.transaction.committed().await,
             Err(error) if error.kind() == ErrorKind::CommitUnknown => {
                 self.may_be_committed = true;
                 count(&self.engine.counters.troubles);
@@ -375,7 +377,7 @@ impl Attempt<'_> {
         loop {
             self.transaction.roll_back().await;
             match self.commit(keeps_effects, Some((cause, &failure, attempts))).await {
-                Ok(()) => break,
+                Ok(_) => break,
                 Err(error) if self.is_taken_over(&error) => return Ok(End::Unknown),
                 // A reply that the server rejects must not keep the job from becoming a dead letter.
                 Err(error) if keeps_effects && !error.is_retryable() && !error.is_connection_lost() => {
@@ -413,10 +415,10 @@ impl Attempt<'_> {
             End::DeadLettered(failure) => {
                 Some(Failed { message, reason: &failure.reason, is_retried: false, is_counted: true })
             }
-            End::Handled | End::Unknown => None,
+            End::Handled | End::Rejected | End::Unknown => None,
         };
-        let is_handled = matches!(end, End::Handled);
-        let is_dead = matches!(end, End::DeadLettered(_));
+        let is_handled = matches!(end, End::Handled | End::Rejected);
+        let is_dead = matches!(end, End::DeadLettered(_) | End::Rejected);
         let outcome = Outcome {
             messages: std::slice::from_ref(message),
             committed: usize::from(is_handled || is_dead),

@@ -3,7 +3,7 @@
 mod shared_dialogs;
 
 use super::template::{Template, template};
-use super::{Argument, COMMIT, Statement, rollback_to};
+use super::{Argument, COMMIT, Statement, quoted_text, rollback_to};
 use crate::client::values::{ConversationHandle, ErrorBody, QueueName, SqlValue};
 use shared_dialogs::{CHECK_ALL_SHARED, check_shared};
 
@@ -139,6 +139,17 @@ pub(crate) fn and_commit(end_each: Statement<'static>) -> Statement<'static> {
     let text = template!("sql/end_each_and_commit.sql", commit = COMMIT)
         .fill(&[("end_each_guarded", end_each.text())]);
     Statement { text: text.into(), ..end_each }
+}
+
+/// Returns a row if a message that is rejected on this conversation is to become a dead letter too.
+pub(crate) fn keeps_rejected(handle: ConversationHandle) -> Statement<'static> {
+    static READ_SEPARATE: &Template = template!("sql/read_separate.sql");
+    let text = template!(
+        "sql/keeps_rejected.sql",
+        read_separate = READ_SEPARATE,
+        read_far_separate = quoted_text(READ_SEPARATE.text()),
+    );
+    Statement::new(text.text()).bind_handle("@handle", handle)
 }
 
 /// Keeps the conversation open if it has a message in this table.

@@ -370,6 +370,8 @@ fn table_texts() -> Vec<String> {
         delete_delayed(&[1, 2]),
         list_unsent(0, 100),
         get_unsent(1, true),
+        later_unsent(uuid::Uuid::nil().into()),
+        guard::keeps_rejected(uuid::Uuid::nil().into()),
         replace_unsent_body(1, &no_body),
         delete_unsent(1),
         purge_unsent(Duration::from_secs(1), 1000),

@@ -1,0 +1,36 @@
+-- Runs before a handler's error ends the conversation @handle. Returns a row if the rejected message needs a dead letter,
+-- and this login can store one.
+SET NOCOUNT ON;
+DECLARE @keeps bit = 0, @conversation uniqueidentifier, @far_broker nvarchar(128), @far_procedure nvarchar(300);
+SELECT @conversation = conversation_id, @far_broker = UPPER(far_broker_instance)
+FROM sys.conversation_endpoints WITH (NOLOCK)
+WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO');
+
+-- The procedure is missing before schema version 7.
+IF HAS_PERMS_BY_NAME(N'ssbroker_internal.keeps_rejected', N'OBJECT', N'EXECUTE') = 1
+    EXEC [ssbroker_internal].[keeps_rejected] @handle, @keeps OUTPUT;
+-- The conversation of a requeued dead letter has ended, so a second error would reach no sender.
+ELSE IF @conversation IS NULL
+    SET @keeps = 1;
+ELSE
+BEGIN
+    -- read_separate.sql
+    $(read_separate)
+END;
+
+-- The pump of another database is checked as in check_shared.sql, without calling any of its procedures.
+SELECT @far_procedure = QUOTENAME(name) + N'.sys.sp_executesql'
+FROM sys.databases WITH (NOLOCK)
+WHERE CONVERT(nchar(36), service_broker_guid) = @far_broker AND database_id <> DB_ID() AND HAS_DBACCESS(name) = 1;
+IF @far_procedure IS NOT NULL
+BEGIN TRY
+    -- read_separate.sql, as a string literal
+    EXEC @far_procedure $(read_far_separate), N'@conversation uniqueidentifier, @keeps bit OUTPUT', @conversation, @keeps OUTPUT;
+END TRY
+BEGIN CATCH
+    IF XACT_STATE() <> 1
+        THROW;
+END CATCH;
+
+IF @keeps = 1 AND HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'INSERT') = 1
+    SELECT 1 AS keeps;
