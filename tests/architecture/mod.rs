@@ -62,7 +62,13 @@ const ABSENCES: &[Absence] = &[
         below: &["src/activator"],
         except: &[],
         words: &["crate::cli::", "tiberius", "bb8", "ssbroker_emulator"],
-        why: "the activator uses the client's public names only",
+        why: "the activator knows no command line, and reaches a server only through the client",
+    },
+    Absence {
+        below: &["src/cli"],
+        except: &["src/cli/verify"],
+        words: &["client::send::", "client::send;", "statements::slots", "conversation::send"],
+        why: "only the library and the pump choose between shared and separate dialogs",
     },
     Absence {
         below: &["src/diagnosis"],
@@ -215,7 +221,6 @@ const ABSENCES: &[Absence] = &[
         below: &["src", "emulator/src", "kerberos/src"],
         except: &[
             "src/activator/platform",
-            "src/client/connect/entra/child_process.rs",
             "src/client/connect/session/platform",
             "kerberos/src/lib.rs",
             "kerberos/src/login.rs",

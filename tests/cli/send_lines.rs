@@ -1,11 +1,16 @@
 //! `send --lines`: files are validated first, pipes report how far they came, and printed lines are sent unchanged.
 
+use std::process::Stdio;
+
 use ssbroker::client::{Body, Envelope, OutgoingMessage};
+use tokio::io::AsyncWriteExt;
 
 use super::at_server::{AtServer, Ended};
 use super::messages::SHOP;
 use super::text_files::{queued, saved_forms};
+use crate::support::{until_number, within};
 
+const QUEUED: &str = "SELECT COUNT(*) FROM dbo.OrderQueue";
 const SEND: [&str; 6] =
     ["send", "//shop/web", "//shop/orders", "--contract=//shop/order", "--type=//shop/new", "--lines"];
 
@@ -70,9 +75,7 @@ async fn a_pipe_that_fails_reports_the_line_the_count_and_the_conversation() {
 #[cfg(unix)]
 #[tokio::test]
 async fn an_interrupted_pipe_reports_how_far_it_came() {
-    use std::process::Stdio;
-
-    use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+    use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
     use crate::support::signals::{Signal, heed};
 
@@ -114,4 +117,77 @@ async fn the_lines_of_peek_are_sent_byte_for_byte() {
     let sent: Ended = server.run_with(&send_with(&["--encoding=utf-8"]), peeked.out.as_bytes()).await;
     assert_eq!(sent.code, Some(0), "{sent:?}");
     assert_eq!(queued(&server).await, original, "{}", peeked.out);
+}
+
+#[tokio::test]
+async fn the_lines_of_an_open_pipe_are_sent_as_they_arrive_on_one_dialog() {
+    let server = AtServer::start(SHOP).await;
+    let mut command = server.command(&send_with(&["--encoding=utf-8"]));
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    let mut stdin = child.stdin.take().unwrap();
+    for (text, expected) in [("{}\n", 1), ("{\"body\":\"a\"}\n\n{\"bo", 2), ("dy\":\"b\"}\n", 3)] {
+        stdin.write_all(text.as_bytes()).await.unwrap();
+        until_number(&server.owner, QUEUED, |count| count == expected).await;
+    }
+
+    drop(stdin);
+    assert!(within(child.wait()).await.unwrap().success());
+    until_number(&server.owner, &format!("{QUEUED} WHERE message_sequence_number = 2"), |count| count == 1)
+        .await;
+    assert_eq!(queued(&server).await, ["", "a", "b"].map(str::as_bytes));
+}
+
+#[cfg(unix)]
+#[tokio::test]
+#[ignore = "slow"]
+async fn after_one_signal_each_line_is_sent_or_still_in_the_pipe_and_a_second_one_stops_at_once() {
+    use std::io::Write;
+
+    use nix::sys::signal::{Signal, kill};
+    use nix::unistd::Pid;
+    use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
+
+    const LINE: &str = "{\"body\":\"a\"}\n";
+    const BLOCKED: &str = "SELECT COUNT(*) FROM sys.dm_exec_requests WHERE blocking_session_id > 0";
+
+    for is_repeated in [false, true] {
+        let server = AtServer::start(SHOP).await;
+        let (reader, mut writer) = std::io::pipe().unwrap();
+        let mut child =
+            server.command(&SEND).stdin(reader.try_clone().unwrap()).stderr(Stdio::piped()).spawn().unwrap();
+        let pid = Pid::from_raw(child.id().unwrap().cast_signed());
+        writer.write_all(LINE.as_bytes()).unwrap();
+        until_number(&server.owner, QUEUED, |count| count == 1).await;
+
+        // The command reads 250 lines and a part of the next, but its dialog is locked.
+        let mut lock = server.owner.begin().await.unwrap();
+        let send = "DECLARE @h uniqueidentifier = (SELECT conversation_handle FROM sys.conversation_endpoints WHERE is_initiator = 1);
+            SEND ON CONVERSATION @h MESSAGE TYPE [//shop/new];";
+        lock.execute(send, &[]).await.unwrap();
+        let lines = LINE.repeat(300);
+        let (early, late) = lines.as_bytes().split_at(250 * LINE.len() + 5);
+        writer.write_all(early).unwrap();
+        until_number(&server.owner, BLOCKED, |count| count == 1).await;
+
+        kill(pid, Signal::SIGTERM).unwrap();
+        let (mut stderr, mut errors) = (BufReader::new(child.stderr.take().unwrap()), String::new());
+        within(stderr.read_line(&mut errors)).await.unwrap();
+        writer.write_all(late).unwrap();
+        if is_repeated {
+            kill(pid, Signal::SIGTERM).unwrap();
+        } else {
+            lock.rollback().await.unwrap();
+        }
+        within(stderr.read_to_string(&mut errors)).await.unwrap();
+        assert_eq!(child.wait().await.unwrap().code(), Some(5), "{errors}");
+
+        if is_repeated {
+            assert!(errors.contains("lines 2 to 101 may have been sent"), "{errors}");
+        } else {
+            drop(writer);
+            assert!(errors.contains("stopped at line 253 after 252 messages"), "{errors}");
+            assert_eq!(queued(&server).await.len(), 252);
+            assert_eq!(std::io::read_to_string(reader).unwrap(), LINE.repeat(49));
+        }
+    }
 }

@@ -5,7 +5,7 @@
 use crate::admin::destinations::{Destination, Target};
 use crate::cli::exit::CliError;
 use crate::cli::schedule::previous::is_target_missing;
-use crate::cli::terminal;
+use crate::cli::{short_name, terminal};
 use crate::client::{Broker, ConversationHandle, ConversationState, Error, MessageKind};
 use crate::diagnosis::is_held_by_failure;
 
@@ -89,6 +89,7 @@ pub(super) async fn of_destination(
         && (target.sees_all || is_target_missing(broker, &destination.from, to).await)
         && !admin.is_in_other_database(to).await?;
     if is_unknown {
+        short_name::suggest_adding(broker, &[to.as_str()]).await;
         parts.push(format!(
             "the target \"{to}\" was not found among the services and routes of database {}",
             target.database

@@ -1,12 +1,11 @@
 //! The dialog on which a command sends: a new one or an existing one.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::Serialize;
 
 use super::delivery::{self, Trouble};
-use super::sharing;
+use super::sharing::{self, LineDialogs};
 use crate::activator::config::parse_duration;
 use crate::admin::destinations::Destination;
 use crate::admin::send_procedure::ProcedureCall;
@@ -58,20 +57,12 @@ enum State {
     Begun(Dialog, ConversationGroup),
     /// An existing dialog that this command did not begin.
     Found(Dialog),
-    /// Each message gets a dialog like this one.
-    Separate(DialogBuilder, Earlier),
+    /// The dialogs of `--lines`, which depend on the target.
+    Lines(Box<LineDialogs>),
     /// The server chooses the dialog, after the commit.
     Procedure(ProcedureCall),
-}
-
-/// The state of a destination before this command began its first separate dialog.
-struct Earlier {
-    /// The dialogs of other senders that had failed.
-    dialogs: BTreeSet<ConversationHandle>,
-    /// The id of its last message in `ssbroker.unsent`.
-    last_unsent: i64,
-    /// The dialog on which this command had sent until then.
-    own_dialog: Option<ConversationHandle>,
+    /// The same for `jobs add`, which prints no conversation.
+    Job(ProcedureCall),
 }
 
 #[derive(Serialize)]
@@ -94,19 +85,16 @@ impl Way {
         Self { broker, destination: Some(destination), state: State::Planned(planned, group) }
     }
 
-    /// A new dialog for each message.
-    pub(super) async fn separate(
+    /// One new dialog for all lines, unless the target or `is_separate` requires one for each.
+    pub(super) async fn for_lines(
         broker: Broker,
         destination: Destination,
         options: &DialogArguments,
+        is_separate: bool,
     ) -> Result<Self, Error> {
         let dialog = options.describe(&broker, &destination.from, &destination.to);
-        let earlier = Earlier {
-            dialogs: broker.admin().failed_dialogs(&destination).await?,
-            last_unsent: dialog.status_of_all(0).await?.last_unsent,
-            own_dialog: None,
-        };
-        Ok(Self { broker, destination: Some(destination), state: State::Separate(dialog, earlier) })
+        let lines = LineDialogs::new(broker.clone(), destination.clone(), dialog, is_separate).await?;
+        Ok(Self { broker, destination: Some(destination), state: State::Lines(Box::new(lines)) })
     }
 
     /// Uses an existing conversation.
@@ -116,30 +104,15 @@ impl Way {
     }
 
     /// The dialogs of `ssbroker.send`.
-    pub(super) fn by_procedure(broker: Broker, destination: Destination, call: ProcedureCall) -> Self {
+    pub(super) fn by_procedure(broker: Broker, call: ProcedureCall) -> Self {
+        let destination = destination(&call.from, &call.to, call.contract.as_deref());
         Self { broker, destination: Some(destination), state: State::Procedure(call) }
     }
 
-    /// Leaves this command's own dialog if its target has become separate. [`Self::finish`] still checks it.
-    pub(super) async fn follow_rule(self, options: &DialogArguments) -> Result<Self, Error> {
-        if matches!(self.state, State::Planned(..) | State::Begun(..))
-            && let Some(destination) = &self.destination
-            && sharing::must_separate(&self.broker, &destination.to).await?
-        {
-            let mut way = Self::separate(self.broker.clone(), destination.clone(), options).await?;
-            if let Some(conversation) = self.conversation()
-                && let State::Separate(_, earlier) = &mut way.state
-            {
-                terminal::remark(format_args!(
-                    "the earlier lines were sent on conversation {}",
-                    conversation.as_uuid()
-                ));
-                earlier.dialogs.remove(&conversation);
-                earlier.own_dialog = Some(conversation);
-            }
-            return Ok(way);
-        }
-        Ok(self)
+    /// The same dialogs, for `jobs add`.
+    pub(super) fn for_jobs(broker: Broker, call: ProcedureCall) -> Self {
+        let destination = destination(&call.from, &call.to, call.contract.as_deref());
+        Self { broker, destination: Some(destination), state: State::Job(call) }
     }
 
     /// Sends in one transaction; each message has its own outcome.
@@ -158,13 +131,13 @@ impl Way {
                 let outcomes = dialog.send_many(messages).await?;
                 (State::Found(dialog), outcomes)
             }
-            State::Separate(dialog, earlier) => {
-                let outcomes = dialog.send_separately(messages).await?;
-                (State::Separate(dialog, earlier), outcomes)
+            State::Lines(mut lines) => {
+                let outcomes = lines.send(messages).await?;
+                (State::Lines(lines), outcomes)
             }
-            State::Procedure(call) => {
-                let outcomes = broker.admin().send_by_procedure(&call, messages).await?;
-                (State::Procedure(call), outcomes)
+            State::Procedure(ref call) | State::Job(ref call) => {
+                let outcomes = broker.admin().send_by_procedure(call, messages).await?;
+                (state, outcomes)
             }
         };
         Ok((Self { broker, destination, state }, outcomes))
@@ -173,16 +146,25 @@ impl Way {
     /// The conversation, once there is one.
     pub(super) fn conversation(&self) -> Option<ConversationHandle> {
         match &self.state {
-            State::Planned(..) | State::Separate(..) | State::Procedure(_) => None,
-            State::Begun(dialog, _) | State::Found(dialog) => Some(dialog.handle()),
+            State::Found(dialog) => Some(dialog.handle()),
+            _ => self.begun().map(|(conversation, _)| conversation),
+        }
+    }
+
+    /// The conversation and its group, if this command has begun it.
+    fn begun(&self) -> Option<(ConversationHandle, ConversationGroup)> {
+        match &self.state {
+            State::Begun(dialog, group) => Some((dialog.handle(), *group)),
+            State::Lines(lines) => lines.only(),
+            _ => None,
         }
     }
 
     /// Ends the command after the server has rejected every message, explains why, and returns `error`. A dialog that
     /// was begun here is ended.
     pub(super) async fn abandon(self, error: CliError) -> CliError {
-        if let State::Begun(dialog, _) = &self.state
-            && let Err(error) = self.broker.admin().end_if_empty(dialog.handle(), None).await
+        if let Some((conversation, _)) = self.begun()
+            && let Err(error) = self.broker.admin().end_if_empty(conversation, None).await
         {
             return error.into();
         }
@@ -201,13 +183,18 @@ impl Way {
     /// Ends the command after messages were sent. It prints the conversation, also if that has failed.
     pub(super) async fn finish(&self) -> Result<ExitStatus, CliError> {
         let group = match &self.state {
-            State::Begun(_, group) => Some(*group),
+            State::Job(_) => return self.report_delivery().await,
             // The messages are committed, so failing here would invite sending them again.
             State::Found(dialog) => self.broker.group_of(dialog.handle()).await.ok().flatten(),
-            _ => None,
+            _ => self.begun().map(|(_, group)| group),
         };
         let conversation = self.conversation().map(|handle| handle.as_uuid().to_string());
         Sent { conversation, group: group.map(|group| group.as_uuid().to_string()) }.print();
+        self.report_delivery().await
+    }
+
+    /// Fails or warns if the messages have not arrived.
+    pub(super) async fn report_delivery(&self) -> Result<ExitStatus, CliError> {
         delivery::report(self.check().await)?;
         Ok(ExitStatus::Done)
     }
@@ -215,7 +202,7 @@ impl Way {
     /// Warns if other code has ended the dialog on which this command has sent its lines.
     pub(super) async fn warn_if_ended(&self) {
         let shared = match &self.state {
-            State::Separate(_, earlier) => earlier.own_dialog,
+            State::Lines(lines) => lines.shared(),
             _ => self.conversation(),
         };
         if let Some(conversation) = shared {
@@ -225,55 +212,26 @@ impl Way {
 
     async fn check(&self) -> Result<Option<Trouble>, Error> {
         let Self { broker, destination, state } = self;
+        if let State::Lines(lines) = state {
+            return lines.check().await;
+        }
         if let Some(conversation) = self.conversation() {
             return delivery::of_conversation(broker, conversation, destination.as_ref()).await;
         }
         let Some(destination) = destination else { return Ok(None) };
 
-        if let State::Separate(dialogs, earlier) = state {
-            return check_separate(broker, destination, dialogs, earlier).await;
-        }
         let dialogs = broker.dialog(&*destination.from, &*destination.to);
-        let status = dialogs
-            .contract(destination.contract.as_deref().unwrap_or("DEFAULT"))
-            .status_of_all(i64::MAX)
-            .await?;
-        delivery::of_destination(broker, destination, &status.delivery.reason).await
+        let status =
+            dialogs.contract(destination.contract.as_deref().unwrap_or("DEFAULT")).status_of_all().await?;
+        delivery::of_destination(broker, destination, &status.reason).await
     }
 }
 
-async fn check_separate(
-    broker: &Broker,
-    destination: &Destination,
-    dialogs: &DialogBuilder,
-    earlier: &Earlier,
-) -> Result<Option<Trouble>, Error> {
-    if let Some(dialog) = earlier.own_dialog {
-        let trouble = delivery::of_conversation(broker, dialog, Some(destination)).await?;
-        if matches!(trouble, Some(Trouble::Failed(_))) {
-            return Ok(trouble);
-        }
+/// The destination as the user has typed it.
+pub(super) fn destination(from: &str, to: &str, contract: Option<&str>) -> Destination {
+    Destination {
+        from: from.to_owned(),
+        to: to.to_owned(),
+        contract: Some(contract.unwrap_or("DEFAULT").to_owned()),
     }
-
-    for &dialog in broker.admin().failed_dialogs(destination).await?.difference(&earlier.dialogs) {
-        // A target can also answer a delivered message with an error, and that dialog may be another sender's.
-        if broker.admin().undelivered(dialog).await?.pending != Some(0) {
-            return delivery::of_conversation(broker, dialog, Some(destination)).await;
-        }
-    }
-
-    // The pump ends a failed dialog within seconds, and moves its message to ssbroker.unsent.
-    let status = dialogs.status_of_all(earlier.last_unsent).await?;
-    if status.unsent > 0 {
-        // It may also have ended dialogs that had failed earlier.
-        let failed = broker.admin().failed_dialogs(destination).await?;
-        if status.unsent > earlier.dialogs.difference(&failed).count() as u64 {
-            return Ok(Some(Trouble::Failed(format!(
-                "dialogs to \"{}\" have failed during this command, and their messages were not delivered; see \
-                 `ssbroker unsent list`",
-                destination.to
-            ))));
-        }
-    }
-    delivery::of_destination(broker, destination, &status.delivery.reason).await
 }

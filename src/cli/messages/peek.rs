@@ -8,7 +8,7 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
-use crate::cli::terminal;
+use crate::cli::{short_name, terminal};
 use crate::client::{ConversationHandle, QueueLocation, QueueName};
 
 /// The shortest pause between two polls of `tail`.
@@ -62,7 +62,7 @@ pub(in crate::cli) async fn peek(
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    let queue = arguments.queue.clone();
+    let queue = short_name::resolve(&broker, &arguments.queue).await?;
     let found = broker.peek(queue, arguments.conversation, to_fetch(arguments.max)).await?;
     let found = Listing::new(found, arguments.max);
     found.items.iter().map(|message| line(message, arguments.encoding.decoding())).for_each(terminal::say);
@@ -77,7 +77,7 @@ pub(in crate::cli) async fn tail(
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
-    let queue = QueueLocation::from(arguments.queue.clone());
+    let queue = QueueLocation::from(short_name::resolve(&broker, &arguments.queue).await?);
     let mut place = if arguments.all { i64::MIN } else { broker.admin().last_arrival(&queue).await? };
     loop {
         let begun = Instant::now();

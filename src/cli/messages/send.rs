@@ -4,17 +4,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::body::BodyArguments;
-use super::dialog::{DialogArguments, Way};
-use super::send_lines::{self, Progress, Source};
-use super::sharing;
+use super::dialog::{DialogArguments, Way, destination};
+use super::line_source::Source;
+use super::send_lines;
 use crate::activator::config::parse_duration;
-use crate::admin::destinations::Destination;
 use crate::admin::send_procedure::ProcedureCall;
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::server::ServerArguments;
+use crate::cli::short_name;
 use crate::cli::stop::StopSignals;
-use crate::client::{ConversationHandle, MessageTypeName, OutgoingMessage};
+use crate::client::{Broker, ConversationHandle, MessageTypeName, OutgoingMessage};
 
 const EXAMPLES: &str = r#"Examples:
   ssbroker send //shop/web //shop/orders '{"id": 7}' --contract //shop/order --type //shop/new
@@ -27,6 +27,7 @@ JSON, {"base64": ".."} or {"hex": ".."}. The lines that `receive`, `peek` and `d
 accepted too. All lines share one dialog, so a target that ends it after the first message deletes
 the others. --dialog-per-message avoids that, but keeps no order and prints no conversation. It is
 implied for a separate target: by ssbroker.set_target, an activation procedure, or an earlier end.
+The lines of a pipe are sent as they arrive. After a signal, those already read are still sent.
 
 It exits with 1 if the dialog has failed, as when the target does not accept the contract. It warns
 and exits with 0 if the target is unknown or the server holds the message, which may still arrive.
@@ -72,43 +73,120 @@ pub(in crate::cli) struct SendArguments {
     server: ServerArguments,
 }
 
+// The arguments of `send` that apply to `jobs add`.
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct JobArguments {
+    /// The body; `-` reads it from stdin
+    #[arg(value_name = "BODY")]
+    text: Option<String>,
+    /// Deliver all messages with this key in order; jobs still run side by side
+    #[arg(long, value_name = "TEXT")]
+    key: Option<String>,
+    /// Let the server send after this time, such as 30s or 2h; rounded up to whole seconds
+    #[arg(long, value_name = "TIME", value_parser = delay_seconds)]
+    delay: Option<i32>,
+    /// Contract of the dialog [default: DEFAULT]
+    #[arg(long, value_name = "NAME")]
+    contract: Option<String>,
+    /// Message type
+    #[arg(long = "type", value_name = "NAME", default_value = "DEFAULT")]
+    message_type: String,
+    #[command(flatten)]
+    body: BodyArguments,
+    /// Add one job for each line {"body": BODY} of stdin or --file. A file is validated before anything is sent
+    #[arg(long, conflicts_with = "form")]
+    lines: bool,
+}
+
 pub(in crate::cli) async fn send(
     arguments: &SendArguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
-    let (mut signals, mut progress) = (StopSignals::listen()?, Progress::default());
-    let outcome = tokio::select! {
-        outcome = read_and_send(arguments, environment, &mut progress) => outcome,
-        () = signals.next() => Err(CliError::interrupted()),
+    let mut signals = StopSignals::listen()?;
+    let (places, text) = read_words(&arguments.words, arguments.conversation).map_err(CliError::usage)?;
+    let preparing = async {
+        let content = Content::read(&arguments.body, text, &arguments.message_type, arguments.lines).await?;
+        let broker = arguments.server.connect(environment).await?;
+        Ok((content, arguments.way(broker.clone(), places).await?, broker))
     };
-    outcome.map_err(|error| progress.explain(error))
+    let (content, way, broker) = unless_interrupted(&mut signals, preparing).await?;
+
+    let outcome = content.send(way, &mut signals).await;
+    if let (Err(error), Places::Between { from, .. }) = (&outcome, places)
+        && error.status() == ExitStatus::NotWell
+    {
+        short_name::suggest_adding(&broker, &[from]).await;
+    }
+    outcome
 }
 
-async fn read_and_send(
-    arguments: &SendArguments,
-    environment: &Environment,
-    progress: &mut Progress,
+/// Sends through the procedure `ssbroker.send`.
+pub(in crate::cli) async fn send_job(
+    arguments: &JobArguments,
+    broker: Broker,
+    from: &str,
+    to: &str,
 ) -> Result<ExitStatus, CliError> {
-    let (places, body) = read_words(&arguments.words, arguments.conversation).map_err(CliError::usage)?;
-    let default_type = MessageTypeName::new(&*arguments.message_type)?;
-    if arguments.lines {
-        let path = match (body, arguments.body.file.as_deref()) {
+    let mut signals = StopSignals::listen()?;
+    let reading =
+        Content::read(&arguments.body, arguments.text.as_deref(), &arguments.message_type, arguments.lines);
+    let content = unless_interrupted(&mut signals, reading).await?;
+
+    let call = ProcedureCall {
+        from: from.to_owned(),
+        to: to.to_owned(),
+        contract: arguments.contract.clone(),
+        key: arguments.key.clone(),
+        after_seconds: arguments.delay.unwrap_or(0),
+    };
+    content.send(Way::for_jobs(broker, call), &mut signals).await
+}
+
+async fn unless_interrupted<T>(
+    signals: &mut StopSignals,
+    work: impl Future<Output = Result<T, CliError>>,
+) -> Result<T, CliError> {
+    tokio::select! {
+        outcome = work => outcome,
+        () = signals.next() => Err(CliError::interrupted()),
+    }
+}
+
+/// What a command sends.
+enum Content {
+    Message(OutgoingMessage),
+    Lines(Source),
+}
+
+impl Content {
+    async fn read(
+        body: &BodyArguments,
+        text: Option<&str>,
+        message_type: &str,
+        has_lines: bool,
+    ) -> Result<Self, CliError> {
+        let message_type = MessageTypeName::new(message_type)?;
+        if !has_lines {
+            return Ok(Self::Message(OutgoingMessage::new(message_type, body.read(text)?)));
+        }
+
+        let path = match (text, body.file.as_deref()) {
             (None, Some(file)) => file,
             (None | Some("-"), None) => Path::new("-"),
             _ => return Err(CliError::usage("with --lines the bodies come from standard input or --file")),
         };
-        let source =
-            Source::open(path, arguments.body.input, arguments.body.line_format(default_type)).await?;
-        return send_lines::send(
-            source,
-            arguments.way(places, environment).await?,
-            &arguments.dialog,
-            progress,
-        )
-        .await;
+        Source::open(path, body.input, body.line_format(message_type)).await.map(Self::Lines)
     }
-    let message = OutgoingMessage::new(default_type, arguments.body.read(body)?);
-    let way = arguments.way(places, environment).await?;
+
+    async fn send(self, way: Way, signals: &mut StopSignals) -> Result<ExitStatus, CliError> {
+        match self {
+            Self::Message(message) => unless_interrupted(signals, send_one(way, message)).await,
+            Self::Lines(source) => send_lines::send(source, way, signals).await,
+        }
+    }
+}
+
+async fn send_one(way: Way, message: OutgoingMessage) -> Result<ExitStatus, CliError> {
     let (way, outcomes) = way.send(&[message]).await?;
     match outcomes.into_iter().find_map(|outcome| outcome.into_result().err()) {
         Some(refused) => Err(way.abandon(refused.into()).await),
@@ -139,20 +217,19 @@ fn read_words(
         (Some(_), _) => Err("with --conversation, give only the body and no services"),
         (None, [from, to]) => Ok((Places::Between { from, to }, None)),
         (None, [from, to, body]) => Ok((Places::Between { from, to }, Some(body))),
-        (None, _) => Err("give the sending and the receiving service, or --conversation"),
+        (None, _) => Err(
+            "give the sending and the receiving service, or --conversation; `ssbroker jobs add QUEUE BODY` adds a job",
+        ),
     }
 }
 
 impl SendArguments {
-    async fn way(&self, places: Places<'_>, environment: &Environment) -> Result<Way, CliError> {
-        let broker = self.server.connect(environment).await?;
+    async fn way(&self, broker: Broker, places: Places<'_>) -> Result<Way, CliError> {
         let (from, to) = match places {
             Places::Between { from, to } => (from, to),
             Places::On(conversation) => return Ok(Way::go_on(broker, conversation)),
         };
-        let contract = self.dialog.contract.as_deref().unwrap_or("DEFAULT");
-        let destination =
-            Destination { from: from.to_owned(), to: to.to_owned(), contract: Some(contract.to_owned()) };
+        let destination = destination(from, to, self.dialog.contract.as_deref());
 
         if self.key.is_some() || self.delay.is_some() {
             let call = ProcedureCall {
@@ -162,13 +239,10 @@ impl SendArguments {
                 key: self.key.clone(),
                 after_seconds: self.delay.unwrap_or(0),
             };
-            Ok(Way::by_procedure(broker, destination, call))
-        } else if self.dialog_per_message || self.lines && sharing::must_separate(&broker, to).await? {
-            Ok(Way::separate(broker, destination, &self.dialog).await?)
+            Ok(Way::by_procedure(broker, call))
+        } else if self.lines {
+            Ok(Way::for_lines(broker, destination, &self.dialog, self.dialog_per_message).await?)
         } else {
-            if self.lines {
-                sharing::warn_of_risk(&broker, &destination).await?;
-            }
             Ok(Way::begin(broker, destination, &self.dialog))
         }
     }

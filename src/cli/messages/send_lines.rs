@@ -1,140 +1,26 @@
-//! `send --lines`: reads JSON lines from a file or a pipe and sends them in batches.
+//! `send --lines`: sends the JSON lines of a file or a pipe in batches.
 //!
-//! A regular file is read twice, so that an invalid line sends nothing. A pipe can be read only once: the lines
-//! before an invalid one are sent, and [`Progress`] tells the user where to continue.
+//! A pipe can be read only once: the lines before an invalid one are sent, and [`Progress`] tells the user where to
+//! continue.
 
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
-use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::Duration;
 
-use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
 
-use super::dialog::{DialogArguments, Way};
-use super::parse_line::LineFormat;
-use crate::activator::text::file::{LineError, LineReader};
+use super::dialog::Way;
+use super::line_batches::Batches;
+use super::line_source::Source;
 use crate::cli::exit::{CliError, ExitStatus};
-use crate::cli::input::{self, InputArguments};
+use crate::cli::stop::StopSignals;
 use crate::cli::terminal;
-use crate::client::send::dialog_pool::MAX_RULE_AGE;
-use crate::client::{ConversationHandle, ErrorKind, OutgoingMessage};
+use crate::client::{ConversationHandle, ErrorKind};
 
-/// The default limit for one line.
-const LINE_LIMIT: u64 = 128 << 20;
-/// The most messages in one transaction.
-const BATCH_MESSAGES: usize = 100;
-/// A transaction takes no further message once its bodies have this many bytes.
-const BATCH_BYTES: usize = 4 << 20;
-
-/// The lines to send and how to read them.
-pub(super) struct Source {
-    path: PathBuf,
-    file: File,
-    /// How many bytes were validated. Lines that are appended to the file later are not sent.
-    length: u64,
-    input: InputArguments,
-    format: LineFormat,
-}
-
-/// Messages for one transaction.
-#[derive(Default)]
-struct Batch {
-    messages: Vec<OutgoingMessage>,
-    /// The line of each message.
-    lines: Vec<u64>,
-    /// The line after these that cannot be read, and why.
-    failure: Option<(u64, CliError)>,
-}
-
-impl Source {
-    /// Opens the file, or stdin for `-`, and validates every line if it is a regular file.
-    pub(super) async fn open(
-        path: &Path,
-        input: InputArguments,
-        format: LineFormat,
-    ) -> Result<Self, CliError> {
-        let source =
-            Self { path: path.to_owned(), file: input::open(path)?, length: u64::MAX, input, format };
-        let validated = tokio::task::spawn_blocking(|| source.validated()).await;
-        validated.map_err(|error| input::cannot_read(path).because(error))?
-    }
-
-    fn validated(mut self) -> Result<Self, CliError> {
-        let failed = |error: io::Error| input::failed(&self.path, error);
-        let mut file = &self.file;
-        if !file.metadata().is_ok_and(|metadata| metadata.is_file()) {
-            return Ok(self);
-        }
-        let start = file.stream_position().map_err(failed)?;
-        let mut reader = self.reader();
-        while self.next(&mut reader).map_err(|error| error.after("nothing was sent"))?.is_some() {}
-        self.length = file.stream_position().map_err(failed)?.saturating_sub(start);
-        file.seek(SeekFrom::Start(start)).map_err(failed)?;
-        Ok(self)
-    }
-
-    fn reader(&self) -> LineReader<io::Take<&File>> {
-        LineReader::new((&self.file).take(self.length), self.input.code_page, self.input.limit.or(LINE_LIMIT))
-    }
-
-    /// The message of the next line that is not blank.
-    fn next(&self, reader: &mut LineReader<impl Read>) -> Result<Option<OutgoingMessage>, CliError> {
-        loop {
-            let parsed = match reader.next_line() {
-                Ok(Some(line)) => self.format.parse(line),
-                Ok(None) => return Ok(None),
-                Err(error) => return Err(self.unreadable(reader.line(), error)),
-            };
-            let invalid =
-                |reason| CliError::usage(format!("line {} is not a valid message: {reason}", reader.line()));
-            if let Some(message) = parsed.map_err(invalid)? {
-                return Ok(Some(message));
-            }
-        }
-    }
-
-    fn unreadable(&self, line: u64, error: LineError) -> CliError {
-        match error {
-            LineError::Io(error) => input::failed(&self.path, error),
-            LineError::NotText(error) => {
-                input::cannot_read(&self.path).because(input::suggest_code_page(error))
-            }
-            LineError::TooLong => CliError::usage(format!(
-                "line {line} is {}",
-                input::over_limit(self.input.limit.or(LINE_LIMIT))
-            )),
-        }
-    }
-
-    /// Reads batches until the input ends or fails, or until the receiver is dropped. Blocks.
-    fn read_batches(&self, batches: &mpsc::Sender<Batch>) {
-        let mut reader = self.reader();
-        let (mut batch, mut bytes) = (Batch::default(), 0);
-        batch.failure = loop {
-            match self.next(&mut reader) {
-                Ok(Some(message)) => {
-                    bytes += message.body.len();
-                    batch.messages.push(message);
-                    batch.lines.push(reader.line());
-                }
-                Ok(None) => break None,
-                Err(error) => break Some((reader.line(), error)),
-            }
-            if batch.messages.len() == BATCH_MESSAGES || bytes >= BATCH_BYTES {
-                bytes = 0;
-                if batches.blocking_send(std::mem::take(&mut batch)).is_err() {
-                    return;
-                }
-            }
-        };
-        // Without a receiver, the command has already failed for another reason.
-        let _ = batches.blocking_send(batch);
-    }
-}
+/// How long the command may take to stop before it explains the delay.
+const SILENT_STOP: Duration = Duration::from_secs(1);
 
 /// The progress of sending. It outlives the send future, which an error or a signal can end at any point.
 #[derive(Default)]
-pub(super) struct Progress {
+struct Progress {
     sent: u64,
     conversation: Option<ConversationHandle>,
     /// The first line that is not known to be sent or rejected. `None` before and after the sending.
@@ -145,7 +31,7 @@ pub(super) struct Progress {
 
 impl Progress {
     /// Adds to an error what the user needs in order to continue without duplicates.
-    pub(super) fn explain(&self, error: CliError) -> CliError {
+    fn explain(&self, error: CliError) -> CliError {
         let mut text = match (self.sent, self.conversation) {
             (1, Some(handle)) => format!("1 message was sent on conversation {}", handle.as_uuid()),
             (sent @ 2.., Some(handle)) => {
@@ -165,25 +51,41 @@ impl Progress {
     }
 }
 
-/// Sends the lines. A line that the server rejects is reported with its number, and the others are sent.
+/// Sends the lines. The first signal stops the reading, and only a second one stops the sending.
 pub(super) async fn send(
     source: Source,
+    way: Way,
+    signals: &mut StopSignals,
+) -> Result<ExitStatus, CliError> {
+    let (stop, mut progress) = (CancellationToken::new(), Progress::default());
+    let second_signal = async {
+        signals.next().await;
+        stop.cancel();
+        if tokio::time::timeout(SILENT_STOP, signals.next()).await.is_err() {
+            terminal::remark("sending the lines that were already read; a second signal discards them");
+            signals.next().await;
+        }
+    };
+
+    let outcome = tokio::select! {
+        biased;
+        () = second_signal => Err(CliError::interrupted()),
+        outcome = send_batches(source, way, &stop, &mut progress) => outcome,
+    };
+    outcome.map_err(|error| progress.explain(error))
+}
+
+/// A line that the server rejects is reported with its number, and the others are sent.
+async fn send_batches(
+    source: Source,
     mut way: Way,
-    options: &DialogArguments,
+    stop: &CancellationToken,
     progress: &mut Progress,
 ) -> Result<ExitStatus, CliError> {
-    let (sender, mut batches) = mpsc::channel(1);
-    let reading = tokio::task::spawn_blocking(move || source.read_batches(&sender));
+    let mut batches = Batches::start(source, stop.clone());
     let (mut rejected, mut failure) = (0_u64, None);
-    let mut rule_read = Instant::now();
-    while let Some(batch) = batches.recv().await {
+    while let Some(batch) = batches.next().await? {
         if let (Some(first), Some(last)) = (batch.lines.first(), batch.lines.last()) {
-            // A pipe can stay open for days.
-            if rule_read.elapsed() >= MAX_RULE_AGE {
-                way = way.follow_rule(options).await?;
-                rule_read = Instant::now();
-            }
-
             (progress.next_line, progress.in_doubt_until) = (Some(*first), Some(*last));
             let sent = way.send(&batch.messages).await;
             if !sent.as_ref().is_err_and(|error| error.kind() == ErrorKind::CommitUnknown) {
@@ -206,13 +108,23 @@ pub(super) async fn send(
                 }
             }
         }
-        failure = batch.failure;
+        failure = failure.or(batch.failure);
     }
-    reading.await.map_err(|error| CliError::usage("cannot read the lines").because(error))?;
-    progress.next_line = failure.as_ref().map(|(line, _)| *line);
+
     if progress.sent > 1 {
         way.warn_if_ended().await;
     }
+    if stop.is_cancelled() {
+        if progress.sent > 0
+            && let Err(undelivered) = way.report_delivery().await
+        {
+            terminal::complain(&undelivered);
+        }
+        return Err(failure
+            .map_or_else(CliError::interrupted, |(_, error)| error.with_status(ExitStatus::Interrupted)));
+    }
+
+    progress.next_line = failure.as_ref().map(|(line, _)| *line);
     let ending = match progress.sent {
         0 => Err(way.abandon(CliError::not_well("no message was sent")).await),
         _ => way.finish().await,

@@ -138,23 +138,12 @@ impl DialogBuilder {
         }
     }
 
-    /// Sends each message on a dialog of its own, in one transaction.
-    pub(crate) async fn send_separately(&self, messages: &[OutgoingMessage]) -> Result<Vec<SendOutcome>> {
-        let spec = self.spec.clone()?.separate();
+    /// The status of the messages on all dialogs to this destination.
+    pub(crate) async fn status_of_all(&self) -> Result<super::DeliveryStatus> {
         let mut session = self.sessions.get().await?;
-        let messages: Vec<_> = messages.iter().collect();
-        let answer =
-            conversation::send_many(&mut session, Scope::Own, Opening::Begin(&spec), &messages).await?;
-        if answer.rolled_back { Err(rolled_back(answer.outcomes)) } else { Ok(answer.outcomes) }
-    }
-
-    /// The status of the messages on all dialogs to this destination. It counts the unsent ones after the id `after_unsent`.
-    pub(crate) async fn status_of_all(
-        &self,
-        after_unsent: i64,
-    ) -> Result<super::delivery_status::SeparateStatus> {
-        let mut session = self.sessions.get().await?;
-        super::delivery_status::of_separate(&mut session, &self.spec.clone()?, after_unsent, true).await
+        let status =
+            super::delivery_status::of_separate(&mut session, &self.spec.clone()?, i64::MAX, true).await?;
+        Ok(status.delivery)
     }
 
     pub(crate) fn into_spec(self) -> Result<DialogSpec> {
@@ -178,7 +167,7 @@ pub(crate) fn lifetime_seconds(lifetime: Duration) -> Result<i32> {
 }
 
 /// The error for a dialog that was rolled back with its transaction. The first failure is the likely cause.
-fn rolled_back(outcomes: Vec<SendOutcome>) -> Error {
+pub(super) fn rolled_back(outcomes: Vec<SendOutcome>) -> Error {
     let error =
         Error::new(ErrorKind::TransactionDoomed, "the dialog was not begun: the transaction was rolled back");
     match cause_of_roll_back(outcomes) {

@@ -14,7 +14,7 @@ use crate::client::statements::DialogSpec;
 use crate::client::statements::slots::rule::{self, Rule, RuleCheck, SHARING_FORBIDDEN};
 
 /// How long a pool relies on the rule that it has read.
-pub(crate) const MAX_RULE_AGE: Duration = Duration::from_secs(20);
+const MAX_RULE_AGE: Duration = Duration::from_secs(20);
 
 /// When the messages of a call share a dialog. Each variant shares in more cases than the one before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,6 +7,7 @@
 //! - `send.rs` leases a slot, sends on its dialog and retries. Start there.
 //! - `choice.rs` decides whether messages share a dialog.
 //! - `separate.rs` gives each message a dialog of its own, for targets that cannot share one.
+//! - `own_dialog.rs` applies both to a dialog that is in no slot.
 //! - `state` is all that the pool knows: one record for each route, and one for each dialog.
 //! - `slots` chooses a slot, and begins, finds or retires its dialog.
 //! - `queue` lets concurrent calls share a request.
@@ -26,6 +27,7 @@
 mod choice;
 mod closing;
 mod destination;
+mod own_dialog;
 mod queue;
 mod repair;
 mod send;
@@ -49,9 +51,10 @@ use crate::client::runtime::Instant;
 use crate::client::statements::DialogSpec;
 use crate::client::values::{Backoff, ConversationHandle, MessageTypeName, OutgoingMessage};
 
-pub(crate) use choice::{Choice, MAX_RULE_AGE, Sharing};
+pub(crate) use choice::{Choice, Sharing};
 pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_SLOT_TIMEOUT};
 pub use destination::{Destination, PoolOptions};
+pub(crate) use own_dialog::OwnDialog;
 pub use repair::Repair;
 pub(crate) use repair::report_received_ends;
 pub(crate) use send::MAX_ATTEMPTS;
@@ -117,8 +120,8 @@ impl DialogPool {
     }
 
     /// Returns true at the first call only.
-    pub(super) fn begin_pump_check(&self) -> bool {
-        !std::mem::replace(&mut self.shared.state().has_checked_pump, true)
+    pub(super) fn begin_delay_check(&self) -> bool {
+        !std::mem::replace(&mut self.shared.state().has_checked_delays, true)
     }
 
     /// Records that this pool sends the delayed messages, so that the database needs no pump.

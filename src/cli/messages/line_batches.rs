@@ -1,0 +1,194 @@
+//! Collects the lines of `send --lines` into batches, on a thread that may block.
+//!
+//! A batch is ready when it is full, or when the input has no more lines for now. A line that was read from a pipe exists
+//! nowhere else. So after a stop, the batches go on until they have returned all such lines.
+
+use std::cell::Cell;
+use std::fs::File;
+use std::io::{self, Read};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tokio::sync::Notify;
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+
+use super::line_source::Source;
+use crate::activator::platform;
+use crate::cli::exit::CliError;
+use crate::client::OutgoingMessage;
+
+/// The most messages in one transaction.
+const BATCH_MESSAGES: usize = 100;
+/// A transaction takes no further message once its bodies have this many bytes.
+const BATCH_BYTES: usize = 4 << 20;
+/// How long a batch that is not full waits for further lines.
+const LINGER: Duration = Duration::from_millis(100);
+/// After a stop, the rest of a line is awaited until the input has been silent for this long.
+const LAST_WAIT: Duration = Duration::from_millis(500);
+
+/// Messages for one transaction.
+#[derive(Default)]
+pub(super) struct Batch {
+    pub(super) messages: Vec<OutgoingMessage>,
+    /// The line of each message.
+    pub(super) lines: Vec<u64>,
+    bytes: usize,
+    /// The line after these that cannot be read, and why.
+    pub(super) failure: Option<(u64, CliError)>,
+}
+
+impl Batch {
+    fn is_full(&self) -> bool {
+        self.messages.len() == BATCH_MESSAGES || self.bytes >= BATCH_BYTES
+    }
+}
+
+#[derive(Default)]
+struct State {
+    batch: Batch,
+    /// Set while the thread waits for input. It has then handed over every complete line.
+    waiting_since: Option<Instant>,
+    /// No further batch is taken, so the thread must read no more.
+    is_closed: bool,
+}
+
+#[derive(Default)]
+struct Shared {
+    state: Mutex<State>,
+    /// Notified when the batch gets its first line, and when it is full.
+    filled: Notify,
+    taken: Condvar,
+    stop: CancellationToken,
+}
+
+/// The batches of a source.
+pub(super) struct Batches {
+    shared: Arc<Shared>,
+    reading: JoinHandle<()>,
+    is_regular_file: bool,
+}
+
+impl Batches {
+    pub(super) fn start(source: Source, stop: CancellationToken) -> Self {
+        let shared = Arc::new(Shared { stop, ..Shared::default() });
+        let is_regular_file = source.is_regular_file();
+        let for_thread = Arc::clone(&shared);
+        let reading = tokio::task::spawn_blocking(move || for_thread.read(&source));
+        Self { shared, reading, is_regular_file }
+    }
+
+    /// Waits for the next batch. The last one may be empty.
+    pub(super) async fn next(&mut self) -> Result<Option<Batch>, CliError> {
+        let shared = &*self.shared;
+        if shared.state().is_closed || (self.is_regular_file && shared.stop.is_cancelled()) {
+            return Ok(None);
+        }
+
+        let mut has_lingered = false;
+        loop {
+            if let Some(batch) = shared.take_if_ready(has_lingered && !self.is_regular_file) {
+                return Ok(Some(batch));
+            }
+            let is_stopping = shared.stop.is_cancelled();
+            let lingers = is_stopping || !shared.state().batch.lines.is_empty();
+            tokio::select! {
+                ended = &mut self.reading => {
+                    ended.map_err(|error| CliError::usage("cannot read the lines").because(error))?;
+                    shared.state().is_closed = true;
+                }
+                () = shared.filled.notified() => {}
+                () = shared.stop.cancelled(), if !is_stopping => {}
+                () = tokio::time::sleep(LINGER), if lingers => has_lingered = true,
+            }
+        }
+    }
+}
+
+impl Drop for Batches {
+    fn drop(&mut self) {
+        self.shared.state().is_closed = true;
+        self.shared.taken.notify_one();
+    }
+}
+
+impl Shared {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn take_if_ready(&self, has_lingered: bool) -> Option<Batch> {
+        let mut state = self.state();
+        let silence = state.waiting_since.filter(|_| has_lingered).map(|since| since.elapsed());
+        state.is_closed |= self.stop.is_cancelled() && silence >= Some(LAST_WAIT);
+
+        let is_all_for_now = silence.is_some() && !state.batch.lines.is_empty();
+        (state.is_closed || state.batch.is_full() || is_all_for_now).then(|| {
+            self.taken.notify_one();
+            std::mem::take(&mut state.batch)
+        })
+    }
+
+    /// Reads lines until the input ends or fails, or until a stop. Blocks.
+    fn read(&self, source: &Source) {
+        let is_last_line = Cell::new(false);
+        let mut reader =
+            source.reader(Input { file: &source.file, shared: self, is_last_line: &is_last_line });
+        while !is_last_line.get() {
+            let next = source.next(&mut reader);
+            let mut state = self.state();
+            let batch = &mut state.batch;
+            match next {
+                Ok(Some(message)) => {
+                    batch.bytes += message.body.len();
+                    batch.messages.push(message);
+                    batch.lines.push(reader.line());
+                }
+                Ok(None) => return,
+                Err(error) => {
+                    batch.failure = Some((reader.line(), error));
+                    return;
+                }
+            }
+
+            if batch.lines.len() == 1 || batch.is_full() {
+                self.filled.notify_one();
+            }
+            let state = self.taken.wait_while(state, |state| state.batch.is_full() && !state.is_closed);
+            if state.unwrap_or_else(PoisonError::into_inner).is_closed {
+                return;
+            }
+        }
+    }
+
+    /// Runs a call that blocks until there is input. Fails if the last batch has been taken meanwhile.
+    fn wait_for<T>(&self, input: impl FnOnce() -> T) -> io::Result<T> {
+        self.state().waiting_since = Some(Instant::now());
+        let result = input();
+        let mut state = self.state();
+        state.waiting_since = None;
+        if state.is_closed { Err(io::ErrorKind::BrokenPipe.into()) } else { Ok(result) }
+    }
+}
+
+/// A file from which nothing is read that could no longer be sent.
+struct Input<'a> {
+    file: &'a File,
+    shared: &'a Shared,
+    is_last_line: &'a Cell<bool>,
+}
+
+impl Read for Input<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let shared = self.shared;
+        let is_readable = shared.wait_for(|| platform::wait_until_readable(self.file))?.is_ok();
+
+        // After a stop, single bytes complete the current line and leave the next one in the pipe.
+        self.is_last_line.set(shared.stop.is_cancelled());
+        let length = if self.is_last_line.get() { buffer.len().min(1) } else { buffer.len() };
+        let mut read = || self.file.read(&mut buffer[..length]);
+
+        // Windows cannot wait for input without reading it.
+        if is_readable { read() } else { shared.wait_for(read)? }
+    }
+}
