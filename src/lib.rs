@@ -18,32 +18,30 @@
 //!     let emulator = ssbroker_emulator::Emulator::start().await?; // or use "Server=db1;Database=Shop;..."
 //!     let broker = Broker::connect(&emulator.connection_string("msdb")).await?;
 //!     broker.install().await?.into_result()?;
-//!     broker.batch("CREATE TABLE Orders (item nvarchar(100));
-//!                   CREATE QUEUE WebQueue WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
-//!                   CREATE SERVICE web ON QUEUE WebQueue;
-//!                   CREATE QUEUE OrderQueue WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
-//!                   CREATE SERVICE orders ON QUEUE OrderQueue ([DEFAULT]);").await?;
+//!     broker.batch("CREATE TABLE Orders (item nvarchar(100))").await?;
+//!     let shipping = broker.job_queue("shipping");
+//!     shipping.create().await?;
 //!
 //!     let mut tx = broker.begin().await?; // the row and its job commit together
 //!     tx.execute("INSERT INTO Orders VALUES (@P1)", &["one teapot".into()]).await?;
-//!     tx.send(&broker.sender("web", "orders"), "DEFAULT", "one teapot").await?;
+//!     tx.send(&shipping.sender(), "DEFAULT", "one teapot").await?;
 //!     tx.commit().await?;
 //!
 //!     // A service would use `run_until(tokio::signal::ctrl_c())` instead of stopping when it is idle.
-//!     let worker = broker.worker("OrderQueue", ship).jobs(16);
+//!     let worker = shipping.worker(ship);
 //!     worker.drain_then_exit(std::time::Duration::from_millis(100)).run_forever().await?;
 //! #   assert!(broker.batch("SELECT item FROM Orders").await?.first_row().is_none());
 //!     Ok(())
 //! }
 //! ```
 //!
-//! A [`Sender`] names the sending and the target service, and a [`Transaction`] commits its messages with your rows.
+//! A [`JobQueue`] gives you a [`Sender`] and a [`Worker`], and a [`Transaction`] commits messages with your rows.
 //! [Jobs](Worker::jobs) run side by side and at least once. A failed job is retried for a day while the others go on,
 //! and then becomes a [dead letter](Broker::dead_letters).
 //!
 //! # Keeping order
 //!
-//! Send with a [key](Sender::key), and leave out `jobs`. The [`Worker`] then handles the messages of one key one after
+//! Send with a [key](Sender::key), and use [`Broker::worker`]. It handles the messages of one key one after
 //! another, whichever replica has sent them.
 //!
 //! ```
@@ -99,6 +97,7 @@
 //! | send later, or on a cron expression | [`Sender::delay`], [`Sender::schedule`] |
 //! | send from a handler, in its transaction | [`Delivery::send_to`] |
 //! | postpone or reject a message | [`HandlerError`] |
+//! | handle the errors that a target sends | [`Worker::on_error`] |
 //! | receive without a worker | [`Receiver`] |
 //! | declare queues and services in your program | [`Broker::ensure_objects`] |
 //! | test your handlers | [`testing`] |
@@ -121,9 +120,9 @@ pub mod client;
 
 pub use client::{
     Batch, Body, Broker, BrokerOptions, ContractName, ConversationHandle, DeliveryRef, Dialog, Error,
-    ErrorKind, Executor, Handler, HandlerContext, HandlerError, HandlerResult, Message, MessageKind,
-    MessageTypeName, OutgoingMessage, OwnedDelivery as Delivery, QueueName, Receiver, Reply, Request, Result,
-    Sender, ServiceName, StopReason, Table, Transaction, Worker, try_handler, with_state,
+    ErrorKind, Executor, Handler, HandlerContext, HandlerError, HandlerResult, JobQueue, Message,
+    MessageKind, MessageTypeName, OutgoingMessage, OwnedDelivery as Delivery, QueueName, Receiver, Reply,
+    Request, Result, Sender, ServiceName, StopReason, Table, Transaction, Worker, try_handler, with_state,
 };
 #[cfg(feature = "json")]
 pub use client::{with_json, with_json_and_state};
@@ -183,6 +182,8 @@ mod pages {
     struct Workers;
     #[doc = include_str!("../docs/library/failure-handling.md")]
     struct FailureHandling;
+    #[doc = include_str!("../docs/library/rejecting.md")]
+    struct Rejecting;
     #[doc = include_str!("../docs/library/request-reply.md")]
     struct RequestReply;
     #[doc = include_str!("../docs/library/creating-objects.md")]

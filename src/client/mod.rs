@@ -49,13 +49,17 @@ pub(crate) use runtime::random_fraction;
 #[cfg(feature = "emulator")]
 pub(crate) use runtime::system_time;
 pub use send::outbox;
-pub(crate) use send::{dialog_pool::DialogOptions, schedule::explain_schedule_error};
+pub(crate) use send::{
+    dialog_pool::{DialogOptions, OwnDialog},
+    schedule::explain_schedule_error,
+};
 pub(crate) use setup::{Inventory, Part};
 pub(crate) use statements::watches::WATCH_SERVICES;
 #[cfg(feature = "json")]
 pub(crate) use statements::{setup_tables::SCHEMA_VERSION, watches::WATCH_SCHEMA};
 pub(crate) use values::END_OF_STREAM;
 pub(crate) use values::GroupMark;
+pub(crate) use values::JobNames;
 pub(crate) use values::counted;
 pub(crate) use values::quote;
 #[cfg(feature = "json")]
@@ -153,7 +157,7 @@ pub mod sql {
 // Documented at the crate root.
 #[doc(hidden)]
 pub use self::{
-    broker::Broker,
+    broker::{Broker, JobQueue},
     connect::BrokerOptions,
     engine::{DeliveryRef, HandlerContext, HandlerError},
     error::{Error, ErrorKind, Result},

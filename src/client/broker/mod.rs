@@ -5,6 +5,7 @@
 
 mod activator_tables;
 mod inspecting;
+mod job_queue;
 mod receiving;
 mod requests;
 mod sending;
@@ -21,6 +22,7 @@ use super::on_demand::OpenedOnDemand;
 use super::send::Executor;
 use super::statements::Statement;
 use super::values::{QueueName, Results, ServiceName, SqlValue};
+pub use job_queue::JobQueue;
 
 /// A connection to the Service Broker of one database.
 ///

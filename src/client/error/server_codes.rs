@@ -120,6 +120,7 @@ catalogue! {
     INSERT_SELECT_FEWER = 120, Statement, FixCall, "the query of INSERT has too few columns";
     INSERT_SELECT_MORE = 121, Statement, FixCall, "the query of INSERT has too many columns";
     TOP_VALUE_INVALID = 127, Statement, FixCall, "the row count of TOP is not valid";
+    NESTED_IN_AGGREGATE = 130, Statement, FixCall, "an aggregate contains an aggregate or a subquery";
     LENGTH_TOO_LARGE = 131, Statement, FixCall, "the length given to a type is too large";
     LABEL_TWICE = 132, Statement, FixCall, "a label is set twice";
     LABEL_UNKNOWN = 133, Statement, FixCall, "GOTO names an unknown label";

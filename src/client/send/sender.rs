@@ -56,12 +56,11 @@ impl DialogPool {
         T: TryInto<ServiceName>,
         Error: From<F::Error> + From<T::Error>,
     {
-        Sender {
-            pool: self.clone(),
-            destination: Destination::new(from, to),
-            carrier: None,
-            delay: Duration::ZERO,
-        }
+        self.sender_to(Destination::new(from, to))
+    }
+
+    pub(crate) fn sender_to(&self, destination: Result<Destination>) -> Sender {
+        Sender { pool: self.clone(), destination, carrier: None, delay: Duration::ZERO }
     }
 }
 

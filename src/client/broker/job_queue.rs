@@ -1,0 +1,89 @@
+//! A queue of jobs under the one name that the command line and T-SQL also use.
+
+use super::Broker;
+use crate::client::error::{Error, Result};
+use crate::client::send::{Destination, Sender};
+use crate::client::setup::Topology;
+use crate::client::values::{JobNames, QueueName, QueueSettings};
+use crate::client::work::{Handler, Worker};
+
+/// How many jobs a worker runs at once, as in the configuration of `ssbroker init --jobs`.
+const DEFAULT_JOBS: usize = 16;
+
+/// A queue of jobs; made by [`Broker::job_queue`].
+///
+/// The name `mail` stands for the objects of `ssbroker init mail`. Jobs go from the service `//mail/client` to
+/// `//mail/service`, whose queues are `dbo.mail_replies` and `dbo.mail_queue`.
+#[derive(Clone, Debug)]
+pub struct JobQueue {
+    broker: Broker,
+    name: String,
+}
+
+impl Broker {
+    /// Names a queue of jobs, and sends no request. The name is case-sensitive, and has 1 to 100 letters, digits,
+    /// hyphens and underscores. An invalid name is reported when the queue is used.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, send_mail: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// broker.install().await?.into_result()?;
+    /// let mail = broker.job_queue("mail");
+    /// mail.create().await?;
+    /// mail.sender().send("DEFAULT", "ann@example.com").await?;
+    /// mail.worker(send_mail).run_until(tokio::signal::ctrl_c()).await?;
+    /// # Ok(()) }
+    /// ```
+    #[must_use]
+    pub fn job_queue(&self, name: &str) -> JobQueue {
+        JobQueue { broker: self.clone(), name: name.to_owned() }
+    }
+}
+
+impl JobQueue {
+    /// Creates the two queues and two services where they are missing. Every replica may call it at every start, before
+    /// or after the script of `ssbroker init`. A worker also needs the tables of [`Broker::install`].
+    ///
+    /// # Errors
+    /// As [`Broker::ensure_objects`]. [`ObjectDiffers`](crate::ErrorKind::ObjectDiffers) if the broker or a queue is
+    /// disabled, a queue has retention, or a service has another queue or other contracts. Nothing is altered then.
+    ///
+    /// # Cancellation
+    /// As [`Broker::ensure_objects`].
+    pub async fn create(&self) -> Result<()> {
+        let names = self.names()?;
+        let queue = QueueName::in_schema(JobNames::SCHEMA, names.queue)?;
+        let reply_queue = QueueName::in_schema(JobNames::SCHEMA, names.reply_queue)?;
+
+        let topology = Topology::new()
+            .queue(queue.clone(), QueueSettings::default())
+            .queue(reply_queue.clone(), QueueSettings::default())
+            .service(&*names.service, queue, ["DEFAULT"])
+            .service(&*names.client, reply_queue, [] as [&str; 0]);
+        self.broker.ensure_objects(&topology).await?.into_result()
+    }
+
+    /// Returns the sender that adds jobs, alone or [in a transaction](crate::Transaction::send).
+    #[must_use]
+    pub fn sender(&self) -> Sender {
+        let destination = self.names().and_then(|names| Destination::new(names.client, names.service));
+        self.broker.opened().dialogs(&self.broker).sender_to(destination)
+    }
+
+    /// Builds a worker that runs up to 16 jobs at once. [`Worker::jobs`] sets another number.
+    pub fn worker<H: Handler>(&self, handler: H) -> Worker<H> {
+        let queue = self.names().and_then(|names| QueueName::in_schema(JobNames::SCHEMA, names.queue));
+        Worker::new(self.broker.sessions().clone(), queue, handler).jobs(DEFAULT_JOBS)
+    }
+
+    fn names(&self) -> Result<JobNames> {
+        if !JobNames::is_valid(&self.name) {
+            return Err(Error::config(format!(
+                "{:?} is not a valid name for a queue of jobs; use 1 to 100 letters, digits, hyphens and underscores, \
+                 such as \"mail\" for dbo.mail_queue",
+                self.name
+            )));
+        }
+        Ok(JobNames::of(&self.name))
+    }
+}

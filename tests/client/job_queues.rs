@@ -1,0 +1,68 @@
+//! A queue of jobs under one name.
+
+use ssbroker::{Delivery, ErrorKind};
+
+use super::shared_dialogs::{STORE, Shop};
+use super::work::drain;
+
+const SERVICES: &str =
+    "SELECT CONCAT(s.name COLLATE DATABASE_DEFAULT, N' ', OBJECT_SCHEMA_NAME(s.service_queue_id), N'.',
+    OBJECT_NAME(s.service_queue_id)) FROM sys.services AS s WHERE s.name LIKE N'//mail/%' ORDER BY s.name";
+
+#[tokio::test(start_paused = true)]
+async fn only_create_makes_objects_and_replicas_can_call_it_together() {
+    let shop = Shop::start(&[]).await;
+    let (mail, other) = (shop.admin.job_queue("mail"), shop.replica().await.job_queue("mail"));
+    assert_eq!(mail.sender().send("DEFAULT", "early").await.unwrap_err().kind(), ErrorKind::ObjectMissing);
+    assert!(shop.texts(SERVICES).await.is_empty());
+
+    tokio::try_join!(mail.create(), other.create()).unwrap();
+    assert_eq!(
+        shop.texts(SERVICES).await,
+        ["//mail/client dbo.mail_replies", "//mail/service dbo.mail_queue"]
+    );
+    assert_eq!(shop.count("sys.event_notifications").await, 0);
+    assert_eq!(shop.count("sys.schemas WHERE name = N'ssbroker'").await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn its_worker_runs_the_messages_of_rust_and_of_the_procedure_as_jobs() {
+    let shop = Shop::start(&[]).await;
+    shop.admin.install().await.unwrap().into_result().unwrap();
+    let mail = shop.admin.job_queue("bulk-mail");
+    mail.create().await.unwrap();
+
+    let mut tx = shop.admin.begin().await.unwrap();
+    tx.send(&mail.sender(), "DEFAULT", "ann").await.unwrap();
+    tx.commit().await.unwrap();
+    shop.run("EXEC ssbroker.set_jobs N'bulk-mail', @keep_seconds = 3600; EXEC ssbroker.send @queue = N'bulk-mail', @text = N'bob';").await;
+
+    drain(mail.worker(|delivery: Delivery| async move {
+        delivery.execute(STORE, &[delivery.message().body.to_text()?.into()]).await.map(drop)
+    }))
+    .await;
+    assert_eq!(shop.texts("SELECT body FROM dbo.Done ORDER BY body").await, ["ann", "bob"]);
+    assert_eq!(shop.count("ssbroker.finished_jobs").await, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn create_fails_if_the_service_delivers_to_another_queue() {
+    let shop = Shop::start(&[]).await;
+    shop.run("CREATE SERVICE [//mail/service] ON QUEUE dbo.Orders ([DEFAULT])").await;
+    assert_eq!(shop.admin.job_queue("mail").create().await.unwrap_err().kind(), ErrorKind::ObjectDiffers);
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_use_reports_an_invalid_name() {
+    let shop = Shop::start(&[]).await;
+    for name in ["", "dbo.mail_queue", "//mail/service", "a]b", &"m".repeat(101)] {
+        let queue = shop.admin.job_queue(name);
+        for error in [
+            queue.create().await.unwrap_err(),
+            queue.sender().send("DEFAULT", "x").await.unwrap_err(),
+            queue.worker(async |_: Delivery| Ok(())).run_forever().await.unwrap_err(),
+        ] {
+            assert_eq!(error.kind(), ErrorKind::Config, "{name}: {error}");
+        }
+    }
+}
