@@ -178,6 +178,7 @@ impl Snapshot {
         self.outgoing = incoming.outgoing;
         self.overdue = incoming.overdue;
         self.own_unsent = incoming.own_unsent;
+        self.rejections = incoming.rejections;
         self.schedules = incoming.schedules;
         self.watches = incoming.watches;
         self.watch_queues = incoming.watch_queues;

@@ -9,8 +9,8 @@ use super::finding::Severity::{self, Error, Info, Warning};
 use super::finding::{Finding, Sighting, Sightings};
 use super::{
     activation, availability, conversations, database, indexes, installation, jobs, neighbours,
-    notifications, outbox, pump, queues, routes, schedules, security, servers, services, sessions, stored,
-    stranded, table_changes, targets, waits,
+    notifications, outbox, pump, queues, rejections, routes, schedules, security, servers, services,
+    sessions, stored, stranded, table_changes, targets, waits, wrong_targets,
 };
 use InActivator::{CoveredBy, Never, OfBoth, OfService, Raised, RaisedAs};
 
@@ -377,6 +377,14 @@ pub const CHECKS: &[Check] = &[
         stored::unsent,
         Raised,
     ),
+    check(
+        "messages-rejected",
+        Warning,
+        "A target has rejected messages, and no sender has read the errors",
+        "sql/15-pump.sql",
+        rejections::unread,
+        Raised,
+    ),
     // Queues.
     check(
         "queue-off",
@@ -626,7 +634,7 @@ pub const CHECKS: &[Check] = &[
         Error,
         "The target service does not exist",
         "M090, C001",
-        services::target_missing,
+        wrong_targets::missing,
         AT_SENDER,
     ),
     check(
@@ -634,7 +642,7 @@ pub const CHECKS: &[Check] = &[
         Error,
         "The target service's name has the wrong case",
         "naming-service-broker-objects, C003",
-        services::target_case,
+        wrong_targets::wrong_case,
         AT_SENDER,
     ),
     check(

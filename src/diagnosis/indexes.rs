@@ -26,11 +26,12 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker.attempts", "ix_attempts_last_attempt", Plain, "(last_attempt)"),
     ("ssbroker.dead_letters", "pk_dead_letters", PrimaryKey, "(id)"),
     ("ssbroker.dead_letters", "ix_dead_letters_parked", Plain, "(parked)"),
-    ("ssbroker.dead_letters", FOR_COUNTS, Plain, "(cause, queue_name, parked)"),
+    ("ssbroker.dead_letters", "ix_dead_letters_cause", Plain, "(cause, queue_name, parked)"),
     ("ssbroker.pool_dialogs", "pk_pool_dialogs", PrimaryKey, "(pool_name, route, place)"),
     ("ssbroker.pool_dialogs", "ix_pool_dialogs_conversation", Plain, "(conversation_handle, pool_name)"),
     ("ssbroker.unsent", "pk_unsent", PrimaryKey, "(id)"),
     ("ssbroker.unsent", "ix_unsent_noted", Plain, "(noted)"),
+    ("ssbroker.unsent", "ix_unsent_conversation", Plain, "(conversation_handle)"),
     ("ssbroker.sent_messages", "pk_sent_messages", PrimaryKey, "(message_id)"),
     ("ssbroker.sent_messages", "ix_sent_messages_sent", Plain, "(sent)"),
     ("ssbroker.delayed_messages", "pk_delayed_messages", PrimaryKey, "(id)"),
@@ -79,6 +80,7 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker_internal.separate_dialogs", "ix_separate_dialogs_awaited", Plain, "(is_awaited, route, lane)"),
     ("ssbroker_internal.foreign_ends", "pk_foreign_ends", PrimaryKey, "(to_service_name, id)"),
     ("ssbroker_internal.explained_ends", "pk_explained_ends", PrimaryKey, "(conversation_handle)"),
+    ("ssbroker_internal.rejections", "pk_rejections", PrimaryKey, "(noted, conversation_handle)"),
     ("ssbroker_internal.targets", "pk_targets", PrimaryKey, "(service_name)"),
     ("ssbroker_internal.held_lanes", "pk_held_lanes", PrimaryKey, "(route, lane)"),
     ("ssbroker_internal.subscribers", "pk_subscribers", PrimaryKey, "(queue_name)"),
@@ -93,9 +95,8 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker_internal.tracking_marker", "pk_tracking_marker", PrimaryKey, "(id)"),
 ];
 
-/// This index only speeds up a count, and tables from before this schema version do not have it.
-const FOR_COUNTS: &str = "ix_dead_letters_cause";
-const FOR_COUNTS_SINCE: i32 = 6;
+/// The indexes that a schema version has added to an older table, which works without them.
+const ADDED_IN: [(&str, i32); 2] = [("ix_dead_letters_cause", 6), ("ix_unsent_conversation", 7)];
 
 /// Beside those of the pump, the tables in which delivery demands a seek. Without an index, the others are only slower.
 const SOUGHT: [&str; 4] =
@@ -154,8 +155,10 @@ fn create(table: &str, name: &str, kind: Kind, columns: &str) -> String {
 }
 
 pub(super) fn unusable(facts: &Facts<'_>, found: &mut Sightings) {
-    let expects_all = facts.seen.installed.iter().any(|it| it.version >= FOR_COUNTS_SINCE);
-    for it in damaged_indexes(facts.seen).into_iter().filter(|it| expects_all || it.name != FOR_COUNTS) {
+    let version = facts.seen.installed.iter().map(|it| it.version).max().unwrap_or(0);
+    let is_expected =
+        |it: &DamagedIndex| ADDED_IN.iter().all(|&(name, since)| name != it.name || version >= since);
+    for it in damaged_indexes(facts.seen).into_iter().filter(is_expected) {
         let effect = match it.can_stop_delivery {
             true => "the statements that need it fail, which can stop jobs, retries or the pump",
             false if facts.watcher.is_some() => continue,

@@ -6,8 +6,9 @@ use super::facts::{Facts, age, typed_name};
 use super::finding::Sightings;
 use super::sessions::is_stalled;
 use super::{fix, summary};
-use crate::client::counted;
 use crate::client::inspect::snapshot::{Jobs, Queue, Snapshot};
+use crate::client::{JobNames, counted};
+use crate::printable::shell_word;
 
 /// Work is overdue after this many seconds.
 const OVERDUE_SECONDS: i64 = 60;
@@ -99,8 +100,23 @@ fn with_error(facts: &Facts<'_>, jobs: &Jobs, text: String) -> String {
     }
 }
 
-fn list(jobs: &Jobs, options: &str, then: &str) -> String {
-    fix::command(&format!("ssbroker jobs list --queue {}{options}", typed_name(&jobs.queue)), then)
+/// The queue with this quoted name as an argument of `ssbroker jobs`. That is `mail` for the queue of `init mail`,
+/// unless the command could take it for another queue.
+fn short_name(seen: &Snapshot, quoted: &str) -> String {
+    let full = typed_name(quoted);
+    let Some(name) = quoted.strip_prefix("[dbo].[").and_then(|rest| rest.strip_suffix("_queue]")) else {
+        return full;
+    };
+
+    let is_meant = seen.queue_for_short_name(name).is_some() && seen.has_service(&JobNames::of(name).service);
+    if is_meant && !name.starts_with('-') { shell_word(name) } else { full }
+}
+
+fn list(facts: &Facts<'_>, jobs: &Jobs, options: &str, then: &str) -> String {
+    fix::command(
+        &format!("ssbroker jobs list --queue {}{options}", short_name(facts.seen, &jobs.queue)),
+        then,
+    )
 }
 
 fn jobs_have(count: i64) -> String {
@@ -108,8 +124,11 @@ fn jobs_have(count: i64) -> String {
 }
 
 /// The command that ends the pause of the queue with this quoted name.
-pub(super) fn resume(queue: &str) -> String {
-    fix::command(&format!("ssbroker jobs resume {}", typed_name(queue)), "This lets its jobs start again.")
+pub(super) fn resume(seen: &Snapshot, queue: &str) -> String {
+    fix::command(
+        &format!("ssbroker jobs resume {}", short_name(seen, queue)),
+        "This lets its jobs start again.",
+    )
 }
 
 pub(super) fn paused(facts: &Facts<'_>, found: &mut Sightings) {
@@ -127,7 +146,7 @@ pub(super) fn paused(facts: &Facts<'_>, found: &mut Sightings) {
                 age(it.paused_seconds.unwrap_or(0))
             ),
             "ssbroker.job_queues.paused",
-            resume(&it.queue),
+            resume(facts.seen, &it.queue),
         );
     }
 }
@@ -140,15 +159,15 @@ pub(super) fn limited(facts: &Facts<'_>, found: &mut Sightings) {
             facts.queue_by_name(&it.queue),
             with_error(facts, it, format!("{work}, under a limit of {limits}")),
             "max_running and rate_count in ssbroker.job_queues",
-            raise_limit(&it.queue),
+            raise_limit(facts.seen, &it.queue),
         );
     }
 }
 
 /// The advice for a backlog behind the limits of the queue with this quoted name.
-pub(crate) fn raise_limit(queue: &str) -> String {
+pub(crate) fn raise_limit(seen: &Snapshot, queue: &str) -> String {
     fix::command(
-        &format!("ssbroker jobs set {}", typed_name(queue)),
+        &format!("ssbroker jobs set {}", short_name(seen, queue)),
         "This shows the limits. If the jobs should not wait, raise --max-running or --rate.",
     )
 }
@@ -159,8 +178,7 @@ pub(super) fn running_long(facts: &Facts<'_>, found: &mut Sightings) {
             facts.queue_by_name(&it.queue),
             format!("a job has been running for {}, so it is slow or hangs", age(it.running_seconds)),
             format!("ssbroker.work_items.started, {} under a lease", counted(it.running, "job")),
-            list(
-                it,
+            list(facts, it,
                 " --state running",
                 "This shows where it runs. If it hangs, stop it with ssbroker jobs cancel, and set a time limit.",
             ),
@@ -200,8 +218,7 @@ pub(super) fn slowed(facts: &Facts<'_>, found: &mut Sightings) {
             facts.queue_by_name(&it.queue),
             with_error(facts, it, format!("{work}, although a consumer is connected")),
             format!("ssbroker.job_queues.consumer_seen is {} old", age(it.consumer_seconds.unwrap_or(0))),
-            list(
-                it,
+            list(facts, it,
                 "",
                 "This shows their errors. A consumer slows down while all its jobs fail, and recovers when one succeeds. \
                  If none has failed, see the consumer's log or ssbroker activator status.",
@@ -233,7 +250,7 @@ pub(super) fn overdue(facts: &Facts<'_>, found: &mut Sightings) {
                 facts.queue_by_name(&it.queue),
                 with_error(facts, it, format!("{work}; {consumer}")),
                 "the due times and leases in ssbroker.work_items, and ssbroker.job_queues.consumer_seen",
-                list(it, "", &advice),
+                list(facts, it, "", &advice),
             );
         }
     }
@@ -247,6 +264,7 @@ pub(super) fn failing(facts: &Facts<'_>, found: &mut Sightings) {
             with_error(facts, it, seen),
             "rows of ssbroker.work_items whose first failure is that old",
             list(
+                facts,
                 it,
                 "",
                 "This shows their last errors. By default a job is a dead letter after a day of failures.",
@@ -263,6 +281,7 @@ pub(super) fn postponed(facts: &Facts<'_>, found: &mut Sightings) {
             with_error(facts, it, seen),
             "rows of ssbroker.work_items that their handler has postponed",
             list(
+                facts,
                 it,
                 "",
                 "This shows the handler's reasons. A postponed job never becomes a dead letter by itself.",
@@ -279,7 +298,7 @@ pub(super) fn stored(facts: &Facts<'_>, found: &mut Sightings) {
             facts.queue_by_name(&it.queue),
             with_error(facts, it, seen),
             "the rows of ssbroker.work_items",
-            list(it, "", "This lists them, with their last errors."),
+            list(facts, it, "", "This lists them, with their last errors."),
         );
     }
 }

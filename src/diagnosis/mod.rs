@@ -35,6 +35,7 @@ mod notifications;
 mod outbox;
 mod pump;
 mod queues;
+mod rejections;
 mod routes;
 mod routing;
 mod schedules;
@@ -51,6 +52,7 @@ mod waits;
 mod watch_queues;
 #[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) mod watching;
+mod wrong_targets;
 
 use crate::client::inspect::Snapshot;
 pub use checks::{CHECKS, Check};

@@ -2,6 +2,8 @@
 //!
 //! Pure.
 
+use crate::client::JobNames;
+
 /// The candidate with the smallest edit distance to `wanted`, compared without case.
 ///
 /// `None` when nothing is near: a suggestion that shares less than half of the name misleads more than it
@@ -19,15 +21,17 @@ pub(crate) fn nearest<'a>(wanted: &str, candidates: impl IntoIterator<Item = &'a
         .map(|(_, candidate)| candidate)
 }
 
-/// The service that a sender probably meant: one on the queue that it has named, or else the one with the nearest name.
-/// Each service comes with the name of its queue.
+/// The service that a sender probably meant: one on the queue that it has named, that of the queue of jobs with this name, or
+/// else the one with the nearest name. Each service comes with the name of its queue.
 pub(crate) fn meant_service<'a>(typed: &str, services: &[(&'a str, Option<&str>)]) -> Option<&'a str> {
     let without_schema = typed.rsplit('.').next().unwrap_or(typed).trim_matches(['[', ']']);
     let on_queue =
         services.iter().find(|(_, queue)| queue.is_some_and(|it| it.eq_ignore_ascii_case(without_schema)));
     let in_other_case = services.iter().find(|(name, _)| name.eq_ignore_ascii_case(typed));
+    let of_jobs = JobNames::of(typed).service;
     in_other_case
         .or(on_queue)
+        .or_else(|| services.iter().find(|(name, _)| name.eq_ignore_ascii_case(&of_jobs)))
         .map(|(name, _)| *name)
         .or_else(|| nearest(typed, services.iter().map(|(name, _)| *name)))
 }

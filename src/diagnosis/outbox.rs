@@ -7,7 +7,7 @@ use super::finding::{Sightings, Subject};
 use super::held_reasons::{Reason, by_id, reason};
 use super::neighbours::USE_CERTIFICATES;
 use super::routing::RouteEnd;
-use super::{fix, queues};
+use super::{fix, queues, wrong_targets};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{Database, Held};
 use crate::client::quote;
@@ -167,12 +167,31 @@ fn waiting(it: &Held) -> String {
     )
 }
 
+/// Whether `held-no-service` reports these messages.
+pub(super) fn lacks_service(facts: &Facts<'_>, it: &Held) -> bool {
+    let target = facts.database_with(&it.to_service, it.to_broker.as_deref());
+    real_reason(facts, &it.status, target).is_some_and(|reason| reason.id == "held-no-service")
+}
+
+/// Like [`explain`], with the details of a wrong target.
+fn explain_held(facts: &Facts<'_>, it: &Held) -> Explanation {
+    let general = explain(facts, it.into());
+    if !lacks_service(facts, it) {
+        return general;
+    }
+    Explanation {
+        reason: general.reason,
+        cause: facts.other_case(&it.to_service).map_or(general.cause, wrong_targets::case_matters),
+        cure: wrong_targets::fix_waiting(facts, it).unwrap_or(general.cure),
+    }
+}
+
 /// Messages that wait for the reason with this id, or for an unknown reason.
 pub(super) fn held_for(id: Option<&str>, facts: &Facts<'_>, found: &mut Sightings) {
     // The activator reports events as `notification-held`.
     let is_relevant = |it: &&Held| facts.watcher.is_none() || it.contract != EVENT_CONTRACT;
     for it in facts.seen.held.iter().filter(is_relevant).filter(|it| !it.status.trim().is_empty()) {
-        let Explanation { reason, cause, cure } = explain(facts, it.into());
+        let Explanation { reason, cause, cure } = explain_held(facts, it);
         if reason.map(|reason| reason.id) == id {
             let numbers = reason.map(|reason| format!(" (errors {})", reason.numbers)).unwrap_or_default();
             found.add(

@@ -1,11 +1,11 @@
 //! Checks of the pump, which sends for `ssbroker.send`, for the watches and for delayed messages.
 
-use super::facts::{Facts, age};
+use super::facts::{DBO, Facts, age};
 use super::finding::{Sightings, Subject};
 use super::{fix, installation, table_changes, targets};
-use crate::client::counted;
-use crate::client::inspect::snapshot::read::DELIVERY;
+use crate::client::inspect::snapshot::read::{DELIVERY, REJECTIONS};
 use crate::client::inspect::snapshot::{HoldCause, Obstacle, Pump, Snapshot, WatchState};
+use crate::client::{counted, quote};
 
 /// The pump is late when a message has waited this long.
 pub(super) const LATE_SECONDS: i64 = 60;
@@ -27,13 +27,21 @@ fn stoppage(facts: &Facts<'_>) -> Option<(&'static str, &'static str, String)> {
     let pump = facts.seen.pumps.first()?;
     let alter =
         |settings: &str| facts.sql(&format!("ALTER QUEUE [ssbroker_internal].[pump_queue] WITH {settings};"));
+    // Before version 7, the pump took hidden objects for dropped ones.
+    let is_hidden = pump.obstacle == Some(Obstacle::Objects) && denied_principal(facts).is_some();
+    let obstacle = if is_hidden { Some(Obstacle::Hidden) } else { pump.obstacle };
     // Before version 5, the pump did not report its obstacle.
     let is_deactivated = facts.seen.pump_queue().is_some_and(|queue| !queue.is_activation_enabled);
-    Some(match pump.obstacle.or(is_deactivated.then_some(Obstacle::Activation)) {
+    Some(match obstacle.or(is_deactivated.then_some(Obstacle::Activation)) {
         Some(Obstacle::Role) => (
             "its user ssbroker_pump is not in db_owner, and ssbroker.send fails too",
             "IS_MEMBER('db_owner') = 0",
             installation::upgrade(facts),
+        ),
+        Some(Obstacle::Hidden) => (
+            "its user ssbroker_pump is denied VIEW DEFINITION and sees no service, and ssbroker.send fails too",
+            "DENY VIEW DEFINITION on the database, which also binds the members of db_owner",
+            reveal_definitions(facts),
         ),
         Some(Obstacle::Objects | Obstacle::Other) => (
             "its service, its procedure or its activation was dropped",
@@ -55,6 +63,25 @@ fn stoppage(facts: &Facts<'_>) -> Option<(&'static str, &'static str, String)> {
         ),
         None => return None,
     })
+}
+
+/// The user or role through which the pump's user is denied VIEW DEFINITION on the database.
+fn denied_principal(facts: &Facts<'_>) -> Option<String> {
+    let user = facts.seen.principals.iter().find(|it| it.name == "ssbroker_pump")?;
+    let denial = facts.denial(user.id, "VIEW DEFINITION", &[(0, 0)], DBO)?;
+    Some(facts.user(denial.to))
+}
+
+fn reveal_definitions(facts: &Facts<'_>) -> String {
+    let revoke = |principal: &str| format!("REVOKE VIEW DEFINITION FROM {};", quote(principal));
+    // A login that cannot see the DENY gets the statements for both usual cases.
+    let statements = denied_principal(facts)
+        .map_or_else(|| ["public", "ssbroker_pump"].map(revoke).join(" "), |principal| revoke(&principal));
+    fix::after_note(
+        "No GRANT overrides a DENY. To keep the definitions hidden from other users, first deny the permission to a role \
+         that does not contain ssbroker_pump.",
+        &facts.sql(&format!("{statements} EXEC ssbroker.wake_pump;")),
+    )
 }
 
 fn is_forgotten(facts: &Facts<'_>, pump: &Pump) -> bool {
@@ -84,11 +111,18 @@ pub(super) fn stopped(facts: &Facts<'_>, found: &mut Sightings) {
 
 /// A missing permission is no error here. A lock or a missing table is, and stops the pump too.
 pub(super) fn unseen(facts: &Facts<'_>, found: &mut Sightings) {
-    if let Some(unread) = facts.seen.unread.iter().find(|it| it.part == DELIVERY && !it.is_denied) {
+    for unread in facts.seen.unread.iter().filter(|it| !it.is_denied) {
+        let (what, procedure) = match unread.part.as_str() {
+            DELIVERY => {
+                ("the pump, the schedules and the delayed messages", "ssbroker_internal.delivery_state")
+            }
+            REJECTIONS => (REJECTIONS, "ssbroker_internal.rejection_state"),
+            _ => continue,
+        };
         found.add(
             facts.database(),
-            format!("cannot check the pump, the schedules and the delayed messages: {}", unread.reason),
-            "ssbroker_internal.delivery_state",
+            format!("cannot check {what}: {}", unread.reason),
+            procedure,
             "After a lock timeout, commit or roll back the transaction that has locked ssbroker's tables. For a missing \
              object, run `ssbroker setup print tables | ssbroker setup run -`.",
         );

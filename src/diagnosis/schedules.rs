@@ -54,7 +54,7 @@ pub(super) fn skipped(facts: &Facts<'_>, found: &mut Sightings) {
             subject(schedule),
             format!("its last {} runs were skipped, because an earlier run has not finished", schedule.skipped),
             "ssbroker.schedules.skipped",
-            paused.map(|queue| jobs::resume(&queue)).unwrap_or_else(|| format!(
+            paused.map(|queue| jobs::resume(facts.seen, &queue)).unwrap_or_else(|| format!(
                 "Check that a consumer handles the messages to {}, and look for the earlier run with `ssbroker \
                  schedule list`. If a run needs this long, schedule it less often.",
                 schedule.service

@@ -3,7 +3,6 @@
 use super::facts::{DBO, Facts, Pair};
 use super::finding::{Sightings, Subject};
 use super::fix;
-use super::nearest::meant_service;
 use super::routing::RouteEnd;
 use crate::client::quote;
 
@@ -22,59 +21,6 @@ fn arriving<'a>(facts: &Facts<'a>) -> Vec<(Pair<'a>, i32)> {
         }
     }
     all
-}
-
-/// The server also fails to find a service whose broker is disabled. That service exists, so it is not reported here.
-pub(super) fn target_missing(facts: &Facts<'_>, found: &mut Sightings) {
-    for pair in facts.pairs.iter().filter(|_| facts.sees_neighbours()) {
-        let way = facts.way_to(pair.to, pair.broker);
-        let all_end = |end: RouteEnd<'_>| way.choices.iter().all(|choice| choice.end == end);
-        let exists = facts.service_names().any(|name| name.to_lowercase() == pair.to.to_lowercase());
-        let seen = if all_end(RouteEnd::Refused) && facts.other_case(pair.to).is_none() {
-            format!("the broker instance that the dialog names has no service {}", pair.to)
-        } else if all_end(RouteEnd::Waits(9793)) && !exists {
-            format!(
-                "no database of this server has a service {}, and no route leads to another server",
-                pair.to
-            )
-        } else {
-            continue;
-        };
-        found.add(
-            Subject::pair(pair.from, pair.to),
-            seen,
-            "no such row in sys.services",
-            advice_for_missing(facts, pair),
-        );
-    }
-}
-
-/// A wrong name is more likely than a missing service, and creating the misspelt service would hide that.
-fn advice_for_missing(facts: &Facts<'_>, pair: &Pair<'_>) -> String {
-    let queue_of = |id: i32| facts.seen.queue_of(id).map(|queue| queue.name.as_str());
-    let others = facts.services().filter(|it| it.name != pair.to);
-    let services: Vec<_> = others.map(|it| (it.name.as_str(), queue_of(it.id))).collect();
-    let guess = meant_service(pair.to, &services).map(|name| format!(", probably to {}", fix::literal(name)));
-    format!(
-        "Correct the target in the sender{}, and send the messages again. If the target is correct, run CREATE SERVICE \
-         {} ON QUEUE .. ({}), or create a route to the server that has the service.",
-        guess.unwrap_or_default(),
-        quote(pair.to),
-        quote(pair.contract.unwrap_or("DEFAULT"))
-    )
-}
-
-pub(super) fn target_case(facts: &Facts<'_>, found: &mut Sightings) {
-    for pair in &facts.pairs {
-        if let Some(actual) = facts.other_case(pair.to) {
-            found.add(
-                Subject::pair(pair.from, pair.to),
-                format!("the service is named {actual}, and service names are case-sensitive"),
-                format!("TO SERVICE '{}', sys.services.name = {actual}", pair.to),
-                format!("Change the sender to begin its dialogs TO SERVICE {}.", fix::literal(actual)),
-            );
-        }
-    }
 }
 
 pub(super) fn contract_refused(facts: &Facts<'_>, found: &mut Sightings) {

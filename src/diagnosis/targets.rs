@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
-use super::fix;
+use super::{fix, wrong_targets};
 use crate::client::inspect::snapshot::{Conversations, Target};
 
 pub(super) fn ended_shared(facts: &Facts<'_>, found: &mut Sightings) {
     ended_with_backlog(facts, found);
     ended_despite_setting(facts, found);
     ended_without_pump(facts, found);
+    ended_lines(facts, found);
 }
 
 fn ended_with_backlog(facts: &Facts<'_>, found: &mut Sightings) {
@@ -19,7 +20,8 @@ fn ended_with_backlog(facts: &Facts<'_>, found: &mut Sightings) {
     let unnoticed = facts.seen.slot_dialogs.iter().filter(|it| it.ended > 0).map(|it| &it.far_service);
     for service in recorded.chain(unnoticed).collect::<BTreeSet<_>>() {
         let target = find(facts, service);
-        if target.is_some_and(Target::is_chosen) {
+        // A missing service has no reader. Its dialogs were ended to discard their messages.
+        if target.is_some_and(Target::is_chosen) || wrong_targets::is_nowhere(facts, service, None) {
             continue;
         }
         let when = target.and_then(|it| it.loss_seconds).map(|seconds| format!(" {} ago", age(seconds)));
@@ -79,6 +81,25 @@ fn ended_without_pump(facts: &Facts<'_>, found: &mut Sightings) {
             ),
             "an ended dialog of a pool with send_sequence = 1",
             separate(facts, service, "Or install the pump, with the script of `ssbroker setup print tables`."),
+        );
+    }
+}
+
+/// No sender learns from these ends, so each run loses messages until the target has a setting.
+fn ended_lines(facts: &Facts<'_>, found: &mut Sightings) {
+    const ADVICE: &str =
+        "Check what the target has handled, and send the rest again with --dialog-per-message.";
+    for service in facts.seen.ended_lines.iter().map(|it| &it.far_service) {
+        if find(facts, service).is_some_and(|it| it.is_chosen() || it.has_safe_reader()) {
+            continue;
+        }
+        found.add(
+            Subject::service(service),
+            format!(
+                "{service} ended a dialog of `ssbroker send --lines`; that deleted its unread messages, so some may be lost"
+            ),
+            "an ended dialog of that command with send_sequence > 1",
+            if facts.seen.pumps.is_empty() { ADVICE.to_owned() } else { separate(facts, service, ADVICE) },
         );
     }
 }

@@ -70,6 +70,7 @@ const FAULTS: &[Fault] = &[
     fault(&[PUMP_SLEEPS, "ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (STATUS = OFF);", DELAYED, BACKDATE], &["mail pump-stopped", "mail delayed-overdue", STALLED]),
     fault(&[PUMP_SLEEPS, "ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (MAX_QUEUE_READERS = 0);", KEYED, BACKDATE], &["mail pump-stopped", "mail pump-late", STALLED]),
     fault(&[DELAYED, PUMP_SLEEPS, "ALTER ROLE db_owner DROP MEMBER ssbroker_pump;", BACKDATE], &["mail pump-stopped", STALLED]),
+    fault(&[DELAYED, PUMP_SLEEPS, "DENY VIEW DEFINITION TO ssbroker_pump;", BACKDATE], &["mail pump-stopped"]),
     fault(&[DELAYED, PUMP_SLEEPS, "DROP SERVICE [//ssbroker/pump];", BACKDATE], &["mail pump-stopped", STALLED]),
     fault(&["DROP TABLE ssbroker.delayed_messages;", DELAYED, BACKDATE], &["mail pump-unseen"])
         .advises("ssbroker setup print tables | ssbroker setup run -"),
@@ -311,6 +312,28 @@ async fn without_a_fault_no_warning_is_raised_through_backlogs_idle_time_and_a_d
         assert!(!activator.log().contains("to fix it"), "{}", activator.log());
         assert!(!activator.file("alerts").exists());
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_alert_about_rejected_messages_quotes_each_pair_to_its_own_application() {
+    let site = Deployment::start().await;
+    for sender in ["shop", "till"] {
+        site.stage
+            .sql(&format!(
+                "INSERT INTO ssbroker_internal.rejections
+                    (noted, conversation_handle, from_service_name, to_service_name, error_code, reason, to_queue_id)
+                 VALUES (SYSUTCDATETIME(), NEWID(), N'{sender}', N'//legacy/service', 402, N'{sender} is closed',
+                    OBJECT_ID(N'dbo.legacy_queue'));"
+            ))
+            .await;
+    }
+    site.until_alert("begun legacy messages-rejected").await;
+    let quotes_both = |it: &Warning| it.text.contains("shop is closed") && it.text.contains("till is closed");
+    site.until("each activator has one warning", |all| all.len() == 2 && all.iter().all(quotes_both)).await;
+
+    site.apply(&site.warnings().await[0].cure).await;
+    site.until_alert("ended legacy messages-rejected").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,7 @@
 //! Each problem yields exactly the correct findings, and pasting the suggested fix of each one delivers the message.
 
 use super::shop::{Street, ids, problems, until_count};
+use crate::pump::stage::{Stage, send};
 
 const TRUSTED: &str = "ALTER DATABASE CURRENT SET TRUSTWORTHY ON";
 const HERE: &str = "Shop.dbo.Orders";
@@ -150,4 +151,20 @@ async fn an_event_notification_is_created_again_with_all_its_events() {
     shop.batch("EXEC ask '//orders'").await.unwrap();
     until_count(&shop, "dbo.Web", 1).await;
     until_count(&shop, "sys.events", 2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_denied_view_definition_is_named_as_the_cause_of_a_stopped_pump() {
+    let stage = Stage::start().await;
+    stage.sql("CREATE ROLE locked_down; ALTER ROLE locked_down ADD MEMBER ssbroker_pump;").await;
+    for principal in ["public", "ssbroker_pump", "locked_down"] {
+        stage.sql(&format!("DENY VIEW DEFINITION TO [{principal}];")).await;
+        let found = problems(&stage.broker).await;
+        assert_eq!(ids(&found), ["pump-stopped"], "{principal}: {found:#?}");
+        assert!(found[0].seen.contains("VIEW DEFINITION"), "{found:#?}");
+
+        stage.sql(&found[0].cure).await;
+        stage.sql(&send(principal, ", @key = N'k'")).await;
+        assert_eq!(stage.receive("dbo.Inbox", 1).await, [principal]);
+    }
 }

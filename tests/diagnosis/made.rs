@@ -132,8 +132,9 @@ pub(super) const FAULTS: &[Fault] = &[
          NOTIFICATION n ON QUEUE dbo.Orders FOR QUEUE_ACTIVATION TO SERVICE 'n', 'current database'; EXEC \
          ask '//orders'",
     ),
-    fault(&["target-missing", "held-no-service"], 0, "EXEC ask '//nobody'"),
-    fault(&["target-case"], 0, "EXEC ask '//Orders'"),
+    fault(&["held-no-service"], 0, "EXEC ask '//nobody'"),
+    fault(&["target-missing"], 0, "EXEC ask '//nobody', 1, 0"),
+    fault(&["target-case"], 0, "EXEC ask '//Orders', 1, 0"),
     fault(
         &["contract-case"],
         0,

@@ -7,6 +7,7 @@ mod altered;
 mod blocking;
 mod fixes;
 mod healthy;
+mod job_names;
 mod jobs;
 mod leftovers;
 mod made;
@@ -15,6 +16,7 @@ mod routing;
 mod secured;
 mod servers;
 mod shop;
+mod targets;
 
 use std::collections::BTreeSet;
 

@@ -65,7 +65,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         save(file, &snapshot)?;
     }
     let focus = match &arguments.queue {
-        Some(queue) => Focus::queue(queue),
+        Some(queue) => Focus::queue(&full_name(queue, &snapshot)),
         None => Focus::services(arguments.service.clone(), arguments.to.clone()),
     };
     if let Some(unknown) = focus.unknown(&snapshot) {
@@ -88,6 +88,13 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         terminal::say_styled(report::diagnosis(&snapshot, &diagnosis).trim_end());
     }
     Ok(if diagnosis.has_errors() { ExitStatus::NotWell } else { ExitStatus::Done })
+}
+
+/// Expands the short name of a queue of jobs, and says so.
+fn full_name(typed: &str, snapshot: &Snapshot) -> String {
+    let Some(queue) = snapshot.queue_for_short_name(typed) else { return typed.to_owned() };
+    terminal::remark(format_args!("using the queue {}.{} for {typed}", queue.schema, queue.name));
+    queue.quoted()
 }
 
 fn read(file: &Path, input: &InputArguments) -> Result<Snapshot, CliError> {

@@ -150,7 +150,8 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
         "permissions",
         "SELECT p.class AS class, p.major_id AS [on], p.grantee_principal_id AS [to], p.permission_name AS \
          name, RTRIM(p.state) AS state FROM sys.database_permissions AS p WITH (NOLOCK) WHERE \
-         p.permission_name IN (N'SEND', N'RECEIVE', N'EXECUTE', N'CONTROL') AND p.class IN (0, 1, 3, 17);",
+         p.permission_name IN (N'SEND', N'RECEIVE', N'EXECUTE', N'CONTROL') AND p.class IN (0, 1, 3, 17) OR \
+         p.permission_name = N'VIEW DEFINITION' AND p.class = 0 AND p.state = 'D';",
     ),
     (
         "procedures",

@@ -38,7 +38,16 @@ pub(crate) const DELIVERY_PARTS: [&str; 6] =
 /// What waits on its way to the queue with this `object_id`, or to any from which the login may receive. It returns
 /// nothing without a pump of version 5.
 pub(crate) fn delivery_state(database: &str, queue: Option<i32>) -> Statement<'static> {
-    let procedure = format!("{}.[ssbroker_internal].[delivery_state]", quote(database));
+    call_for_queue(database, "delivery_state", queue)
+}
+
+/// Like [`delivery_state`], for the errors that the pump has stored. It returns nothing without a pump of version 7.
+pub(crate) fn rejection_state(database: &str, queue: Option<i32>) -> Statement<'static> {
+    call_for_queue(database, "rejection_state", queue)
+}
+
+fn call_for_queue(database: &str, procedure: &str, queue: Option<i32>) -> Statement<'static> {
+    let procedure = format!("{}.[ssbroker_internal].[{procedure}]", quote(database));
     let is_permitted = format!("HAS_PERMS_BY_NAME({}, N'OBJECT', N'EXECUTE') = 1", quoted_text(&procedure));
     Statement::look_in_english(format!("IF {is_permitted} EXEC {procedure} @queue;")).bind(
         "@queue",

@@ -129,3 +129,17 @@ async fn queues_sort_by_a_column_below_those_with_problems() {
         );
     }
 }
+
+#[tokio::test]
+async fn the_overview_quotes_an_unread_error_as_text() {
+    let server = start_with_tables().await;
+    server.owner.install().await.unwrap().into_result().unwrap();
+    server
+        .batch(
+            "INSERT INTO ssbroker_internal.rejections (noted, conversation_handle, from_service_name, to_service_name, error_code, reason)
+             VALUES (SYSUTCDATETIME(), NEWID(), N'till', N'bank', 402, N'<b>card declined');",
+        )
+        .await;
+    let page = Console::start(&server).await.shows("/", &["till to bank", "&lt;b&gt;card declined"]).await;
+    assert!(!page.contains(GREEN), "{page}");
+}

@@ -48,13 +48,13 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation) {
     };
     let retries = retries(seen).filter(|it| !repeats_finding(it) && !is_explained(it, &[]));
     let queues = seen.queues.iter().filter(|queue| !queue.is_shipped);
-    let visible = queues.filter_map(|queue| backlog(&queue.row.queue, Some(queue), queue.jobs()));
+    let visible = queues.filter_map(|queue| backlog(seen, &queue.row.queue, Some(queue), queue.jobs()));
     let hidden = seen
         .snapshot
         .jobs
         .iter()
         .filter(|it| seen.queue(&it.queue).is_none() && !seen.lacks_queue(&it.queue));
-    let hidden = hidden.filter_map(|jobs| backlog(&jobs.queue, None, Some(jobs)));
+    let hidden = hidden.filter_map(|jobs| backlog(seen, &jobs.queue, None, Some(jobs)));
     let backlogs = visible.chain(hidden).filter(|it| !is_explained(it, &CAUSES_FOR_JOBS));
     let unsent = seen.outbox.iter().filter(|row| row.oldest_seconds >= BACKLOG_SECONDS && !is_reported(row));
     let found: Vec<Problem> = retries.chain(backlogs).chain(unsent.map(waiting_to_be_sent)).collect();
@@ -62,7 +62,12 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation) {
 }
 
 /// The old messages and the due jobs of the queue with this quoted name. `queue` is `None` if the login cannot see it.
-fn backlog(name: &str, queue: Option<&QueueView>, jobs: Option<&Jobs>) -> Option<Problem> {
+fn backlog(
+    seen: &Observation,
+    name: &str,
+    queue: Option<&QueueView>,
+    jobs: Option<&Jobs>,
+) -> Option<Problem> {
     let progress = jobs.map_or(Progress::Unknown, |jobs| Progress::of(jobs, BACKLOG_SECONDS));
     let messages = queue.and_then(|queue| {
         let seconds = queue.row.oldest_seconds.filter(|seconds| *seconds >= BACKLOG_SECONDS)?;
@@ -86,7 +91,7 @@ fn backlog(name: &str, queue: Option<&QueueView>, jobs: Option<&Jobs>) -> Option
     };
     let (cause, cure) = match progress {
         Progress::Limited => {
-            (jobs.and_then(Jobs::limits).map(|limits| format!("its jobs have a limit of {limits}")), raise_limit(name))
+            (jobs.and_then(Jobs::limits).map(|limits| format!("its jobs have a limit of {limits}")), raise_limit(&seen.snapshot, name))
         }
         Progress::Absent(seconds) => (
             Some(format!("no consumer of jobs has been seen for {}", age(seconds))),

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::queue::DROPPED_MONITOR;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::snapshot::FORMER_DEAD_LETTER_LIMIT;
+use crate::client::values::JobNames;
 
 pub(crate) use crate::client::statements::snapshot::HELD_MESSAGES;
 pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, QUEUED_MESSAGES};
@@ -22,8 +23,8 @@ pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
     Conversations, Database, FailedReturn, Failures, Held, HoldCause, HostedService, Index, Installed, Jobs,
     Kept, MasterKey, Membership, MessageType, Monitor, Notification, Obstacle, Offer, Outgoing, Ownership,
-    Permission, Principal, Priority, Procedure, Pump, PumpDialogs, PumpPair, Queue, QueueSession, Route,
-    ScheduleDialogs, Server, Service, Session, SlotDialogs, Stored, Stranded, Target, Transport,
+    Permission, Principal, Priority, Procedure, Pump, PumpDialogs, PumpPair, Queue, QueueSession, Rejections,
+    Route, ScheduleDialogs, Server, Service, Session, SlotDialogs, Stored, Stranded, Target, Transport,
     TransportCertificate, TroubledSchedule, Unread, Wait, WatchQueue, WatchState,
 };
 
@@ -41,6 +42,9 @@ pub(crate) const FIRST_USER_ID: i32 = 65_536;
 #[serde(default)]
 pub struct Snapshot {
     pub(crate) ssbroker_snapshot: u32,
+    /// Whether a message to a wrong service has only one finding. A snapshot of an earlier version keeps the two that it
+    /// had then.
+    pub(crate) reports_target_once: bool,
     pub(crate) server: Server,
     pub(crate) databases: Vec<Database>,
     pub(crate) availability_groups: Vec<AvailabilityGroup>,
@@ -64,6 +68,7 @@ pub struct Snapshot {
     pub(crate) pump_dialogs: Vec<PumpDialogs>,
     pub(crate) pump_pairs: Vec<PumpPair>,
     pub(crate) slot_dialogs: Vec<SlotDialogs>,
+    pub(crate) ended_lines: Vec<parts::EndedLines>,
     pub(crate) targets: Vec<Target>,
     pub(crate) failed_returns: Vec<FailedReturn>,
     /// The transmission queue.
@@ -74,6 +79,7 @@ pub struct Snapshot {
     pub(crate) counts_dead_letters: bool,
     /// The unsent messages from and to the login's own queues, if it sees only those.
     pub(crate) own_unsent: Option<Vec<Outgoing>>,
+    pub(crate) rejections: Vec<Rejections>,
     pub(crate) due_retries: Vec<Stored>,
     pub(crate) jobs: Vec<Jobs>,
     /// Empty for a login that may only count the jobs.
@@ -139,6 +145,19 @@ impl Snapshot {
         let is_unseen = self.stranded.iter().any(|it| it.queue == quoted)
             || self.queues.iter().all(|it| it.quoted().to_lowercase() != name);
         is_unseen && !self.queues.is_empty() && self.sees_all_queues()
+    }
+
+    /// `dbo.mail_queue` for `mail`, if no queue and no stored row has that name.
+    pub(crate) fn queue_for_short_name(&self, name: &str) -> Option<&Queue> {
+        let suffix = format!(".[{}]", name.to_lowercase());
+        let stored = self.jobs.iter().map(|it| &it.queue).chain(self.stranded.iter().map(|it| &it.queue));
+        let mut known = self.queues.iter().map(Queue::quoted).chain(stored.cloned());
+        if !JobNames::is_valid(name) || known.any(|queue| queue.to_lowercase().ends_with(&suffix)) {
+            return None;
+        }
+
+        let full = JobNames::of(name).queue;
+        self.queues.iter().find(|it| it.schema == JobNames::SCHEMA && it.name.eq_ignore_ascii_case(&full))
     }
 
     /// The database it was taken in.

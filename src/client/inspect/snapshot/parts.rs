@@ -31,6 +31,11 @@ impl Target {
         self.rule.starts_with("separate")
     }
 
+    /// Whether its reader is known to keep the messages of a shared dialog.
+    pub(crate) fn has_safe_reader(&self) -> bool {
+        matches!(self.rule.as_str(), "shared by record" | "shared by upgrade")
+    }
+
     /// Whether a user has decided, with `ssbroker.set_target`.
     pub(crate) fn is_chosen(&self) -> bool {
         self.rule.ends_with("by setting")
@@ -48,6 +53,7 @@ impl Index {
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Obstacle {
     Role,
+    Hidden,
     Objects,
     Queue,
     Activation,
@@ -140,6 +146,18 @@ parts! {
         /// Why the last attempt failed.
         reason: Option<String>,
         cause: Option<HoldCause>,
+    }
+
+    /// The unread errors with which `service` has ended the conversations of `from_service`.
+    Rejections {
+        from_service: String,
+        service: String,
+        count: i64,
+        /// The age of the latest, to which the code and the reason belong.
+        seconds: i64,
+        code: i32,
+        /// `None` for a login that may only count them.
+        reason: Option<String>,
     }
 
     /// A watch of `ssbroker watch`.
@@ -436,6 +454,9 @@ parts! {
     /// The library's shared dialogs between two services. The target has ended `ended` of them after several messages,
     /// and `ended_single` after one.
     SlotDialogs { service: i32, far_service: String, ended: i64, ended_single: i64, }
+
+    /// A target that has ended a dialog on which `send --lines` had sent several messages.
+    EndedLines { far_service: String, }
 
     /// A group of the pump's working dialogs. The retired ones only stay open for replies.
     PumpDialogs { service: i32, contract: i32, far_service: String, far_broker: Option<String>, retired: i64, }

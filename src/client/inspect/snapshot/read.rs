@@ -19,6 +19,8 @@ use crate::client::values::{ConversationHandle, ResultSet, Results, SqlValue, qu
 pub(crate) const AT_MOST: usize = 200;
 /// The name under which an error of `delivery_state` is listed.
 pub(crate) const DELIVERY: &str = "what waits for this login's queues";
+/// The name under which an error of `rejection_state` is listed.
+pub(crate) const REJECTIONS: &str = "the errors of rejected messages";
 
 /// See [`Broker::snapshot`](crate::Broker::snapshot).
 pub(crate) async fn snapshot(
@@ -37,6 +39,9 @@ pub(crate) async fn snapshot(
     taking.pump(&seen).await?;
     if seen.server.has_pump && !seen.server.reads_pump_state {
         taking.delivery(&seen.server.database, None).await?;
+    }
+    if seen.server.has_pump {
+        taking.rejections(&seen.server.database, None).await?;
     }
     taking.targets().await?;
     taking.watches(&seen).await?;
@@ -94,6 +99,9 @@ pub(crate) async fn of_database(sessions: &SessionPool, database: &str) -> Resul
 pub(crate) async fn of_queue(sessions: &SessionPool, database: &str, queue: &Queue) -> Result<Snapshot> {
     let mut taking = Taking::new(sessions);
     taking.delivery(database, Some(queue.id)).await?;
+    if taking.document.contains_key("pumps") {
+        taking.rejections(database, Some(queue.id)).await?;
+    }
     if queue.schema.eq_ignore_ascii_case(watches::WATCH_SCHEMA) {
         taking.procedure((watches::WATCH_STATES.0, &watches::state_of_queue(database, &queue.name))).await?;
     }
@@ -276,6 +284,11 @@ impl<'a> Taking<'a> {
         Ok(())
     }
 
+    /// Reads the unread errors from and to one queue, or all that the login may see.
+    async fn rejections(&mut self, database: &str, queue: Option<i32>) -> Result<()> {
+        self.part("rejections", REJECTIONS, &watches::rejection_state(database, queue)).await
+    }
+
     /// Reads parts from the result sets of one call.
     async fn procedure(&mut self, (parts, call): (&[&str], &str)) -> Result<()> {
         match self.execute(&Statement::look_in_english(call)).await? {
@@ -438,6 +451,7 @@ impl<'a> Taking<'a> {
             *server = server.get(0).cloned().unwrap_or_else(|| Map::new().into());
         }
         document.insert("ssbroker_snapshot".to_owned(), FORM.into());
+        document.insert("reports_target_once".to_owned(), true.into());
         document.insert("unread".to_owned(), Value::Array(self.unread.clone()));
         serde_json::from_value(Value::Object(document))
             .map_err(|error| unreadable("the server returned a value of an unexpected type", &error))
