@@ -29,11 +29,11 @@ groups:
           description: Notifications wait at the server. See whether it runs, and `ssbroker activator status` for the reason.
 
       - alert: ActivatorWarning
-        expr: ssbroker_activator_warning{id!~"dead-letters|consumer-paused|consumer-blocked|message-held|watch-stale|delivery-stalled"} > 0
+        expr: ssbroker_activator_warning{id!~"dead-letters|consumer-paused|consumer-blocked|message-held|watch-stale|delivery-stalled"} > 0 or ssbroker_activator_daemon_warning{id!="config-rejected"} > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.app }}: {{ $labels.id }}"
+          summary: "{{ or $labels.app $labels.instance }}: {{ $labels.id }}"
           description: The status page of {{ $labels.instance }} says what is wrong and what cures it.
 
       - alert: ActivatorServiceWarning
