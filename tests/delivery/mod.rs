@@ -7,7 +7,7 @@
 //! `isolation` has scenarios of its own for the second invariant, that one message's trouble does not spread. `sharing` has
 //! scenarios for the third, that the users of a shared dialog cannot harm each other. `jobs` and `leases` have those for
 //! the fourth and fifth, that a job takes effect once and that a healthy job starts once. `procedures` checks that a user's
-//! own SQL never costs other work.
+//! own SQL never costs other work. `peers` accounts for the errors, late replies and timers of hand-written targets.
 //!
 //! Seeds from one million on put the target service on another server, behind a link that delays and loses messages and
 //! acknowledgements.
@@ -35,6 +35,7 @@ mod job_control;
 mod jobs;
 mod leases;
 mod ledger;
+mod peers;
 mod procedures;
 mod producers;
 mod run;

@@ -1,0 +1,210 @@
+//! The pump beside targets that reject, reply late and set timers: every job, reply, timer and error is seen exactly once,
+//! and no endpoint stays open.
+//!
+//! Two replicas send to two queues of jobs by their names, while commits are cut. Hand-written procedures read `mail` and
+//! its replies, with long outages. A worker rejects the jobs of `bills`. The server fails over now and then.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use fastrand::Rng;
+use futures_util::future::join_all;
+use ssbroker::{Body, Broker, Delivery, HandlerResult};
+use ssbroker_emulator::{Fault, Trigger};
+use tokio::time::sleep;
+
+use super::runtime::on_virtual_time;
+use super::seeds::Selection;
+use crate::support::{Embedded, run_script};
+
+const JOBS_PER_REPLICA: usize = 12;
+/// Enough for both outages, a timer, a late reply, and the pump's wait after it.
+const MINUTES: u32 = 150;
+
+/// An error counts whether its sender has read it or the pump has stored it.
+const EVENTS: &str = "SELECT CONCAT(job, N': ', event) FROM dbo.Seen
+    UNION ALL SELECT CONCAT(reason, N': error') FROM ssbroker.rejections
+    UNION ALL SELECT CONCAT(CAST(message_body AS nvarchar(50)), N': dead letter') FROM ssbroker.dead_letters
+    UNION ALL SELECT CONCAT(CAST(message_body AS nvarchar(50)), N': unsent') FROM ssbroker.unsent;";
+const LEFTOVERS: [&str; 4] = [
+    "SELECT far_service FROM sys.conversation_endpoints WHERE far_service <> N'//ssbroker/pump' AND state <> 'CD';",
+    "SELECT to_service_name FROM sys.transmission_queue;",
+    "SELECT to_service_name FROM ssbroker_internal.separate_dialogs;",
+    "SELECT to_service_name FROM ssbroker_internal.dialogs WHERE to_service_name <> N'//ssbroker/pump';",
+];
+
+/// What the target does with a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Conduct {
+    End,
+    KeepOpen,
+    Reject,
+    ReplyLate,
+    SetTimer,
+    RejectInWorker,
+}
+
+impl Conduct {
+    const ALL: [Self; 6] =
+        [Self::End, Self::KeepOpen, Self::Reject, Self::ReplyLate, Self::SetTimer, Self::RejectInWorker];
+
+    fn events(self) -> &'static [&'static str] {
+        match self {
+            Self::End | Self::KeepOpen => &["handled"],
+            Self::Reject => &["handled", "error"],
+            Self::ReplyLate => &["handled", "reply"],
+            Self::SetTimer => &["handled", "timer", "reply"],
+            Self::RejectInWorker => &["dead letter"],
+        }
+    }
+}
+
+struct Job {
+    conduct: Conduct,
+    text: String,
+    /// A job whose commit was cut may exist all the same.
+    is_accepted: bool,
+}
+
+async fn send(broker: &Broker, conduct: Conduct, text: &str, random: &mut Rng) -> ssbroker::Result<()> {
+    let queue = if conduct == Conduct::RejectInWorker { "bills" } else { "mail" };
+    let sender = broker.job_queue(queue).sender();
+    // A key shares its dialog, so only a target that keeps the dialog open may get one.
+    let may_share = matches!(conduct, Conduct::KeepOpen | Conduct::ReplyLate | Conduct::SetTimer);
+
+    let sql = match random.u8(..7) {
+        0 => return sender.send("DEFAULT", Body::utf16(text)).await,
+        1 => {
+            let mut tx = broker.begin().await?;
+            tx.send(&sender, "DEFAULT", Body::utf16(text)).await?;
+            return tx.commit().await;
+        }
+        2 => "EXEC ssbroker.send @queue = @P1, @text = @P2, @after_seconds = 1;",
+        3 => "EXEC ssbroker.schedule @queue = @P1, @name = @P2, @text = @P2, @after_seconds = 1;",
+        4 | 5 if may_share => "EXEC ssbroker.send @queue = @P1, @text = @P2, @key = @P2;",
+        _ => "EXEC ssbroker.send @queue = @P1, @text = @P2;",
+    };
+    let name = if random.bool() { queue.to_owned() } else { format!("dbo.{queue}_queue") };
+    broker.execute(sql, &[name.into(), text.into()]).await.map(drop)
+}
+
+async fn produce(server: &Embedded, replica: usize, mut random: Rng) -> Vec<Job> {
+    let connection = server.emulator.connection_string("Shop") + ";Application Name=producer";
+    let broker = Broker::connect(&connection).await.unwrap();
+    let cut_at = random.usize(..JOBS_PER_REPLICA);
+
+    let mut jobs = Vec::new();
+    for (number, conduct) in Conduct::ALL.into_iter().cycle().take(JOBS_PER_REPLICA).enumerate() {
+        if number == cut_at {
+            let fault = if random.bool() { Fault::CutBefore } else { Fault::CutAfter };
+            server.emulator.faults().plan(Trigger::commit().of_application("producer"), fault);
+        }
+        let text = format!("{conduct:?} {replica}.{number}");
+        let is_accepted = send(&broker, conduct, &text, &mut random).await.is_ok();
+        jobs.push(Job { conduct, text, is_accepted });
+    }
+    jobs
+}
+
+/// Returns the first column. A failover has cut the pooled connections, so those errors are retried.
+async fn run(broker: &Broker, sql: &str) -> Vec<String> {
+    for _ in 0..20 {
+        match broker.batch(sql).await {
+            Ok(results) => return results.into_rows().iter().map(|row| row.get(0).unwrap()).collect(),
+            Err(error) => assert!(error.is_connection_lost(), "{sql}: {error:?}"),
+        }
+    }
+    panic!("{sql}: no connection works")
+}
+
+async fn reject(delivery: Delivery) -> HandlerResult {
+    let text = delivery.message().body.to_text()?;
+    delivery.end_with_error(400, text.as_str()).await
+}
+
+/// Calls the hand-written readers once a minute. The second outage of the target can leave its timers unread.
+async fn read_by_hand(server: &Embedded, admin: &Broker, mut random: Rng, is_sender_prompt: bool) {
+    let outages = [0..random.u32(11..30), 45..random.u32(45..85)];
+    let sender_starts = if is_sender_prompt { 0 } else { random.u32(35..100) };
+
+    for minute in 0..MINUTES {
+        let mut calls = "EXEC dbo.send_replies;".to_owned();
+        if !outages.iter().any(|outage| outage.contains(&minute)) {
+            calls += &format!("EXEC dbo.read_jobs {}, {};", random.u32(300..520), random.u32(900..2_400));
+        }
+        if minute >= sender_starts {
+            calls += "EXEC dbo.read_replies;";
+        }
+        run(admin, &calls).await;
+
+        if random.u8(..30) == 0 {
+            server.emulator.faults().fail_over();
+        }
+        sleep(Duration::from_secs(60)).await;
+    }
+}
+
+async fn audit(admin: &Broker, jobs: &[Job]) {
+    let mut seen = run(admin, EVENTS).await;
+    let exists =
+        |job: &&Job| job.is_accepted || seen.iter().any(|it| it.starts_with(&format!("{}:", job.text)));
+    let mut expected: Vec<String> = jobs
+        .iter()
+        .filter(exists)
+        .flat_map(|job| job.conduct.events().iter().map(move |event| format!("{}: {event}", job.text)))
+        .collect();
+    seen.sort();
+    expected.sort();
+    assert_eq!(seen, expected);
+
+    for query in LEFTOVERS {
+        assert_eq!(run(admin, query).await, Vec::<String>::new(), "{query}");
+    }
+}
+
+async fn play(seed: u64, server: Embedded) {
+    let mut random = Rng::with_seed(seed);
+    let admin = server.create_database("Shop").await;
+    admin.install().await.unwrap().into_result().unwrap();
+    for name in ["mail", "bills"] {
+        admin.job_queue(name).create().await.unwrap();
+    }
+    run_script(&admin, include_str!("objects.sql")).await;
+
+    let replicas = join_all((0..2).map(|replica| produce(&server, replica, random.fork()))).await;
+    let jobs: Vec<Job> = replicas.into_iter().flatten().collect();
+    assert!(jobs.iter().filter(|job| !job.is_accepted).count() <= 2, "only a cut commit may fail");
+
+    // The delayed jobs are sent before the worker makes its target shared.
+    sleep(Duration::from_secs(30)).await;
+    let worker = if random.bool() {
+        admin.job_queue("bills").worker(reject)
+    } else {
+        admin.worker("dbo.bills_queue", reject)
+    };
+    worker.run_until(sleep(Duration::from_secs(30))).await.unwrap();
+
+    read_by_hand(&server, &admin, random, seed % 2 == 1).await;
+    audit(&admin, &jobs).await;
+}
+
+fn simulate(seeds: Range<u64>) {
+    let selection = Selection::from_environment(seeds);
+    let start = std::time::Instant::now();
+    for seed in (0..).map_while(|played| selection.seed(played, start.elapsed())) {
+        println!("SSBROKER_SIM_SEED={seed}");
+        on_virtual_time(seed, async |server| play(seed, server).await);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_error_reply_timer_and_endpoint_is_accounted_for() {
+    simulate(0..2);
+}
+
+#[test]
+#[ignore = "slow"]
+fn further_seeds_account_for_every_error_and_endpoint() {
+    simulate(2..8);
+}
