@@ -12,7 +12,7 @@ use bytes::{Buf, Bytes};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
 
-use super::handshake::Tunnel;
+use super::handshake::{FirstPacketTls, Tunnel};
 use super::response_watch::ResponseWatch;
 use crate::client::connect::transport::Socket;
 use crate::client::runtime::Instant;
@@ -85,19 +85,15 @@ impl StreamState {
 pub(super) enum Carrier {
     Plain(Socket),
     Tls(Box<TlsStream<Tunnel<Socket>>>),
-    /// TLS for the login message only. It ends at the first read, because the response comes in plain text.
-    LoginOnly {
-        tls: Box<TlsStream<Tunnel<Socket>>>,
-        is_over: bool,
-    },
+    LoginOnly(Box<FirstPacketTls>),
 }
 
 impl Carrier {
     fn writer(&mut self) -> Pin<&mut (dyn AsyncWrite + Unpin)> {
         Pin::new(match self {
             Self::Plain(socket) => socket as &mut (dyn AsyncWrite + Unpin),
-            Self::Tls(tls) | Self::LoginOnly { tls, is_over: false } => tls,
-            Self::LoginOnly { tls, is_over: true } => tls.get_mut().0,
+            Self::Tls(stream) => stream,
+            Self::LoginOnly(stream) => stream,
         })
     }
 }
@@ -238,10 +234,7 @@ impl AsyncRead for Carrier {
         match self.get_mut() {
             Self::Plain(socket) => Pin::new(socket).poll_read(cx, target),
             Self::Tls(stream) => Pin::new(stream).poll_read(cx, target),
-            Self::LoginOnly { tls, is_over } => {
-                *is_over = true;
-                Pin::new(tls.get_mut().0).poll_read(cx, target)
-            }
+            Self::LoginOnly(stream) => stream.plain().poll_read(cx, target),
         }
     }
 }

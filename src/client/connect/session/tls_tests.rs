@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use tempfile::NamedTempFile;
+use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::crypto::aws_lc_rs;
@@ -13,7 +14,7 @@ use tokio_rustls::rustls::{ServerConfig, SignatureScheme};
 
 use super::super::options::{BrokerOptions, TokenProvider};
 use super::handshake::messages::{self, PRELOGIN_WITHOUT_ENCRYPTION};
-use super::handshake::packets::{ANSWER, read_message};
+use super::handshake::packets::{ANSWER, LOGIN, read_message};
 use super::handshake::{Tunnel, send};
 use super::test_certificates::{Identity, file};
 use super::testing::ScriptedServer;
@@ -30,6 +31,7 @@ struct TlsServer {
     port: u16,
     is_strict: bool,
     presented: Arc<Presented>,
+    acceptor: TlsAcceptor,
     behind: ScriptedServer,
 }
 
@@ -67,12 +69,13 @@ impl TlsServer {
         let (acceptor, behind) = (TlsAcceptor::from(Arc::new(config)), ScriptedServer::start().await);
         let listener = TcpListener::bind((HOST, 0)).await.unwrap();
         let (port, target) = (listener.local_addr().unwrap().port(), behind.port);
+        let accepting = acceptor.clone();
         tokio::spawn(async move {
             while let Ok((socket, _)) = listener.accept().await {
-                tokio::spawn(forward(socket, acceptor.clone(), is_strict, target));
+                tokio::spawn(forward(socket, accepting.clone(), is_strict, target));
             }
         });
-        Self { port, is_strict, presented, behind }
+        Self { port, is_strict, presented, acceptor, behind }
     }
 
     async fn connect(&self, login: &str, rest: &str) -> Result<()> {
@@ -188,5 +191,38 @@ async fn sha_1_is_offered_only_when_any_certificate_is_accepted() {
             let offered = server.presented.offered.lock().unwrap().contains(&SignatureScheme::RSA_PKCS1_SHA1);
             assert_eq!(offered, is_offered, "{login};{rest}");
         }
+    }
+}
+
+#[tokio::test]
+async fn without_encryption_only_the_first_packet_of_a_long_login_is_encrypted() {
+    let identity = Identity::fallback();
+    let acceptor = TlsServer::start(&identity, &identity, false).await.acceptor;
+    let listener = TcpListener::bind((HOST, 0)).await.unwrap();
+    let port = listener.local_addr().unwrap().port();
+    let mut options: BrokerOptions =
+        format!("Server={HOST},{port};{PASSWORD};Encrypt=false").parse().unwrap();
+    options.application_name = "a".repeat(5000);
+
+    let server = async {
+        let (mut socket, _) = listener.accept().await.unwrap();
+        read_message(&mut socket).await.unwrap();
+        let greeting = messages::asking_for(PRELOGIN_WITHOUT_ENCRYPTION.to_vec(), messages::Encryption::Off);
+        send(&mut socket, ANSWER, &greeting).await.unwrap();
+        drop(acceptor.accept(Tunnel::new(&mut socket, true)).await.unwrap());
+
+        let mut header = [0; 5];
+        socket.read_exact(&mut header).await.unwrap();
+        let mut record = vec![0; usize::from(u16::from_be_bytes([header[3], header[4]]))];
+        assert!(header[0] == 23 && (4096..4200).contains(&record.len()), "{header:?}");
+        socket.read_exact(&mut record).await.unwrap();
+
+        let (kind, rest) = read_message(&mut socket).await.unwrap();
+        assert!(kind == LOGIN && rest.starts_with(b"a\0a\0"));
+    };
+    tokio::select! {
+        biased;
+        () = server => {}
+        ended = Session::connect(&options, RequestCounter::default()) => panic!("{:?}", ended.err()),
     }
 }

@@ -11,6 +11,7 @@
 //! The driver cannot log in with a Kerberos ticket, so that LOGIN7 is sent from here too.
 
 pub(super) mod federated;
+mod first_packet;
 pub(super) mod messages;
 pub(super) mod packets;
 mod tls;
@@ -35,6 +36,7 @@ use crate::client::error::{Error, ErrorKind, Result};
 use messages::{Encryption as OnTheWire, PRELOGIN_WITHOUT_ENCRYPTION};
 use packets::{ANSWER, LOGIN, LONGEST_MESSAGE, PRELOGIN, packets, read_message};
 
+pub(super) use first_packet::FirstPacketTls;
 pub(super) use tunnel::Tunnel;
 
 /// The buffer size for everything that the driver writes before it waits for the login response.
@@ -131,10 +133,10 @@ async fn greet(target: &Target<'_>, socket: Socket, prelogin: Vec<u8>) -> Result
     let answered = messages::encryption_in(&answer)?;
     let carrier = match carrier {
         Carrier::Plain(socket) if is_encrypted(asked, answered)? => {
-            let tls = Box::new(tls::encrypt(socket, &wish).await?);
+            let tls = tls::encrypt(socket, &wish).await?;
             match answered {
-                OnTheWire::Off => Carrier::LoginOnly { tls, is_over: false },
-                _ => Carrier::Tls(tls),
+                OnTheWire::Off => Carrier::LoginOnly(Box::new(FirstPacketTls::new(tls))),
+                _ => Carrier::Tls(Box::new(tls)),
             }
         }
         carrier => carrier,
