@@ -15,6 +15,8 @@ pub struct ServiceName(Written);
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Written {
     HostBased(String),
+    /// Like `HostBased`, for a host that is this Windows machine.
+    Local(String),
     Principal(String),
 }
 
@@ -40,9 +42,20 @@ impl ServiceName {
         Self(Written::Principal(principal.to_owned()))
     }
 
+    /// Marks the host as this machine. If SSPI then fails with the service's name, it tries without a name, as
+    /// Microsoft's driver does. This does not apply to an exact name, or to other systems.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_this_machine(self) -> Self {
+        match self.0 {
+            Written::HostBased(text) if cfg!(windows) => Self(Written::Local(text)),
+            written => Self(written),
+        }
+    }
+
     fn name(&self) -> Result<Name, Failure> {
         match &self.0 {
-            Written::HostBased(text) => Name::host_based(text),
+            Written::HostBased(text) | Written::Local(text) => Name::host_based(text),
             Written::Principal(text) => Name::principal(text),
         }
     }
@@ -51,6 +64,8 @@ impl ServiceName {
 /// The client side of a login in progress.
 pub struct Initiator {
     service: Name,
+    /// Whether a failed step is repeated with an empty name.
+    is_local: bool,
     context: client::Context,
     is_complete: bool,
 }
@@ -77,13 +92,14 @@ impl Initiator {
         Self::begin_in(client::Context::of_account(account, password)?, service)
     }
 
-    fn begin_in(mut context: client::Context, service: &ServiceName) -> Result<(Self, Vec<u8>), Failure> {
-        let name = service.name()?;
-        let step = context.initiate(&name, &[]).map_err(|failure| {
-            let asked_for = name.canonical().ok();
+    fn begin_in(context: client::Context, service: &ServiceName) -> Result<(Self, Vec<u8>), Failure> {
+        let is_local = matches!(service.0, Written::Local(_));
+        let mut login = Self { service: service.name()?, is_local, context, is_complete: false };
+        let token = login.go_on(&[]).map_err(|failure| {
+            let asked_for = login.service.canonical().ok();
             failure.about(asked_for.map(|name| name.split('@').next().unwrap_or_default().to_owned()))
         })?;
-        Ok((Self { service: name, context, is_complete: !step.goes_on }, step.token))
+        Ok((login, token))
     }
 
     /// Processes a response from the server, and returns the next token to send, which is usually empty.
@@ -91,7 +107,13 @@ impl Initiator {
     /// # Errors
     /// When the server does not prove that it is the service that was asked for.
     pub fn go_on(&mut self, answer: &[u8]) -> Result<Vec<u8>, Failure> {
-        let step = self.context.initiate(&self.service, answer)?;
+        let step = match self.context.initiate(&self.service, answer) {
+            // The first error is the one that names the service.
+            Err(failure) if self.is_local => {
+                self.context.initiate(&Name::principal("")?, answer).or(Err(failure))?
+            }
+            step => step?,
+        };
         self.is_complete = !step.goes_on;
         Ok(step.token)
     }

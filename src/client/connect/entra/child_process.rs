@@ -10,6 +10,8 @@ use std::process::{Output, Stdio};
 use azure_identity::Executor;
 use tokio::process::Command;
 
+use crate::client::connect::session::{kill_tree, spawn_tree};
+
 #[derive(Debug)]
 pub(super) struct ChildProcesses;
 
@@ -18,9 +20,7 @@ impl Executor for ChildProcesses {
     async fn run(&self, program: &OsStr, arguments: &[&OsStr]) -> io::Result<Output> {
         let mut command = Command::new(program);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        #[cfg(unix)]
-        command.process_group(0);
-        let child = command.spawn()?;
+        let child = spawn_tree(&mut command)?;
         let mut tree = KillOnDrop(child.id());
         let output = child.wait_with_output().await?;
         tree.0 = None;
@@ -31,22 +31,10 @@ impl Executor for ChildProcesses {
 /// The id of a process that is killed together with the processes that it has started.
 struct KillOnDrop(Option<u32>);
 
-/// An error means that the processes have ended already.
 impl Drop for KillOnDrop {
-    #[cfg(unix)]
-    fn drop(&mut self) {
-        use rustix::process::{Pid, Signal, kill_process_group};
-        if let Some(group) = self.0.and_then(|id| Pid::from_raw(id.try_into().ok()?)) {
-            let _ = kill_process_group(group, Signal::KILL);
-        }
-    }
-
-    #[cfg(not(unix))]
     fn drop(&mut self) {
         if let Some(id) = self.0 {
-            let mut taskkill = std::process::Command::new("taskkill");
-            taskkill.args(["/F", "/T", "/PID", &id.to_string()]).stdout(Stdio::null()).stderr(Stdio::null());
-            let _ = taskkill.spawn();
+            kill_tree(id);
         }
     }
 }

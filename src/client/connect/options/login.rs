@@ -78,6 +78,15 @@ impl Login {
     pub(crate) fn is_integrated(&self) -> bool {
         matches!(self, Self::Integrated)
     }
+
+    /// Whether the login has the name and password of a Windows account.
+    pub(crate) fn names_windows_account(&self) -> bool {
+        match self {
+            #[cfg(feature = "ntlm")]
+            Self::Windows { .. } => true,
+            Self::Sql { .. } | Self::Token(_) | Self::Integrated => false,
+        }
+    }
 }
 
 /// The parts of a connection string that say who logs in.

@@ -130,7 +130,11 @@ async fn log_in(options: &BrokerOptions, place: &ListenAddress) -> Result<Outcom
 
 /// Opens a socket or a pipe. The second value is the port of a socket.
 async fn open(options: &BrokerOptions, place: &ListenAddress) -> Result<(Socket, Option<u16>)> {
-    let protocol = place.next_protocol();
+    let protocol = if options.login.names_windows_account() {
+        pipe::for_named_account(&place.protocol)?
+    } else {
+        place.next_protocol()
+    };
     let path = pipe::path(&protocol, &place.host, place.instance.as_deref());
     let Some(path) = path.filter(|_| platform::IS_WINDOWS) else {
         if protocol.is_pipe() {

@@ -56,6 +56,8 @@ pub(crate) use batch_output::{BatchOutput, OutputListener};
 pub(crate) use callers_connection::Guest;
 pub(crate) use deferred::DeferredRun;
 pub(crate) use platform::{IS_WINDOWS, is_this_machine};
+#[cfg(feature = "entra")]
+pub(super) use platform::{kill_tree, spawn_tree};
 pub(crate) use reset::RESET_AFTER_IDLE;
 pub(crate) use user_sql::CANCEL_TIMEOUT;
 

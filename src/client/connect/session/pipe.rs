@@ -11,6 +11,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use super::super::options::Protocol;
 use super::super::transport::Socket;
 use super::platform::{self, is_this_machine};
+use crate::client::error::{Error, Result};
 
 /// The pipe by which an address can be reached, if there is one.
 pub(super) fn path(protocol: &Protocol, host: &str, instance: Option<&str>) -> Option<String> {
@@ -23,6 +24,18 @@ pub(super) fn path(protocol: &Protocol, host: &str, instance: Option<&str>) -> O
         (Protocol::Pipe(name), false) => Some(format!(r"\\{host}\pipe\{name}")),
         _ => None,
     }
+}
+
+/// The protocol for a login that names a Windows account. Through a pipe, the server would ignore that account, and use
+/// the one that opened the pipe.
+pub(super) fn for_named_account(asked: &Protocol) -> Result<Protocol> {
+    if asked.is_pipe() {
+        return Err(Error::config(
+            "a Windows login with a password needs TCP, because a pipe logs in as the account of this process; \
+             remove lpc: or np: from 'Server'",
+        ));
+    }
+    Ok(Protocol::Tcp)
 }
 
 /// The protocol of the first login to each host whose address names no protocol, port or instance. Pure.
@@ -143,6 +156,14 @@ mod tests {
             (&named, "db.example", None, Some(r"\\db.example\pipe\sql\query")),
         ] {
             assert_eq!(path(protocol, host, instance).as_deref(), expected, "{protocol:?} {host}");
+        }
+    }
+
+    #[test]
+    fn a_named_windows_account_uses_no_pipe() {
+        assert_eq!(path(&for_named_account(&Protocol::Any).unwrap(), "localhost", None), None);
+        for asked in [Protocol::SharedMemory, Protocol::Pipe("query".to_owned())] {
+            assert!(for_named_account(&asked).unwrap_err().to_string().contains("needs TCP"));
         }
     }
 

@@ -113,18 +113,22 @@ pub(super) fn not_the_server(failure: Failure) -> Error {
 
 /// Adds an explanation for Windows accounts to the server's login error.
 pub(in super::super) fn refused_by_server(error: Error) -> Error {
-    match error.server_number() {
-        Some(LOGIN_UNTRUSTED) => error.during(
-            "Windows login: the server cannot check the ticket (is the SPN registered for the account SQL \
-             Server runs under, 'setspn -Q', and does its domain trust that of the account?), or it requires \
-             Extended Protection, which ssbroker does not support",
-        ),
-        Some(LOGIN_FAILED) => error.during(
-            "Windows login: the server has no login for the account (CREATE LOGIN [DOMAIN\\user] FROM \
-             WINDOWS), or it requires Extended Protection, which ssbroker does not support",
-        ),
-        _ => error,
-    }
+    let cause = match error.server_number() {
+        Some(LOGIN_UNTRUSTED) => {
+            "the server cannot check the ticket (is the SPN registered for the account SQL Server runs under, \
+             'setspn -Q', and does its domain trust that of the account?)"
+        }
+        Some(LOGIN_FAILED) => {
+            "the server has no login for the account (CREATE LOGIN [DOMAIN\\user] FROM WINDOWS)"
+        }
+        _ => return error,
+    };
+    let local =
+        if IS_WINDOWS { " by TCP (for a server on this machine, begin 'Server' with lpc:)" } else { "" };
+    error.during(format!(
+        "Windows login: {cause}, or its Extended Protection is Allowed or Required, which ssbroker does not \
+         support{local}"
+    ))
 }
 
 #[cfg(test)]

@@ -37,6 +37,7 @@ async fn ticket(target: &Target<'_>) -> Result<(Initiator, Vec<u8>)> {
         (None, Some(port)) => ServiceName::of_host("MSSQLSvc", target.host, port),
         (None, None) => ServiceName::of_instance("MSSQLSvc", target.host, target.options.instance()),
     };
+    let service = if platform::is_this_machine(target.host) { service.on_this_machine() } else { service };
     let login = target.options.login.clone();
 
     // Use a little less than the connect timeout, so that the error names the cause and not only the timeout.

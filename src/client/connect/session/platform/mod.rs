@@ -1,4 +1,4 @@
-//! What the client does differently on Windows: named pipes, the names of this machine, and Windows logins.
+//! What the client does differently on Windows: named pipes, the names of this machine, Windows logins and process trees.
 
 #[cfg(not(windows))]
 mod other;
@@ -15,6 +15,8 @@ use std::net::IpAddr;
 #[cfg(feature = "ntlm")]
 pub(super) use system::driver_login;
 pub(super) use system::{begin_login, open_pipe};
+#[cfg(feature = "entra")]
+pub(crate) use system::{kill_tree, spawn_tree};
 
 /// Whether the system has named pipes and SSPI.
 pub(crate) const IS_WINDOWS: bool = cfg!(windows);

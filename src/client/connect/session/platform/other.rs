@@ -28,3 +28,19 @@ pub(in super::super) fn begin_login(
 pub(in super::super) fn driver_login(user: &str, password: &str) -> Option<tiberius::AuthMethod> {
     Some(tiberius::AuthMethod::windows(user, password))
 }
+
+/// Starts a process so that [`kill_tree`] can find its descendants.
+#[cfg(feature = "entra")]
+pub(crate) fn spawn_tree(command: &mut tokio::process::Command) -> io::Result<tokio::process::Child> {
+    command.process_group(0).spawn()
+}
+
+/// Kills a process and its descendants, unless they have ended already.
+#[cfg(feature = "entra")]
+pub(crate) fn kill_tree(id: u32) {
+    use rustix::process::{Pid, Signal, kill_process_group};
+
+    if let Some(group) = id.try_into().ok().and_then(Pid::from_raw) {
+        let _ = kill_process_group(group, Signal::KILL);
+    }
+}

@@ -66,3 +66,19 @@ pub(in super::super) fn begin_login(
 pub(in super::super) fn driver_login(_user: &str, _password: &str) -> Option<tiberius::AuthMethod> {
     None
 }
+
+/// Starts a process so that [`kill_tree`] can find its descendants.
+#[cfg(feature = "entra")]
+pub(crate) fn spawn_tree(command: &mut tokio::process::Command) -> io::Result<tokio::process::Child> {
+    command.spawn()
+}
+
+/// Kills a process and its descendants, unless they have ended already.
+#[cfg(feature = "entra")]
+pub(crate) fn kill_tree(id: u32) {
+    use std::process::{Command, Stdio};
+
+    let mut taskkill = Command::new("taskkill");
+    taskkill.args(["/F", "/T", "/PID", &id.to_string()]).stdout(Stdio::null()).stderr(Stdio::null());
+    let _ = taskkill.spawn();
+}
