@@ -96,3 +96,11 @@ pub(crate) fn unsafe_reason(path: &Path, _file: &Metadata) -> io::Result<Option<
 pub(crate) fn doubtful_readers(path: &Path) -> Option<String> {
     system_calls::others_who_read(path).ok()?.map(|who| who.to_string())
 }
+
+/// Returns `None`: Windows has no limit on open files.
+pub(crate) fn open_file_limit() -> Option<u64> {
+    None
+}
+
+/// Does nothing: Windows has no limit on open files.
+pub(crate) fn raise_open_file_limit(_wanted: u64) {}

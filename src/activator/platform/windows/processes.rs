@@ -18,7 +18,10 @@ use std::os::windows::io::OwnedHandle;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
+/// The delay before a wait for a process is tried again.
+const WAIT_AGAIN: Duration = Duration::from_millis(100);
 /// The exit code of a killed process: Windows' own `ERROR_PROCESS_ABORTED`.
 const ABORTED: u32 = 1067;
 
@@ -139,9 +142,16 @@ pub(crate) fn identify(pid: u32) -> io::Result<Process> {
     Ok(Process { pid, start_time: system_calls::start_time(&process)?, boot_id: String::new() })
 }
 
-/// Whether this exact process is still running.
+/// Whether this exact process is still running. A lack of resources does not count as an exit.
 pub(crate) fn is_running(process: &Process) -> bool {
-    open(process).is_some_and(|handle| !system_calls::has_ended(&handle))
+    match system_calls::open_process(process.pid) {
+        Ok(handle) => {
+            let is_another = system_calls::start_time(&handle).is_ok_and(|time| time != process.start_time);
+            !is_another && !system_calls::has_ended(&handle)
+        }
+        // No process has the id, or one of another account has it now.
+        Err(error) => !matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::PermissionDenied),
+    }
 }
 
 /// Opens a handle to this exact process, if it still exists.
@@ -281,7 +291,13 @@ pub(crate) fn reap(process: &Process) -> Option<Outcome> {
 
 /// Waits until a process that need not be our child has ended.
 pub(crate) async fn ended(process: &Process) {
-    if let Some(handle) = open(process) {
-        system_calls::ended(handle).await;
+    loop {
+        if let Some(handle) = open(process) {
+            system_calls::ended(handle).await;
+        }
+        if !is_running(process) {
+            return;
+        }
+        tokio::time::sleep(WAIT_AGAIN).await;
     }
 }

@@ -78,6 +78,8 @@ fn grant_files(service: &Service, state_dir: &Path) -> io::Result<()> {
 
     if !is_on_share(state_dir) {
         files::make_private_folder(state_dir).map_err(|error| failed("create", state_dir, error))?;
+        require_trusted(state_dir, service)
+            .map_err(|error| failed("use the state folder", state_dir, error))?;
         grants.push((state_dir.to_owned(), Access::WholeFolder));
         // An earlier run may have created these. A link could lead to any other folder.
         let folders = STATE_SUBFOLDERS.map(|name| state_dir.join(name)).into_iter();
@@ -95,6 +97,23 @@ fn grant_files(service: &Service, state_dir: &Path) -> io::Result<()> {
     grants.into_iter().try_for_each(|(path, access)| {
         system_calls::grant(&path, &sid, access).map_err(|error| failed("give it access to", &path, error))
     })
+}
+
+/// Any user can create a folder in `C:\ProgramData` before the installation, and would then control the service's state.
+fn require_trusted(folder: &Path, service: &Service) -> io::Result<()> {
+    let sid = service_sid(&service.name);
+    let problem = if folder.is_symlink() {
+        "it is a link".to_owned()
+    } else if !system_calls::has_trusted_owner(folder, &sid, service.account.as_deref())? {
+        "it belongs to another account".to_owned()
+    } else if let Some(who) = system_calls::others_who_write(folder)? {
+        format!("it can be written by {who}")
+    } else {
+        return Ok(());
+    };
+
+    let fix = "rename it or change `state.dir`, so that this command creates a private folder";
+    Err(io::Error::other(format!("{problem}; {fix}")))
 }
 
 /// Another machine sees only the service's account, and not its SID.

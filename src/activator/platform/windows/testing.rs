@@ -61,3 +61,10 @@ pub(crate) fn is_root() -> bool {
 
 /// Does nothing. Only tests that run as root call it.
 pub(crate) fn give(_path: &Path, _user: u32) {}
+
+/// A command that reads one line and exits.
+pub(crate) fn line_reader() -> Command {
+    let mut reader = Command::new("cmd.exe");
+    reader.args(["/d", "/c", "set", "/p", "line="]);
+    reader
+}

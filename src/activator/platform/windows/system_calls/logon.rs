@@ -28,7 +28,7 @@ impl Drop for Policy {
 /// Grants an account, `DOMAIN\NAME` or `.\NAME`, the right to log on as a service. Also succeeds if it already has the
 /// right.
 pub(in super::super) fn allow_service_logon(account: &str) -> io::Result<()> {
-    let mut sid = security_id(account.strip_prefix(r".\").unwrap_or(account))?;
+    let mut sid = security_id(account)?;
     let policy = policy()?;
     let mut text = wide(RIGHT);
     let bytes = u16::try_from(RIGHT.len() * 2).expect("the name is short");
@@ -48,7 +48,8 @@ fn policy() -> io::Result<Policy> {
     }
 }
 
-fn security_id(account: &str) -> io::Result<[u32; LONGEST_SID / 4]> {
+pub(super) fn security_id(account: &str) -> io::Result<[u32; LONGEST_SID / 4]> {
+    let account = account.strip_prefix(r".\").unwrap_or(account);
     let (mut sid, mut sid_size) = ([0; LONGEST_SID / 4], 68);
     let (mut domain, mut domain_size) = ([0; 256], 256);
     let mut kind: SID_NAME_USE = 0;

@@ -9,11 +9,13 @@
 
 mod events;
 mod logon;
+mod owner;
 mod processes;
 mod rights;
 
 pub(super) use events::EventSource;
 pub(super) use logon::allow_service_logon;
+pub(super) use owner::has_trusted_owner;
 pub(super) use processes::{
     Job, JobLimits, NewProcess, ended, exit_code, has_ended, image_path, open_process, send_ctrl_break,
     start, start_time, terminate, wait, without_console,

@@ -22,6 +22,8 @@ use windows_sys::Win32::Storage::FileSystem::{
     FILE_READ_DATA, FILE_WRITE_DATA, WRITE_DAC, WRITE_OWNER,
 };
 
+pub(super) const ADMINISTRATORS: &str = "S-1-5-32-544";
+
 /// Types of the entries in an access control list.
 const ALLOWED: u8 = 0;
 const DENIED: u8 = 1;
@@ -43,7 +45,7 @@ impl Rights {
     }
 }
 
-struct SecurityDescriptor(PSECURITY_DESCRIPTOR);
+pub(super) struct SecurityDescriptor(pub(super) PSECURITY_DESCRIPTOR);
 
 impl SecurityDescriptor {
     fn new(rights: Rights) -> io::Result<Self> {
@@ -156,7 +158,7 @@ fn list_of(path: &Path) -> io::Result<(*mut ACL, SecurityDescriptor)> {
 }
 
 /// Converts the result of a call that returns its error code.
-fn check_code(code: u32) -> io::Result<()> {
+pub(super) fn check_code(code: u32) -> io::Result<()> {
     if code == 0 { Ok(()) } else { Err(io::Error::from_raw_os_error(code.cast_signed())) }
 }
 
@@ -175,10 +177,10 @@ fn others_with(path: &Path, rights: u32) -> io::Result<Option<Others>> {
 }
 
 /// A security id, freed on drop.
-struct Sid(PSID);
+pub(super) struct Sid(pub(super) PSID);
 
 impl Sid {
-    fn new(text: &str) -> io::Result<Self> {
+    pub(super) fn new(text: &str) -> io::Result<Self> {
         let mut sid = null_mut();
         // SAFETY: the string is null-terminated, and the output variable lives until the call returns.
         check(unsafe { ConvertStringSidToSidW(wide(text).as_ptr(), &raw mut sid) })?;
@@ -319,7 +321,7 @@ fn add_entry(path: &Path, sid: PSID, access: Access) -> io::Result<()> {
 
 /// Whether this process runs as an administrator.
 pub(in super::super) fn is_administrator() -> bool {
-    let Ok(administrators) = Sid::new("S-1-5-32-544") else { return false };
+    let Ok(administrators) = Sid::new(ADMINISTRATORS) else { return false };
     let mut is_member = 0;
     // SAFETY: without a token it checks this thread; the output variable lives until the call returns.
     unsafe { CheckTokenMembership(null_mut(), administrators.0, &raw mut is_member) != 0 && is_member != 0 }
