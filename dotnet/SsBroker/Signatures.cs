@@ -55,6 +55,6 @@ internal sealed class Signatures(JobOptions options)
             ? key[..length]
             : throw new InvalidOperationException(
                 $"Set SsBroker:{option} to the activator's secret, which is whsec_ followed by base64. "
-                + "`ssbroker activator init` writes it to the file webhook.secret.");
+                + "`ssbroker init` writes it to the file webhook.secret.");
     }
 }

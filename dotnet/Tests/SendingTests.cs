@@ -31,6 +31,23 @@ internal static class SendingTests
         Equal("0", await stage.SqlAsync(CountQueued));
     }
 
+    public static async Task TheNameOfInitIsADestinationAndATypoSendsNothing(Stage stage)
+    {
+        await using var connection = await stage.ConnectAsync();
+        foreach (var name in new[] { "", "dbo.shop_queue", "//shop/service", "shop " })
+        {
+            await Throws<ArgumentException>("ssbroker init", () => new Destination(name));
+        }
+        foreach (var name in new[] { "shpo", "Shop", "shop_queue" })
+        {
+            await Throws<DbException>($"//{name}/", () => connection.SendAsync(new Destination(name), new Welcome("eve")));
+        }
+
+        await connection.SendAsync(new Destination("shop"), new Welcome("ann"));
+        Contains("ann", (string?)(await stage.ReceiveAsync())["body"]!["text"]);
+        Equal("0", await stage.SqlAsync("SELECT COUNT(*) FROM sys.transmission_queue"));
+    }
+
     public static async Task AConnectionJoinsItsTransactionScope(Stage stage)
     {
         foreach (var address in new[] { "eve", "ann" })

@@ -10,7 +10,7 @@ builder.Services.AddSingleton<PostOffice>();
 // An endpoint is closed unless it says otherwise. MapJobs needs no exception, because it checks the activator's signature.
 builder.Services.AddAuthorizationBuilder().AddFallbackPolicy("staff", policy => policy.RequireAuthenticatedUser());
 var app = builder.Build();
-var jobs = new Destination(from: "//shop/client", to: "//shop/service");
+var jobs = new Destination("shop");
 var visitors = app.MapGroup("").AllowAnonymous();
 
 // This page also answers a job with a wrong path. With `success = [204]`, the activator keeps that job.
