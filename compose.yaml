@@ -1,15 +1,21 @@
-# SQL Server in containers, for the tests that run on a real server: contributing/real-servers.md. One of them, or all:
+# SQL Server in containers, for a first job (README.md) and for the tests (contributing/real-servers.md):
 #
 #   docker compose up --wait sqlserver-2022
 #
 # The images are Microsoft's; starting one accepts their licence. The time zone is none of UTC's, so that a local time shows.
 x-server: &server
+  platform: linux/amd64
   environment:
     ACCEPT_EULA: "Y"
     MSSQL_SA_PASSWORD: ${SSBROKER_SA_PASSWORD:-Try-it-2024}
     TZ: Asia/Tokyo
   healthcheck:
-    test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/1433"]
+    # The port opens before sa can log in. Older images have sqlcmd in mssql-tools.
+    test:
+      - CMD-SHELL
+      - >-
+        PATH=/opt/mssql-tools18/bin:/opt/mssql-tools/bin:$$PATH SQLCMDPASSWORD="$$MSSQL_SA_PASSWORD"
+        sqlcmd -S 127.0.0.1 -U sa -d msdb -C -b -Q "SELECT 1"
     interval: 5s
     timeout: 5s
     retries: 60

@@ -36,7 +36,7 @@ jobs:
         ports:
           - 1433:1433
         options: >-
-          --health-cmd "bash -c 'exec 3<>/dev/tcp/127.0.0.1/1433'"
+          --health-cmd "/opt/mssql-tools18/bin/sqlcmd -S 127.0.0.1 -U sa -P Try-it-2024 -d msdb -C -b -Q 'SELECT 1'"
           --health-interval 5s
           --health-timeout 5s
           --health-retries 60

@@ -90,7 +90,14 @@ pub(crate) struct OwnDatabase {
 impl OwnDatabase {
     pub(crate) async fn create(server: NamedServer) -> Self {
         let name = format!("ssbroker_test_{}", Uuid::new_v4().simple());
-        server.master().await.batch(&format!("CREATE DATABASE [{name}]")).await.unwrap();
+        let (master, mut attempts) = (server.master().await, 1);
+        while let Err(error) = master.batch(&format!("CREATE DATABASE [{name}]")).await {
+            // Error 1807 means that another CREATE DATABASE has locked `model`.
+            let is_locked = error.server_number() == Some(1807);
+            assert!(is_locked && attempts < 60, "{error}");
+            attempts += 1;
+            tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        }
         println!("{REACHED}");
         Self { server, name }
     }
