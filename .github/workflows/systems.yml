@@ -45,13 +45,25 @@ jobs:
         run: python packaging/licences-of-parts Cargo.toml >target/dist/licences-of-parts.txt
       - name: Demo
         run: target/dist/ssbroker demo --messages 1000
+      - name: The wheel and the npm package install and start
+        run: |
+          for kind in wheel npm; do python packaging/wrap "$kind" ${{ matrix.name }} target/dist target/wrapped; done
+          cd target/wrapped
+          python -m venv venv
+          scripts=venv/${{ runner.os == 'Windows' && 'Scripts' || 'bin' }}
+          "$scripts/pip" install --no-index ./*.whl
+          "$scripts/ssbroker" --version
+          npm install --offline --prefix . ./*.tgz
+          node_modules/.bin/ssbroker --version
       - name: Service of Windows
         if: startsWith(matrix.name, 'windows')
         run: packaging/test/windows target/dist/ssbroker.exe
       # As on Linux, the tests run when a commit is pushed, and not again for its tag.
       - name: Tests
         if: github.ref_type != 'tag'
-        run: cargo test --workspace --locked
+        run: |
+          cargo test --workspace --locked
+          .ci/tests --portable
       - uses: actions/upload-artifact@v4
         with:
           name: program-${{ matrix.name }}
@@ -76,6 +88,10 @@ jobs:
         run: |
           for program in programs/program-*; do mv "$program" "${program/program-/}"; done
           packaging/elsewhere programs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME" packages
+          for folder in programs/*; do
+            packaging/wrap wheel "${folder##*/}" "$folder" packages
+            packaging/wrap npm "${folder##*/}" "$folder" packages
+          done
           # A release has no folders.
           mv packages/winget/* packages
       - uses: actions/upload-artifact@v4
