@@ -262,3 +262,18 @@ async fn the_scripts_need_db_owner_and_none_of_our_objects() {
         stage.fail(&["setup", "print", "restored", "--copy", "a\nGO"]).await.contains("not a valid name")
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_script_that_enables_the_broker_prints_the_fix_for_a_lost_owner() {
+    const FIX: &str = "ALTER AUTHORIZATION ON DATABASE::[Shop] TO [sa];";
+    let server = InDatabase::create(Embedded::start().await, "Shop").await;
+    server.embedded.emulator.faults().orphan_database("Shop").unwrap();
+    let stage = Stage::empty(server).await;
+    for is_lost in [true, false] {
+        let output =
+            stage.run_with(&["setup", "run", "-"], include_str!("../../sql/01-enable-broker.sql")).await;
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(format!("{output:?}").contains(FIX), is_lost, "{output:?}");
+        stage.sql(FIX).await;
+    }
+}
