@@ -13,7 +13,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/15-pump.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -208,6 +208,32 @@ IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
         setting varchar(10) NOT NULL
     );
 GO
+-- The errors of applications that the pump has deleted unread, for seven days. to_service_name has sent the error, and
+-- conversation_handle is the side that got it. The ids of the services' queues decide who sees the row, and outlast a rename.
+IF OBJECT_ID(N'ssbroker_internal.rejections', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[rejections] (
+        noted datetime2(3) NOT NULL,
+        conversation_handle uniqueidentifier NOT NULL,
+        from_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        to_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        error_code int NOT NULL,
+        reason nvarchar(3000) NOT NULL,
+        from_queue_id int NULL,
+        to_queue_id int NULL,
+        CONSTRAINT [pk_rejections] PRIMARY KEY (noted, conversation_handle)
+    );
+    ALTER TABLE [ssbroker_internal].[rejections] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
+-- The messages that the pump takes back from a dialog that is over. `position` is the sequence number.
+IF TYPE_ID(N'ssbroker_internal.dialog_messages') IS NULL
+    CREATE TYPE [ssbroker_internal].[dialog_messages] AS TABLE (
+        position bigint NOT NULL,
+        type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        body varbinary(max) NULL
+    );
+GO
 -- The rows of the log that one step of the pump passes to the next.
 IF TYPE_ID(N'ssbroker_internal.log_rows') IS NULL
     CREATE TYPE [ssbroker_internal].[log_rows] AS TABLE (number bigint NOT NULL PRIMARY KEY, route binary(32) NOT NULL, lane int NOT NULL);
@@ -248,9 +274,11 @@ IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = N'//ssbroker/pump')
 GO
 -- Table changes: what each version has added to the tables of the one before.
 
--- The procedures need this column, which earlier versions of 07-sending.sql did not create.
+-- The procedures need these columns, which earlier versions of 07-sending.sql and 08-delayed-messages.sql did not create.
 IF COL_LENGTH(N'ssbroker.unsent', N'broker_instance') IS NULL
     ALTER TABLE [ssbroker].[unsent] ADD broker_instance nvarchar(128) NULL;
+IF COL_LENGTH(N'ssbroker.delayed_messages', N'requires_encryption') IS NULL
+    ALTER TABLE [ssbroker].[delayed_messages] ADD requires_encryption bit NULL;
 GO
 -- A script of version 1 can have put its pump back, which sends nothing to subscribers. This must be recorded before that pump is
 -- replaced.
@@ -324,6 +352,13 @@ IF COL_LENGTH(N'ssbroker_internal.targets', N'queue_id') IS NULL
     ALTER TABLE [ssbroker_internal].[targets] ADD queue_id int NULL;
 IF COL_LENGTH(N'ssbroker_internal.foreign_ends', N'is_repeat') IS NULL
     ALTER TABLE [ssbroker_internal].[foreign_ends] ADD is_repeat bit NULL;
+GO
+-- The changes of version 7. quiet_since is when the pump first found that the target does not use the dialog. It holds only while the
+-- number of messages in both directions is still quiet_count.
+IF COL_LENGTH(N'ssbroker_internal.dialogs', N'quiet_since') IS NULL
+    ALTER TABLE [ssbroker_internal].[dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
+IF COL_LENGTH(N'ssbroker_internal.separate_dialogs', N'quiet_since') IS NULL
+    ALTER TABLE [ssbroker_internal].[separate_dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
 GO
 -- Targets: the rule that says whether the messages to a service share dialogs.
 
@@ -788,15 +823,25 @@ BEGIN
     IF @outcome < 0 THROW 51222, N'The pump is locked by another session. Try again.', 1;
 END;
 GO
+-- Whether this side of a conversation has set a timer. The dialog_timer of one that has fired is in 1900. One that is a day overdue
+-- is assumed never to fire.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[awaits_timer] (@handle uniqueidentifier) RETURNS bit AS
+BEGIN
+    RETURN (SELECT COUNT(*) FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND dialog_timer > DATEADD(day, -1, GETUTCDATE()));
+END;
+GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
--- then 1. Four messages are enough to find one of the application among those of the broker.
+-- then 1. Four messages are enough to find one of the application among those of the broker. @has_timer says that a timer is set,
+-- or that its message is unread.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
-    @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT
+    @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @service int = (SELECT service_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    SELECT @queue = NULL, @has_unread = 1, @error = NULL;
+    -- The timer is read before the queue, in case it fires in between. It is read again under the lock, in case a reader has just set it.
+    SELECT @queue = NULL, @has_unread = 1, @error = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
     SELECT @queue = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
     FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
     WHERE s.service_id = @service AND q.is_receive_enabled = 1;
@@ -805,10 +850,12 @@ BEGIN
         DECLARE @unread TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
         RECEIVE TOP (4) message_type_name, message_body FROM ' + @queue + N' INTO @unread WHERE conversation_handle = @handle;
         SELECT @has_unread = COUNT(*) FROM @unread WHERE type NOT LIKE @system + N''%'';
+        IF EXISTS (SELECT 1 FROM @unread WHERE type = @system + N''DialogTimer'') SET @has_timer = 1;
         SELECT @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error'';';
     SAVE TRANSACTION before_check;
-    EXEC sp_executesql @sql, N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT',
-        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT;
+    EXEC sp_executesql @sql,
+        N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT',
+        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
     BEGIN TRY
         ROLLBACK TRANSACTION before_check;
     END TRY
@@ -817,124 +864,184 @@ BEGIN
         IF @@TRANCOUNT > 0 ROLLBACK;
         THROW;
     END CATCH;
+    IF @has_timer = 0 SET @has_timer = [ssbroker_internal].[awaits_timer](@handle);
 END;
 GO
--- Ends our side of a dialog that is over, unless a reply is unread. Its pending messages return to the front of the log, or move
--- to ssbroker.unsent if they would fail again.
+-- The text of an element of an Error message: 'Code' or 'Description'. The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd
+-- turns off.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[error_part] (@error nvarchar(max), @element nvarchar(20)) RETURNS nvarchar(3000) AS
+BEGIN
+    DECLARE @start int = CHARINDEX(N'<' + @element + N'>', @error COLLATE Latin1_General_BIN2) + LEN(@element) + 2,
+        @end int = CHARINDEX(N'</' + @element + N'>', @error COLLATE Latin1_General_BIN2);
+    IF @error IS NULL OR @end < @start RETURN NULL;
+    RETURN LEFT(REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(SUBSTRING(@error COLLATE Latin1_General_BIN2, @start, @end - @start),
+        N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&#xD;', NCHAR(13)), N'&amp;', N'&'), 3000);
+END;
+GO
+-- Stores an Error message that the pump deletes from this side of a conversation, if an application has sent it.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection] @handle uniqueidentifier, @error nvarchar(max) AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int);
+    IF ISNULL(@code, 0) <= 0 RETURN;
+
+    -- A separate dialog has one message, so its dead letter already reports this error. On a shared dialog it could be another one's.
+    DECLARE @target uniqueidentifier, @begun datetime2(3);
+    SELECT @target = target_handle, @begun = begun FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF @target IS NOT NULL AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE parked >= @begun AND conversation_handle = @target) RETURN;
+
+    DECLARE @service int, @to nvarchar(256), @instance nvarchar(128), @to_queue int;
+    SELECT @service = service_id, @to = far_service, @instance = far_broker_instance
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF [ssbroker_internal].[is_local](@to, @instance) = 1 SELECT @to_queue = service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to;
+    INSERT INTO [ssbroker_internal].[rejections] WITH (ROWLOCK) (noted, conversation_handle, from_service_name, to_service_name, error_code,
+        reason, from_queue_id, to_queue_id)
+    SELECT SYSUTCDATETIME(), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
+        service_queue_id, @to_queue
+    FROM sys.services WITH (NOLOCK) WHERE service_id = @service AND @to <> N'//ssbroker/pump';
+END;
+GO
+-- Keeps the messages of a dialog that is over. Those up to the position @last_unsent move to ssbroker.unsent, and so do all of a
+-- dialog with options. The others return to the front of the log, so that the lane's next dialog cannot overtake them.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[take_back]
+    @handle uniqueidentifier, @messages [ssbroker_internal].[dialog_messages] READONLY, @last_unsent bigint, @code int, @reason nvarchar(3000)
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @last bigint = (SELECT MAX(position) FROM @messages), @mark nvarchar(30) = N'';
+    SELECT @last_unsent = @last, @mark = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'')
+    FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
+    IF @last_unsent >= 0
+        INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
+            contract_name, broker_instance, message_type_name, error_code, reason, message_body)
+        SELECT SYSUTCDATETIME(), @handle, m.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
+            m.type, @code, LEFT(@mark + ISNULL(@reason, N'the conversation failed for an unknown reason'), 3000), m.body
+        FROM @messages AS m CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE m.position <= @last_unsent ORDER BY m.position;
+
+    DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
+    INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
+        broker_instance, message_type_name, message_body)
+    SELECT @front - 1 - (@last - m.position), d.route, d.lane, d.from_service_name, d.to_service_name, d.contract_name,
+        d.broker_instance, m.type, m.body
+    FROM @messages AS m CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE m.position > @last_unsent;
+END;
+GO
+-- Ends our side of a dialog that is over, unless it has an unread reply or a timer. Its pending messages are sent again, or become
+-- unsent if they would fail again. They do not wait for a timer, because later messages of their keys would overtake them.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_initiator] @handle uniqueidentifier, @is_ended bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
     SET @is_ended = 1;
     IF ISNULL(@state, 'CD') IN ('CD', 'DO') RETURN;
-    DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max), @code int, @reason nvarchar(max);
-    EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
-    -- The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd turns off.
-    SET @code = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
-        ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
-    SET @reason = REPLACE(SUBSTRING(@error, CHARINDEX(N'<Description>', @error) + 13, 3000), N'</Description></Error>', N'');
-    SET @reason = REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(@reason,
-        N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&amp;', N'&');
+    DECLARE @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max), @code int, @reason nvarchar(3000);
+    EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+    IF @error IS NOT NULL
+        SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
+            @reason = [ssbroker_internal].[error_part](@error, N'Description');
     -- The pump discards the replies to its own service.
-    IF @has_unread = 1 AND ISNULL(@queue, N'') <> N'[ssbroker_internal].[pump_queue]'
-    BEGIN
-        IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
-        SET @is_ended = 0;
-        RETURN;
-    END;
+    IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @has_unread = 0, @has_timer = 0;
 
-    DECLARE @pending TABLE (position bigint NOT NULL, type nvarchar(256) NOT NULL, body varbinary(max) NULL);
-    INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
-    WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
-        AND to_service_name <> N'//ssbroker/pump';
-    DECLARE @first bigint = (SELECT MIN(position) FROM @pending), @last bigint = (SELECT MAX(position) FROM @pending);
-    DECLARE @has_options bit = 0, @mark nvarchar(30) = N'';
-    IF @first IS NOT NULL
-        SELECT @has_options = 1, @mark = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'')
-        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
-    -- The messages up to this position are not sent again.
-    DECLARE @rejected bigint = CASE
-        WHEN @has_options = 1 THEN @last
-        WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
-        WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
-        WHEN @code IN (-9615, -8430) THEN @first -- an invalid body
-        ELSE @last END;
-    IF @first IS NOT NULL
+    DECLARE @pending [ssbroker_internal].[dialog_messages];
+    IF @has_unread = 0
+        INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
+        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
+            AND to_service_name <> N'//ssbroker/pump';
+    IF EXISTS (SELECT 1 FROM @pending)
     BEGIN
-        INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
-            contract_name, broker_instance, message_type_name, error_code, reason, message_body)
-        SELECT SYSUTCDATETIME(), @handle, p.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
-            p.type, @code, LEFT(@mark + ISNULL(@reason, N'the conversation failed for an unknown reason'), 3000), p.body
-        FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position <= @rejected ORDER BY p.position;
-        DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
-        INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
-            broker_instance, message_type_name, message_body)
-        SELECT @front - 1 - (@last - p.position), d.route, d.lane, d.from_service_name,
-            d.to_service_name, d.contract_name, d.broker_instance, p.type, p.body
-        FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position > @rejected;
-    END;
+        DECLARE @last_unsent bigint = (SELECT CASE
+            WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
+            WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
+            WHEN @code IN (-9615, -8430) THEN MIN(position) -- an invalid body
+            ELSE MAX(position) END FROM @pending);
+        EXEC [ssbroker_internal].[take_back] @handle, @pending, @last_unsent, @code, @reason;
+    END
+    ELSE IF @has_unread = 1 OR @has_timer = 1 SET @is_ended = 0;
     IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
+    IF @is_ended = 0 RETURN;
+
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error;
     -- A dialog that is over in this state is abandoned, so nobody would acknowledge its end.
     IF @state = 'CO' END CONVERSATION @handle WITH CLEANUP;
     ELSE END CONVERSATION @handle;
 END;
 GO
--- Ends the target's side of a dialog, if that is in this database and has nothing unread. With @requeue, its unread messages return
--- to the front of the log first, so that the messages of the lane's next dialog cannot overtake them. Those of a dialog with
--- options move to ssbroker.unsent instead. @is_ended is NULL if there is nothing to end.
+-- A reader can commit its RECEIVE and reply later. So this sets @is_used to 1 until the dialog has been quiet for ten minutes. They
+-- begin again if @is_used is 1 already, after a message in either direction, and at a timer of our side.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_quiet] @handle uniqueidentifier, @target uniqueidentifier, @is_used bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @since datetime2(3), @known_count bigint, @is_separate bit = 0,
+        @count bigint = (SELECT send_sequence + receive_sequence FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target);
+    SELECT @since = quiet_since, @known_count = quiet_count, @is_separate = 1
+    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF @is_separate = 0
+        SELECT @since = quiet_since, @known_count = quiet_count FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
+    IF @is_used = 0 AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'CO')
+        EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
+    IF @is_used = 1 AND @since IS NULL RETURN;
+
+    SET @since = CASE WHEN @is_used = 1 THEN NULL WHEN @count = @known_count THEN ISNULL(@since, @now) ELSE @now END;
+    IF @since <= DATEADD(minute, -10, @now) RETURN;
+    SET @is_used = 1;
+    -- A timer leaves no trace once its message is read, so a quiet dialog is checked every minute.
+    IF @is_separate = 1
+        UPDATE s SET quiet_since = @since, quiet_count = @count, check_at = DATEADD(minute, 1, @now)
+        FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+    ELSE
+        UPDATE d SET quiet_since = @since, quiet_count = @count, target_handle = @target
+        FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+END;
+GO
+-- Ends the target's side of a dialog, if that is in this database and has neither an unread message nor a timer. With @requeue, it
+-- takes the unread messages back first. With @awaits_quiet, a reader gets time to finish. @is_ended is NULL if there is nothing to end.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_target]
-    @handle uniqueidentifier, @conversation uniqueidentifier, @requeue bit, @is_ended bit OUTPUT
+    @handle uniqueidentifier, @conversation uniqueidentifier, @requeue bit, @is_ended bit OUTPUT, @awaits_quiet bit = 0
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
+    DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @is_used bit, @error nvarchar(max);
     SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
     SELECT @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO');
     SET @is_ended = CASE WHEN @group IS NOT NULL THEN 0 END;
     IF @group IS NULL RETURN;
-    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
-    IF @requeue = 0
+    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
+
+    IF @requeue = 1 AND @has_unread = 1
     BEGIN
-        IF @has_unread = 1 RETURN;
-        -- Handlers have yet to reply to these messages.
-        IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_group_id = @group) RETURN;
-        IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @target) RETURN;
-    END
-    ELSE IF @queue IS NULL
-        THROW 50000, N'The queue of the target service is disabled.', 1;
-    ELSE IF @has_unread = 1
-    BEGIN
-        DECLARE @reason nvarchar(3000), @code int = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
-            ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
-        SELECT @reason = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'') + N'the conversation failed before the target received the message'
-        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
+        IF @queue IS NULL THROW 50000, N'The queue of the target service is disabled.', 1;
+        DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int), @last_unsent bigint = -1;
+        DECLARE @reason nvarchar(3000) = IIF(@code = -8470, N'the sending service was dropped', N'the conversation failed')
+            + N' before the target received the message';
+        -- An operator decides about a message whose sender was dropped, or has withdrawn it with an error.
+        IF @code = -8470 OR @code > 0
+            SELECT @last_unsent = 9223372036854775807 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
         DECLARE @sql nvarchar(max) = N'
-            DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
+            DECLARE @unread [ssbroker_internal].[dialog_messages];
             RECEIVE message_sequence_number, message_type_name, message_body FROM ' + @queue + N' INTO @unread
             WHERE conversation_handle = @target;
-            IF @reason IS NOT NULL
-            BEGIN
-                INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
-                    contract_name, broker_instance, message_type_name, error_code, reason, message_body)
-                SELECT SYSUTCDATETIME(), @handle, u.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
-                    u.type, @code, @reason, u.body
-                FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
-                WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'' ORDER BY u.position;
-                RETURN;
-            END;
-            DECLARE @last bigint = (SELECT MAX(position) FROM @unread),
-                @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
-            INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
-                broker_instance, message_type_name, message_body)
-            SELECT @front - 1 - (@last - u.position), d.route, d.lane, d.from_service_name, d.to_service_name, d.contract_name,
-                d.broker_instance, u.type, u.body
-            FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
-            WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';';
-        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @code int, @reason nvarchar(3000)',
-            @handle, @target, @code, @reason;
+            DELETE FROM @unread WHERE type LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';
+            EXEC [ssbroker_internal].[take_back] @handle, @unread, @last_unsent, @code, @reason;';
+        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @last_unsent bigint, @code int, @reason nvarchar(3000)',
+            @handle, @target, @last_unsent, @code, @reason;
+        IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
+        SET @error = NULL;
+    END
+    ELSE IF @requeue = 0 OR @awaits_quiet = 1
+    BEGIN
+        IF @has_unread = 1 SET @is_used = 1;
+        -- Handlers have yet to reply to these messages.
+        IF @is_used = 0 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_group_id = @group) SET @is_used = 1;
+        IF @is_used = 0 AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @target) SET @is_used = 1;
+        IF @awaits_quiet = 1 EXEC [ssbroker_internal].[check_quiet] @handle, @target, @is_used OUTPUT;
     END;
+    IF @is_used = 1 RETURN;
+
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
     END CONVERSATION @target;
     SET @is_ended = 1;
 END;
@@ -1003,7 +1110,7 @@ BEGIN
             WHERE conversation_handle = @handle AND state IN ('SO', 'CO')) AND [ssbroker_internal].[is_abandoned](@handle, @conversation) = 0
         BEGIN
             IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle)
-                EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT;
+                EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT, @awaits_quiet = 1;
             IF @target_ended = 1
             BEGIN
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle;
@@ -1060,25 +1167,26 @@ BEGIN
     EXEC [ssbroker_internal].[close_dialog] @handle;
 END;
 GO
--- Closes the dialogs that are over, and those that have been idle for ten minutes.
+-- Closes the dialogs that are over, and those that are quiet. To spare the application's queue, it checks that only for a dialog
+-- on which nothing has been sent for ten minutes.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_dialogs] AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
     DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME(),
-        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier;
+        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier, @quiet_since datetime2(3);
     SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
     DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
     -- Schedules that run together become idle together, and closing all their dialogs at once would hold up the log. So each stays
     -- for up to 510 more seconds, by the first byte of its route.
     DECLARE all_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT conversation_handle, conversation_id, target_handle, lane, sent,
+        SELECT conversation_handle, conversation_id, target_handle, lane, sent, quiet_since,
             IIF(lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(route, 1, 1) AS int), used), used)
         FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
     OPEN all_dialogs;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @used;
+        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used;
         IF @@FETCH_STATUS <> 0 BREAK;
         BEGIN TRY
             SET @sent = (SELECT send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
@@ -1092,9 +1200,14 @@ BEGIN
                     ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
                 END;
             IF @sent <> @known
-                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now WHERE conversation_handle = @handle;
+                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now, quiet_since = NULL WHERE conversation_handle = @handle;
             ELSE IF @sent IS NULL
                 EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 0;
+            ELSE IF @quiet_since > @idle_since
+            BEGIN
+                IF 1 IN ([ssbroker_internal].[awaits_timer](@target), [ssbroker_internal].[awaits_timer](@handle))
+                    UPDATE d SET quiet_since = NULL FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+            END
             ELSE IF @lane <> @timer_lane AND @used < @idle_since
                 EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 1;
         END TRY
@@ -1112,12 +1225,13 @@ BEGIN
         AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = x.conversation_handle);
 END;
 GO
--- Like close_dialog, for a separate dialog. Its target gets ten minutes to end it. @is_closed says that nothing is left of it.
+-- Like close_dialog, for a separate dialog. Its target gets ten minutes to end it before the pump checks whether it is quiet.
+-- @is_closed says that nothing is left of it.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueidentifier, @is_closed bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
-        @target uniqueidentifier, @requeue bit = 0,
+        @target uniqueidentifier, @requeue bit = 0, @awaits_quiet bit = 1,
         @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
     SELECT @conversation = conversation_id, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
     FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
@@ -1125,8 +1239,11 @@ BEGIN
     IF ISNULL(@state, '') <> 'DI' EXEC [ssbroker_internal].[find_target] @handle, @conversation, @target OUTPUT;
     DECLARE @is_over bit = CASE WHEN @state = 'CO' THEN 0 ELSE 1 END;
     IF @state = 'CO' AND @target IS NULL SET @is_over = [ssbroker_internal].[is_abandoned](@handle, @conversation);
-    -- A target reads an Error message first, and its END would then delete the message.
-    IF @state = 'ER' SET @requeue = 1;
+    -- A target reads an Error message first, and its END would then delete the message. Only the target's side shows the error
+    -- if ours is gone, as after DROP SERVICE.
+    IF @state = 'ER' SELECT @requeue = 1, @awaits_quiet = 0;
+    ELSE IF @is_over = 1 AND @target IS NOT NULL
+        SELECT @requeue = 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state = 'ER';
     SET @is_closed = 0;
     IF @is_over = 0 AND @is_idle = 0 RETURN;
     BEGIN TRANSACTION;
@@ -1135,7 +1252,7 @@ BEGIN
         EXEC [ssbroker_internal].[lock_pump] 'Shared';
         IF @is_over = 1 EXEC [ssbroker_internal].[end_initiator] @handle, @initiator_ended OUTPUT;
         IF @target IS NOT NULL AND (@is_idle = 1 OR @requeue = 1)
-            EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT;
+            EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT, @awaits_quiet;
         ELSE IF @target IS NOT NULL
             AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO'))
             SET @target_ended = 0;
@@ -1202,14 +1319,14 @@ END;
 GO
 -- Delays: releasing the messages whose time has come.
 
--- Moves up to 1,000 due messages to the log. Those of the library that have a key get five more seconds, in which a
--- program that runs `run_delayed` sends them on the dialog of that key.
+-- Moves up to 1,000 due messages to the log. Those of the library that have a key or require encryption get five more seconds, in
+-- which a program that runs `run_delayed` sends them on its own dialogs. The pump's dialogs do not require encryption.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_due] @next_due datetime2(3) OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @number bigint, @is_ours bit, @from nvarchar(256),
         @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @key nvarchar(4000), @type nvarchar(256),
-        @body varbinary(max), @is_taken bit, @keyed_due datetime2(3);
+        @body varbinary(max), @is_taken bit, @keyed_due datetime2(3), @requires_encryption bit, @problem nvarchar(200);
     -- This also limits the search for a message without a key, which could otherwise read the whole table.
     SELECT @keyed_due = DATEADD(second, 5, MIN(due)) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
     WHERE due < '99990101';
@@ -1217,7 +1334,7 @@ BEGIN
     SELECT @next_due = MIN(due) FROM (
         SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) UNION ALL
         SELECT ISNULL(MIN(due), @keyed_due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        WHERE due < @keyed_due AND order_key IS NULL
+        WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0
     ) AS earliest (due) WHERE due IS NOT NULL;
     IF @next_due IS NULL OR @next_due > @now RETURN;
     DECLARE due_messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
@@ -1225,7 +1342,7 @@ BEGIN
             SELECT due, number, 1 FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE due <= @now
             UNION ALL
             SELECT due, id, 0 FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-            WHERE due <= @now AND (order_key IS NULL OR due <= DATEADD(second, -5, @now))
+            WHERE due <= @now AND (order_key IS NULL AND ISNULL(requires_encryption, 0) = 0 OR due <= DATEADD(second, -5, @now))
         ) AS due_now (due, number, is_ours) ORDER BY due, number;
     OPEN due_messages;
     BEGIN TRANSACTION;
@@ -1236,7 +1353,7 @@ BEGIN
         IF @is_ours = 1
         BEGIN
             SELECT @from = from_service_name, @to = to_service_name, @contract = contract_name, @instance = NULL,
-                @key = order_key, @type = message_type_name, @body = message_body
+                @key = order_key, @type = message_type_name, @body = message_body, @requires_encryption = 0
             FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, UPDLOCK) WHERE due = @due AND number = @number;
             DELETE FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK) WHERE due = @due AND number = @number;
             SET @is_taken = @@ROWCOUNT;
@@ -1244,16 +1361,22 @@ BEGIN
         ELSE
         BEGIN
             SELECT @from = from_service_name, @to = to_service_name, @contract = ISNULL(contract_name, N'DEFAULT'),
-                @instance = broker_instance, @key = order_key, @type = message_type_name, @body = message_body
+                @instance = broker_instance, @key = order_key, @type = message_type_name, @body = message_body,
+                @requires_encryption = requires_encryption
             FROM [ssbroker].[delayed_messages] WITH (UPDLOCK) WHERE id = @number;
             DELETE FROM [ssbroker].[delayed_messages] WHERE id = @number;
             SET @is_taken = @@ROWCOUNT;
         END;
-        -- The trigger on delayed_messages rejects these names, but older rows may have them.
-        IF @is_taken = 1 AND 1 IN ([ssbroker_internal].[is_reserved](@from), [ssbroker_internal].[is_reserved](@to))
+        SET @problem = CASE
+            WHEN @requires_encryption = 1 THEN (SELECT encryption_mark FROM [ssbroker_internal].[codes])
+                + N'no pool with encryption sent the delayed message when it was due, and the pump cannot require encryption'
+            -- The trigger on delayed_messages rejects these names, but older rows may have them.
+            WHEN 1 IN ([ssbroker_internal].[is_reserved](@from), [ssbroker_internal].[is_reserved](@to))
+                THEN N'the services of the pump and of watches are internal' END;
+        IF @is_taken = 1 AND @problem IS NOT NULL
             INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
                 message_type_name, reason, message_body)
-            VALUES (@now, @from, @to, @contract, @instance, @type, N'the services of the pump and of watches are internal', @body);
+            VALUES (@now, @from, @to, @contract, @instance, @type, @problem, @body);
         ELSE IF @is_taken = 1 EXEC [ssbroker_internal].[append] @from, @to, @contract, @instance, @key, @type, @body;
     END;
     COMMIT;
@@ -1566,7 +1689,7 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     DECLARE @rows [ssbroker_internal].[log_rows];
     DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
     SELECT @fence_lane = fence_lane, @fence_hold = fence_hold FROM [ssbroker_internal].[codes];
@@ -1598,11 +1721,14 @@ END;
 GO
 -- State: what `doctor`, the activator and monitoring can ask. Nothing here changes a row or shows a body.
 
--- What keeps the server from running the pump: its 'role', one of its 'objects', its 'queue', its 'activation', or else NULL.
+-- What keeps the server from running the pump: its 'role', a 'hidden' catalog, one of its 'objects', its 'queue', its 'activation',
+-- or else NULL.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[pump_obstacle] () RETURNS nvarchar(10) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     -- Without the role, the objects are hidden.
     IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 RETURN N'role';
+    -- A denial binds the members of db_owner too.
+    IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0 RETURN N'hidden';
     DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = N'//ssbroker/pump');
     IF @queue IS NULL OR OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NULL RETURN N'objects';
     RETURN (SELECT CASE WHEN activation_procedure IS NULL THEN N'objects' WHEN is_receive_enabled = 0 THEN N'queue'
@@ -1726,6 +1852,48 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.delivery_state') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[delivery_state] TO [public];
 GO
+-- The text of an error can quote its message. So a row needs RECEIVE on the queue of one of its two services.
+CREATE OR ALTER VIEW [ssbroker].[rejections] AS
+SELECT noted, conversation_handle, from_service_name, to_service_name, error_code, reason FROM [ssbroker_internal].[rejections]
+WHERE 1 = CASE WHEN IS_MEMBER(N'db_owner') = 1 THEN 1
+    WHEN HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(from_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(from_queue_id)), N'OBJECT', N'RECEIVE') = 1 THEN 1
+    ELSE HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(to_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(to_queue_id)), N'OBJECT', N'RECEIVE') END;
+GO
+-- The number of stored errors and the latest one for each pair of services, of which one is on the queue with the object_id @queue,
+-- or on any queue. Everybody may call it, and gets what the view shows them. A monitor also gets the other pairs, without the text.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[rejection_state] @queue int = NULL AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @is_owner bit = IS_MEMBER(N'db_owner'), @is_monitor bit = IS_MEMBER(N'ssbroker_monitor');
+    DECLARE @own TABLE (id int NOT NULL, name nvarchar(600) NOT NULL);
+    IF ISNULL(@is_owner, 0) = 0 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK))
+    BEGIN
+        -- In two steps, because HAS_PERMS_BY_NAME would wait for a lock on any other queue.
+        INSERT INTO @own SELECT object_id, QUOTENAME(SCHEMA_NAME(schema_id)) + N'.' + QUOTENAME(name) FROM sys.service_queues WITH (NOLOCK)
+        WHERE is_ms_shipped = 0 AND object_id = ISNULL(@queue, object_id);
+        DELETE FROM @own WHERE ISNULL(HAS_PERMS_BY_NAME(name, N'OBJECT', N'RECEIVE'), 0) = 0;
+    END;
+
+    WITH recent AS (
+        SELECT noted, conversation_handle, from_service_name, to_service_name,
+            CASE WHEN @is_owner = 1 OR from_queue_id IN (SELECT id FROM @own) OR to_queue_id IN (SELECT id FROM @own) THEN 1 ELSE 0 END AS is_own
+        FROM [ssbroker_internal].[rejections] WITH (NOLOCK)
+        WHERE noted >= DATEADD(day, -7, @now) AND (@queue IS NULL OR @queue IN (from_queue_id, to_queue_id))
+    ), ranked AS (
+        SELECT noted, conversation_handle, is_own, COUNT_BIG(*) OVER (PARTITION BY from_service_name, to_service_name) AS total,
+            ROW_NUMBER() OVER (PARTITION BY from_service_name, to_service_name ORDER BY noted DESC) AS position
+        FROM recent WHERE is_own = 1 OR @is_monitor = 1
+    )
+    SELECT r.from_service_name AS from_service, r.to_service_name AS service, l.total AS count, DATEDIFF(second, r.noted, @now) AS seconds,
+        r.error_code AS code, CASE WHEN l.is_own = 1 THEN LEFT(r.reason, 1000) END AS reason
+    FROM ranked AS l JOIN [ssbroker_internal].[rejections] AS r WITH (NOLOCK) ON r.noted = l.noted AND r.conversation_handle = l.conversation_handle
+    WHERE l.position = 1 ORDER BY r.from_service_name, r.to_service_name;
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.rejection_state') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[rejection_state] TO [public];
+GO
 -- Main loop: the procedure that the server activates, and its activation.
 
 -- Removes up to 1,000 expired rows from the history of each queue, in case its consumers have stopped. @has_more says that more
@@ -1753,14 +1921,15 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
     SET TEXTSIZE 2147483647;
     -- The pump loses every deadlock, and one locked row cannot stop it for long.
     SET DEADLOCK_PRIORITY -10;
     SET LOCK_TIMEOUT 250;
-    DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
+    DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, handle uniqueidentifier NOT NULL, body varbinary(max) NULL);
+    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1;
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
         @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1, @failure nvarchar(2400), @logged nvarchar(2400) = N'';
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
@@ -1777,7 +1946,7 @@ BEGIN
     BEGIN
         DELETE FROM @received;
         BEGIN TRY
-            WAITFOR (RECEIVE message_type_name FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
+            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
             SET @is_woken = @@ROWCOUNT;
         END TRY
         BEGIN CATCH
@@ -1785,9 +1954,13 @@ BEGIN
             IF ERROR_NUMBER() NOT IN (1205, 1222) THROW;
             CONTINUE;
         END CATCH;
-        SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL;
+        SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL, @failed = NULL;
         IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
         BEGIN TRY
+            -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
+            SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
+            WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+            IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
             IF @now >= @next_sweep
             BEGIN
                 EXEC [ssbroker_internal].[set_timer] 5;
@@ -1818,6 +1991,12 @@ BEGIN
             -- Once in each run of this procedure, until nothing is left.
             IF OBJECT_ID(N'ssbroker.finished_jobs', N'U') IS NULL SET @is_removing = 0;
             IF @is_removing = 1 EXEC [ssbroker_internal].[remove_finished_jobs] @is_removing OUTPUT;
+            IF @has_old_errors = 1
+            BEGIN
+                DELETE TOP (1000) r FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+                WHERE noted < DATEADD(day, -7, @now);
+                IF @@ROWCOUNT < 1000 SET @has_old_errors = 0;
+            END;
 
             SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
                 SELECT ISNULL(@next_due, '99990101') UNION ALL

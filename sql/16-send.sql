@@ -1,5 +1,6 @@
 -- ssbroker.send: sends a message from T-SQL with one call, if and only if the caller's transaction commits.
 --
+--   EXEC ssbroker.send @queue = N'mail', @text = N'ann@example.com';
 --   EXEC ssbroker.send @from = N'//shop/web', @to = N'//shop/orders', @text = N'one teapot', @key = N'customer 7';
 --
 -- Run it after 15-pump.sql, as a member of db_owner. A member of the role ssbroker_sender can send from the services whose queues
@@ -12,7 +13,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.send')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/16-send.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -21,6 +22,21 @@ IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
 BEGIN
     RAISERROR(N'Run sql/16-send.sql as a member of db_owner.', 16, 1);
     SET NOEXEC ON;
+END;
+GO
+-- @problem says that an object was not found. This returns the real cause if the pump's user cannot see the catalog.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[explain_missing] (@problem nvarchar(1800)) RETURNS nvarchar(2000) AS
+BEGIN
+    IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
+        RETURN N'the user ssbroker_pump is no longer in the role db_owner; run `ssbroker setup upgrade --yes` to add it again';
+    -- A denial binds the members of db_owner too.
+    IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
+        RETURN N'the user ssbroker_pump sees no service, because VIEW DEFINITION on the database is denied to it or to one of its roles; '
+            + N'revoke that, as in REVOKE VIEW DEFINITION FROM public, and deny it to a role of your own instead';
+    IF EXISTS (SELECT 1 FROM sys.database_permissions WITH (NOLOCK)
+        WHERE state = 'D' AND type = 'VW' AND grantee_principal_id IN (USER_ID(), DATABASE_PRINCIPAL_ID(N'public')))
+        RETURN @problem + N'; a denied VIEW DEFINITION can also hide an object from the user ssbroker_pump';
+    RETURN @problem;
 END;
 GO
 -- Lets the pump send the library's delayed messages when no program does. They get the same checks of their services as a call
@@ -36,7 +52,7 @@ BEGIN
         WHERE 1 IN ([ssbroker_internal].[is_reserved](from_service_name), [ssbroker_internal].[is_reserved](to_service_name)))
         THROW 50000, N'A delayed message cannot be sent from or to a service of the pump or of a watch, which are internal.', 1;
     DECLARE @queues TABLE (name nvarchar(600) NULL);
-    DECLARE @is_denied bit = 0;
+    DECLARE @is_denied bit = 0, @problem nvarchar(2048);
     INSERT INTO @queues SELECT DISTINCT QUOTENAME(OBJECT_SCHEMA_NAME(s.service_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(s.service_queue_id))
     FROM inserted AS i LEFT JOIN sys.services AS s ON s.name = i.from_service_name COLLATE Latin1_General_BIN2;
     EXECUTE AS CALLER;
@@ -44,8 +60,12 @@ BEGIN
         SELECT @is_denied = COUNT(*) FROM @queues WHERE name IS NULL OR ISNULL(HAS_PERMS_BY_NAME(name, N'OBJECT', N'RECEIVE'), 0) = 0;
     REVERT;
     IF @is_denied = 1
-        THROW 50000, N'A member of ssbroker_sender needs RECEIVE on the queue of the service that sends a delayed message.', 1;
-    DECLARE @problem nvarchar(2048) = (SELECT TOP (1) CONCAT(N'A delayed message cannot be stored: ', REPLACE(problem, N'%', N'%%'), N'.')
+    BEGIN
+        SET @problem = [ssbroker_internal].[explain_missing](
+            N'A member of ssbroker_sender needs RECEIVE on the queue of the service that sends a delayed message') + N'.';
+        THROW 50000, @problem, 1;
+    END;
+    SET @problem = (SELECT TOP (1) CONCAT(N'A delayed message cannot be stored: ', REPLACE(problem, N'%', N'%%'), N'.')
         FROM (SELECT [ssbroker_internal].[key_problem](to_service_name, broker_instance) FROM inserted WHERE order_key IS NOT NULL) AS keyed (problem)
         WHERE problem IS NOT NULL);
     IF @problem IS NOT NULL THROW 50000, @problem, 1;
@@ -53,6 +73,41 @@ BEGIN
 END;
 GO
 IF EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK)) EXEC [ssbroker].[wake_pump];
+GO
+-- Turns the @queue of @procedure into its two services. Both mail and dbo.mail_queue stand for the objects of `ssbroker init mail`.
+-- The target must exist or have a route, because a message to a misspelled one would wait for ever.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[resolve_queue]
+    @procedure nvarchar(30), @queue nvarchar(4000), @from nvarchar(4000) OUTPUT, @to nvarchar(4000) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @problem nvarchar(2048) = @procedure + CASE WHEN @queue IS NULL THEN N': pass either @queue or @from.'
+        WHEN COALESCE(@from, @to) IS NOT NULL THEN N': pass either @queue or the names of services, not both.' END;
+    IF @problem IS NOT NULL THROW 50000, @problem, 3;
+
+    -- Longer than any name, so that a name is never truncated to another one.
+    DECLARE @name nvarchar(300) = @queue;
+    IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = N'//' + @name + N'/client') AND PARSENAME(@name, 3) IS NULL
+    BEGIN
+        DECLARE @queue_id int = OBJECT_ID(@name, N'SQ');
+        DECLARE @stem nvarchar(128) = OBJECT_NAME(@queue_id);
+        SET @stem = CASE WHEN @stem LIKE N'%[_]queue' THEN LEFT(@stem, LEN(@stem) - 6) END;
+        IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//' + @stem + N'/service' AND service_queue_id = @queue_id) SET @name = @stem;
+    END;
+    SELECT @from = N'//' + @name + N'/client', @to = N'//' + @name + N'/service';
+    DECLARE @missing nvarchar(4000) = CASE
+        WHEN NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @from) THEN @from
+        WHEN NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @to)
+            AND NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN @to END;
+    IF @missing IS NULL RETURN;
+
+    SET @problem = [ssbroker_internal].[explain_missing](CONCAT(N'the queue of jobs "', LEFT(@queue, 300),
+        N'" does not exist in this database; there is no service "', @missing,
+        N'", so check the name, which is case-sensitive, or run the script of `ssbroker init`'));
+    -- THROW reads a percent sign as a format specification.
+    SET @problem = CONCAT(@procedure, N': ', REPLACE(@problem, N'%', N'%%'), N'.');
+    THROW 50000, @problem, 1;
+END;
 GO
 -- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @queue is that of the sending
 -- service. @problem is NULL if the message can be sent.
@@ -74,19 +129,17 @@ BEGIN
         WHEN ISNULL(DATALENGTH(@to), 0) NOT BETWEEN 2 AND 512 THEN N'@to must be a service name of 1 to 256 characters'
         WHEN [ssbroker_internal].[is_reserved](@from) = 1 THEN CONCAT(N'the service "', @from, N'" is internal')
         WHEN [ssbroker_internal].[is_reserved](@to) = 1 THEN CONCAT(N'the service "', @to, N'" is internal')
-        -- Without its role, the pump's user sees no service.
-        WHEN ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
-            THEN N'the user ssbroker_pump is no longer in the role db_owner; run `ssbroker setup upgrade --yes` to add it again'
-        WHEN @queue IS NULL
-            THEN CONCAT(N'the sending service "', @from, N'" does not exist in this database; names are case-sensitive')
+        WHEN @queue IS NULL OR ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 THEN [ssbroker_internal].[explain_missing](
+            CONCAT(N'the sending service "', @from, N'" does not exist in this database; names are case-sensitive'))
         WHEN @is_denied = 1
             THEN CONCAT(N'a member of ssbroker_sender needs RECEIVE on the queue ', @queue, N' to send from "', @from, N'"')
-        WHEN @contract_id IS NULL THEN CONCAT(N'the contract "', @contract, N'" does not exist in this database')
+        WHEN @contract_id IS NULL
+            THEN [ssbroker_internal].[explain_missing](CONCAT(N'the contract "', @contract, N'" does not exist in this database'))
         WHEN NOT EXISTS (SELECT 1 FROM sys.service_contract_message_usages AS u JOIN sys.service_message_types AS t
                 ON t.message_type_id = u.message_type_id
                 WHERE u.service_contract_id = @contract_id AND t.name = @type AND u.is_sent_by_initiator = 1)
-            THEN CONCAT(N'the contract "', @contract, N'" does not let the initiator send the message type "', @type,
-                N'"; check @contract and @type')
+            THEN [ssbroker_internal].[explain_missing](CONCAT(N'the contract "', @contract,
+                N'" does not let the initiator send the message type "', @type, N'"; check @contract and @type'))
         WHEN @target_id IS NOT NULL
             AND NOT EXISTS (SELECT 1 FROM sys.service_contract_usages
                 WHERE service_id = @target_id AND service_contract_id = @contract_id)
@@ -131,7 +184,7 @@ BEGIN
     COMMIT;
 END;
 GO
--- The library and the command line call the next seven procedures. A consumer calls this one at its start: it keeps shared dialogs
+-- The library and the command line call the next eight procedures. A consumer calls this one at its start: it keeps shared dialogs
 -- open, so the services of its queue are no longer unknown.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[record_reader] @queue nvarchar(600) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
@@ -168,7 +221,11 @@ BEGIN
     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'SO';
     DECLARE @from nvarchar(256) = (SELECT name FROM sys.services WHERE service_id = @service_id),
         @contract nvarchar(256) = (SELECT name FROM sys.service_contracts WHERE service_contract_id = @contract_id);
-    IF @to IS NULL OR [ssbroker_internal].[is_reserved](@to) = 1 THROW 50000, N'The pump takes only a new dialog to a service that is not internal.', 1;
+    IF @from IS NULL OR @to IS NULL OR [ssbroker_internal].[is_reserved](@to) = 1
+    BEGIN
+        DECLARE @problem nvarchar(2048) = [ssbroker_internal].[explain_missing](N'The pump takes only a new dialog to a service that is not internal') + N'.';
+        THROW 50000, @problem, 1;
+    END;
 
     DECLARE @queue nvarchar(600) = [ssbroker_internal].[queue_of_service](@from), @may_send bit = 0, @lane int;
     EXECUTE AS CALLER;
@@ -232,6 +289,28 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.read_rule') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[read_rule] TO [public];
 GO
+-- Tells a consumer to store a dead letter if it ends this conversation with an error. The sender on one of the pump's separate
+-- dialogs keeps no copy. The conversation of a requeued dead letter has ended, so a second error would reach nobody.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[keeps_rejected] @handle uniqueidentifier, @keeps bit OUTPUT
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier;
+    SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO');
+    SET @keeps = 1;
+    IF @conversation IS NULL RETURN;
+    SELECT @initiator = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
+    -- The initiator's side vanishes with its service. The table is scanned only without it.
+    IF @initiator IS NULL
+        SELECT @initiator = conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_id = @conversation;
+    SELECT @keeps = COUNT(*) FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator;
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.keeps_rejected') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[keeps_rejected] TO [public];
+GO
 -- Calls learn_from_end for a dialog of the library. Another replica may have ended a dialog that has vanished, so that counts only
 -- if the queue of @from has an activation procedure.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_pool]
@@ -258,12 +337,13 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[announce_end] @handle uniqueidentifier WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @is_shared bit, @conversation uniqueidentifier;
+    DECLARE @is_shared bit, @conversation uniqueidentifier, @group nchar(36);
     EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
-    IF @is_shared = 0 RETURN;
     SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
-    SELECT @handle = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
-    EXEC [ssbroker_internal].[explain_end] @handle;
+    SELECT @handle = conversation_handle, @group = conversation_group_id
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
+    -- That mark in the group is for the dialog of `ssbroker send --lines`.
+    IF @is_shared = 1 OR @group LIKE N'55B0C0DF-%' EXEC [ssbroker_internal].[explain_end] @handle;
 END;
 GO
 -- For `doctor` and `setup upgrade`: the targets about which something is known, and the pump's dialogs for each pair of services.
@@ -296,26 +376,28 @@ END;
 GO
 -- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
 CREATE OR ALTER PROCEDURE [ssbroker].[send]
-    @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
-    @to nvarchar(4000),
+    @from nvarchar(4000) = NULL, -- Longer than any name, so that a name is never truncated to another one.
+    @to nvarchar(4000) = NULL,
     @text nvarchar(max) = NULL,
     @body varbinary(max) = NULL,
     @contract nvarchar(4000) = NULL,
     @type nvarchar(4000) = NULL,
     @key nvarchar(4000) = NULL,
-    @after_seconds int = NULL
+    @after_seconds int = NULL,
+    @queue nvarchar(4000) = NULL -- A queue of jobs, instead of @from and @to.
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET ROWCOUNT 0;
+    IF @queue IS NOT NULL OR @from IS NULL EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.send', @queue, @from OUTPUT, @to OUTPUT;
     DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
-    DECLARE @queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id)),
+    DECLARE @from_queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id)),
         @problem nvarchar(2048);
     EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@from_queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
-    EXEC [ssbroker_internal].[check_message] @from, @to, @queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
+    EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
         @after_seconds, @problem OUTPUT, @key;
     IF @problem IS NOT NULL
     BEGIN

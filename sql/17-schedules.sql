@@ -14,7 +14,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.schedule')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/17-schedules.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -26,7 +26,7 @@ BEGIN
 END;
 GO
 -- An older pump would never send what the procedures accept.
-IF OBJECT_ID(N'ssbroker_internal.check_message', N'P') IS NULL
+IF OBJECT_ID(N'ssbroker_internal.resolve_queue', N'P') IS NULL
     OR ISNULL(CHARINDEX(N'run_schedules', OBJECT_DEFINITION(OBJECT_ID(N'ssbroker_internal.pump'))), 0) = 0
 BEGIN
     RAISERROR(N'Run sql/15-pump.sql and sql/16-send.sql of this version before sql/17-schedules.sql.', 16, 1);
@@ -594,7 +594,8 @@ BEGIN
     DECLARE @problem nvarchar(2048) = CASE
         WHEN @queue IS NULL AND (@is_denied = 1 OR @hash IS NOT NULL
                 AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[schedules] WITH (NOLOCK) WHERE name_hash = @hash))
-            THEN CONCAT(N'The sending service "', LEFT(@from, 256), N'" does not exist in this database; names are case-sensitive.')
+            THEN [ssbroker_internal].[explain_missing](
+                CONCAT(N'The sending service "', LEFT(@from, 256), N'" does not exist in this database; names are case-sensitive')) + N'.'
         WHEN @is_denied = 1
             THEN CONCAT(N'A member of ssbroker_sender needs RECEIVE on the queue ', @queue, N' to change the schedules of "', @from, N'".')
         END;
@@ -604,19 +605,22 @@ BEGIN
 END;
 GO
 -- Removes a schedule. If @found is 1 and the transaction commits, the message that waited will never be sent.
-CREATE OR ALTER PROCEDURE [ssbroker].[unschedule] @from nvarchar(4000), @name nvarchar(4000), @found bit = NULL OUTPUT
+CREATE OR ALTER PROCEDURE [ssbroker].[unschedule]
+    @from nvarchar(4000) = NULL, @name nvarchar(4000), @found bit = NULL OUTPUT, @queue nvarchar(4000) = NULL
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
     SET ROWCOUNT 0;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     IF ISNULL(DATALENGTH(@name), 0) NOT BETWEEN 2 AND 400 THROW 50000, N'ssbroker.unschedule: @name must have 1 to 200 characters.', 3;
-    DECLARE @is_denied bit = 0, @queue nvarchar(600) = [ssbroker_internal].[queue_of](@from),
+    DECLARE @to nvarchar(4000);
+    IF @queue IS NOT NULL OR @from IS NULL EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.unschedule', @queue, @from OUTPUT, @to OUTPUT;
+    DECLARE @is_denied bit = 0, @from_queue nvarchar(600) = [ssbroker_internal].[queue_of](@from),
         @hash binary(32) = [ssbroker_internal].[hash_of_name](@from, @name);
     EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@from_queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
-    EXEC [ssbroker_internal].[check_caller] @from, @queue, @is_denied, @hash;
+    EXEC [ssbroker_internal].[check_caller] @from, @from_queue, @is_denied, @hash;
     SET XACT_ABORT ON;
     BEGIN TRANSACTION;
     EXEC [ssbroker_internal].[lock_name] @hash;
@@ -962,8 +966,8 @@ GO
 --
 -- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
 CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
-    @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
-    @to nvarchar(4000),
+    @from nvarchar(4000) = NULL, -- Longer than any name, so that a name is never truncated to another one.
+    @to nvarchar(4000) = NULL,
     @name nvarchar(4000),
     @text nvarchar(max) = NULL,
     @body varbinary(max) = NULL,
@@ -974,24 +978,26 @@ CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
     @at datetimeoffset(7) = NULL,
     @cron nvarchar(4000) = NULL,
     @time_zone nvarchar(4000) = NULL,
-    @keep_due bit = 0
+    @keep_due bit = 0,
+    @queue nvarchar(4000) = NULL -- A queue of jobs, instead of @from and @to.
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET ROWCOUNT 0;
     -- The caller's level returns when the procedure ends.
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    DECLARE @is_denied bit = 0, @queue nvarchar(600) = [ssbroker_internal].[queue_of](@from), @problem nvarchar(2048),
+    IF @queue IS NOT NULL OR @from IS NULL EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.schedule', @queue, @from OUTPUT, @to OUTPUT;
+    DECLARE @is_denied bit = 0, @from_queue nvarchar(600) = [ssbroker_internal].[queue_of](@from), @problem nvarchar(2048),
         @zone nvarchar(128) = N'UTC', @due datetime2(3);
     EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@from_queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
-    EXEC [ssbroker_internal].[check_message] @from, @to, @queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
+    EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
         @after_seconds, @problem OUTPUT, @key;
     IF @time_zone <> N'UTC' COLLATE Latin1_General_CI_AS
         SET @zone = (SELECT TOP (1) name FROM sys.time_zone_info WHERE name = @time_zone COLLATE Latin1_General_CI_AS);
-    DECLARE @state tinyint = CASE WHEN @problem IS NULL THEN 3 WHEN @is_denied = 1 AND @queue IS NOT NULL THEN 4 ELSE 1 END;
+    DECLARE @state tinyint = CASE WHEN @problem IS NULL THEN 3 WHEN @is_denied = 1 AND @from_queue IS NOT NULL THEN 4 ELSE 1 END;
     SET @problem = CASE
         WHEN @problem IS NOT NULL THEN @problem
         WHEN ISNULL(DATALENGTH(@name), 0) NOT BETWEEN 2 AND 400 THEN N'@name must have 1 to 200 characters'

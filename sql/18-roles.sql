@@ -95,6 +95,7 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'sender', N'ssbroker_internal.learn_from_pool', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.announce_end', N'EXECUTE'),
     (N'sender', N'ssbroker.unsent', N'INSERT'),
+    (N'sender', N'ssbroker.rejections', N'SELECT'),
     (N'sender', N'ssbroker.delayed_messages', N'INSERT'),
     (N'sender', N'ssbroker.sent_messages', N'SELECT, INSERT, DELETE'),
     (N'sender', N'ssbroker.pool_dialogs', N'SELECT, INSERT, UPDATE'),
@@ -109,6 +110,7 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'consumer', N'ssbroker.resume_watches', N'EXECUTE'),
     (N'consumer', N'ssbroker.watch_states', N'EXECUTE'),
     (N'consumer', N'ssbroker.unsent', N'INSERT'),
+    (N'consumer', N'ssbroker.rejections', N'SELECT'),
     (N'consumer', N'ssbroker.attempts', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'consumer', N'ssbroker.dead_letters', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'consumer', N'ssbroker.retries', N'SELECT, INSERT, UPDATE, DELETE'),
@@ -166,7 +168,7 @@ DECLARE @procedure nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[chang
 WITH EXECUTE AS ''ssbroker_leases'' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = ''-- ssbroker schema version 006'';
+    DECLARE @schema_version char(30) = ''-- ssbroker schema version 007'';
     DECLARE @queue nvarchar(300), @now datetime2(3) = SYSUTCDATETIME();
     SELECT @queue = queue_name
     FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
@@ -210,7 +212,7 @@ IF OBJECT_ID(N'ssbroker.work_items_by_queue') IS NULL OR OBJECT_ID(N'ssbroker.jo
     DROP PROCEDURE IF EXISTS [ssbroker].[change_lease];
 -- The procedure of a later version stays.
 ELSE IF NOT EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.change_lease')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
     EXEC sp_executesql N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;
         IF USER_ID(N''ssbroker_leases'') IS NULL CREATE USER [ssbroker_leases] WITHOUT LOGIN;
         IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''

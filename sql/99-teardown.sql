@@ -24,7 +24,7 @@ BEGIN TRY
         ON k.type = o.type COLLATE DATABASE_DEFAULT
     WHERE s.name = N'ssbroker_internal' OR s.name = N'ssbroker' AND o.name IN (
         N'attempts', N'dead_letters', N'pool_dialogs', N'unsent', N'sent_messages', N'delayed_messages', N'waiters', N'waiter_messages',
-        N'retries', N'work_items', N'job_queues', N'finished_jobs', N'dead_jobs', N'handled_messages', N'runs', N'leases',
+        N'retries', N'work_items', N'job_queues', N'finished_jobs', N'dead_jobs', N'handled_messages', N'runs', N'leases', N'rejections',
         N'send', N'set_target', N'wake_pump', N'resume_watches', N'pump_state', N'watch_states', N'pending_messages', N'count_pending',
         N'is_shared_dialog', N'schedule', N'unschedule', N'schedules', N'next_run', N'incoming_jobs', N'set_jobs', N'job_counts',
         N'change_lease', N'is_own_queue', N'is_own_attempt', N'attempts_by_queue', N'dead_letters_by_queue', N'retries_by_queue',
@@ -216,6 +216,7 @@ BEGIN TRY
     END;
     DEALLOCATE drops;
     DROP TYPE IF EXISTS [ssbroker_internal].[log_rows];
+    DROP TYPE IF EXISTS [ssbroker_internal].[dialog_messages];
     DROP SCHEMA IF EXISTS [ssbroker_internal];
     DROP SCHEMA IF EXISTS [ssbroker_watch];
     IF NOT EXISTS (SELECT 1 FROM sys.objects WHERE schema_id = SCHEMA_ID(N'ssbroker')) DROP SCHEMA IF EXISTS [ssbroker];

@@ -155,6 +155,32 @@ IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
         setting varchar(10) NOT NULL
     );
 GO
+-- The errors of applications that the pump has deleted unread, for seven days. to_service_name has sent the error, and
+-- conversation_handle is the side that got it. The ids of the services' queues decide who sees the row, and outlast a rename.
+IF OBJECT_ID(N'ssbroker_internal.rejections', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[rejections] (
+        noted datetime2(3) NOT NULL,
+        conversation_handle uniqueidentifier NOT NULL,
+        from_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        to_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        error_code int NOT NULL,
+        reason nvarchar(3000) NOT NULL,
+        from_queue_id int NULL,
+        to_queue_id int NULL,
+        CONSTRAINT [pk_rejections] PRIMARY KEY (noted, conversation_handle)
+    );
+    ALTER TABLE [ssbroker_internal].[rejections] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
+-- The messages that the pump takes back from a dialog that is over. `position` is the sequence number.
+IF TYPE_ID(N'ssbroker_internal.dialog_messages') IS NULL
+    CREATE TYPE [ssbroker_internal].[dialog_messages] AS TABLE (
+        position bigint NOT NULL,
+        type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        body varbinary(max) NULL
+    );
+GO
 -- The rows of the log that one step of the pump passes to the next.
 IF TYPE_ID(N'ssbroker_internal.log_rows') IS NULL
     CREATE TYPE [ssbroker_internal].[log_rows] AS TABLE (number bigint NOT NULL PRIMARY KEY, route binary(32) NOT NULL, lane int NOT NULL);

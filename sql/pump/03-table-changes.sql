@@ -1,8 +1,10 @@
 -- Table changes: what each version has added to the tables of the one before.
 
--- The procedures need this column, which earlier versions of 07-sending.sql did not create.
+-- The procedures need these columns, which earlier versions of 07-sending.sql and 08-delayed-messages.sql did not create.
 IF COL_LENGTH(N'ssbroker.unsent', N'broker_instance') IS NULL
     ALTER TABLE [ssbroker].[unsent] ADD broker_instance nvarchar(128) NULL;
+IF COL_LENGTH(N'ssbroker.delayed_messages', N'requires_encryption') IS NULL
+    ALTER TABLE [ssbroker].[delayed_messages] ADD requires_encryption bit NULL;
 GO
 -- A script of version 1 can have put its pump back, which sends nothing to subscribers. This must be recorded before that pump is
 -- replaced.
@@ -76,4 +78,11 @@ IF COL_LENGTH(N'ssbroker_internal.targets', N'queue_id') IS NULL
     ALTER TABLE [ssbroker_internal].[targets] ADD queue_id int NULL;
 IF COL_LENGTH(N'ssbroker_internal.foreign_ends', N'is_repeat') IS NULL
     ALTER TABLE [ssbroker_internal].[foreign_ends] ADD is_repeat bit NULL;
+GO
+-- The changes of version 7. quiet_since is when the pump first found that the target does not use the dialog. It holds only while the
+-- number of messages in both directions is still quiet_count.
+IF COL_LENGTH(N'ssbroker_internal.dialogs', N'quiet_since') IS NULL
+    ALTER TABLE [ssbroker_internal].[dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
+IF COL_LENGTH(N'ssbroker_internal.separate_dialogs', N'quiet_since') IS NULL
+    ALTER TABLE [ssbroker_internal].[separate_dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
 GO

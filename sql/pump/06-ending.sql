@@ -41,15 +41,25 @@ BEGIN
     IF @outcome < 0 THROW 51222, N'The pump is locked by another session. Try again.', 1;
 END;
 GO
+-- Whether this side of a conversation has set a timer. The dialog_timer of one that has fired is in 1900. One that is a day overdue
+-- is assumed never to fire.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[awaits_timer] (@handle uniqueidentifier) RETURNS bit AS
+BEGIN
+    RETURN (SELECT COUNT(*) FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND dialog_timer > DATEADD(day, -1, GETUTCDATE()));
+END;
+GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
--- then 1. Four messages are enough to find one of the application among those of the broker.
+-- then 1. Four messages are enough to find one of the application among those of the broker. @has_timer says that a timer is set,
+-- or that its message is unread.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
-    @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT
+    @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @service int = (SELECT service_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    SELECT @queue = NULL, @has_unread = 1, @error = NULL;
+    -- The timer is read before the queue, in case it fires in between. It is read again under the lock, in case a reader has just set it.
+    SELECT @queue = NULL, @has_unread = 1, @error = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
     SELECT @queue = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
     FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
     WHERE s.service_id = @service AND q.is_receive_enabled = 1;
@@ -58,10 +68,12 @@ BEGIN
         DECLARE @unread TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
         RECEIVE TOP (4) message_type_name, message_body FROM ' + @queue + N' INTO @unread WHERE conversation_handle = @handle;
         SELECT @has_unread = COUNT(*) FROM @unread WHERE type NOT LIKE @system + N''%'';
+        IF EXISTS (SELECT 1 FROM @unread WHERE type = @system + N''DialogTimer'') SET @has_timer = 1;
         SELECT @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error'';';
     SAVE TRANSACTION before_check;
-    EXEC sp_executesql @sql, N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT',
-        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT;
+    EXEC sp_executesql @sql,
+        N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT',
+        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
     BEGIN TRY
         ROLLBACK TRANSACTION before_check;
     END TRY
@@ -70,124 +82,184 @@ BEGIN
         IF @@TRANCOUNT > 0 ROLLBACK;
         THROW;
     END CATCH;
+    IF @has_timer = 0 SET @has_timer = [ssbroker_internal].[awaits_timer](@handle);
 END;
 GO
--- Ends our side of a dialog that is over, unless a reply is unread. Its pending messages return to the front of the log, or move
--- to ssbroker.unsent if they would fail again.
+-- The text of an element of an Error message: 'Code' or 'Description'. The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd
+-- turns off.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[error_part] (@error nvarchar(max), @element nvarchar(20)) RETURNS nvarchar(3000) AS
+BEGIN
+    DECLARE @start int = CHARINDEX(N'<' + @element + N'>', @error COLLATE Latin1_General_BIN2) + LEN(@element) + 2,
+        @end int = CHARINDEX(N'</' + @element + N'>', @error COLLATE Latin1_General_BIN2);
+    IF @error IS NULL OR @end < @start RETURN NULL;
+    RETURN LEFT(REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(SUBSTRING(@error COLLATE Latin1_General_BIN2, @start, @end - @start),
+        N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&#xD;', NCHAR(13)), N'&amp;', N'&'), 3000);
+END;
+GO
+-- Stores an Error message that the pump deletes from this side of a conversation, if an application has sent it.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection] @handle uniqueidentifier, @error nvarchar(max) AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int);
+    IF ISNULL(@code, 0) <= 0 RETURN;
+
+    -- A separate dialog has one message, so its dead letter already reports this error. On a shared dialog it could be another one's.
+    DECLARE @target uniqueidentifier, @begun datetime2(3);
+    SELECT @target = target_handle, @begun = begun FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF @target IS NOT NULL AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE parked >= @begun AND conversation_handle = @target) RETURN;
+
+    DECLARE @service int, @to nvarchar(256), @instance nvarchar(128), @to_queue int;
+    SELECT @service = service_id, @to = far_service, @instance = far_broker_instance
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF [ssbroker_internal].[is_local](@to, @instance) = 1 SELECT @to_queue = service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to;
+    INSERT INTO [ssbroker_internal].[rejections] WITH (ROWLOCK) (noted, conversation_handle, from_service_name, to_service_name, error_code,
+        reason, from_queue_id, to_queue_id)
+    SELECT SYSUTCDATETIME(), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
+        service_queue_id, @to_queue
+    FROM sys.services WITH (NOLOCK) WHERE service_id = @service AND @to <> N'//ssbroker/pump';
+END;
+GO
+-- Keeps the messages of a dialog that is over. Those up to the position @last_unsent move to ssbroker.unsent, and so do all of a
+-- dialog with options. The others return to the front of the log, so that the lane's next dialog cannot overtake them.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[take_back]
+    @handle uniqueidentifier, @messages [ssbroker_internal].[dialog_messages] READONLY, @last_unsent bigint, @code int, @reason nvarchar(3000)
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @last bigint = (SELECT MAX(position) FROM @messages), @mark nvarchar(30) = N'';
+    SELECT @last_unsent = @last, @mark = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'')
+    FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
+    IF @last_unsent >= 0
+        INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
+            contract_name, broker_instance, message_type_name, error_code, reason, message_body)
+        SELECT SYSUTCDATETIME(), @handle, m.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
+            m.type, @code, LEFT(@mark + ISNULL(@reason, N'the conversation failed for an unknown reason'), 3000), m.body
+        FROM @messages AS m CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE m.position <= @last_unsent ORDER BY m.position;
+
+    DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
+    INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
+        broker_instance, message_type_name, message_body)
+    SELECT @front - 1 - (@last - m.position), d.route, d.lane, d.from_service_name, d.to_service_name, d.contract_name,
+        d.broker_instance, m.type, m.body
+    FROM @messages AS m CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE m.position > @last_unsent;
+END;
+GO
+-- Ends our side of a dialog that is over, unless it has an unread reply or a timer. Its pending messages are sent again, or become
+-- unsent if they would fail again. They do not wait for a timer, because later messages of their keys would overtake them.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_initiator] @handle uniqueidentifier, @is_ended bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
     SET @is_ended = 1;
     IF ISNULL(@state, 'CD') IN ('CD', 'DO') RETURN;
-    DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max), @code int, @reason nvarchar(max);
-    EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
-    -- The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd turns off.
-    SET @code = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
-        ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
-    SET @reason = REPLACE(SUBSTRING(@error, CHARINDEX(N'<Description>', @error) + 13, 3000), N'</Description></Error>', N'');
-    SET @reason = REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(@reason,
-        N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&amp;', N'&');
+    DECLARE @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max), @code int, @reason nvarchar(3000);
+    EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+    IF @error IS NOT NULL
+        SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
+            @reason = [ssbroker_internal].[error_part](@error, N'Description');
     -- The pump discards the replies to its own service.
-    IF @has_unread = 1 AND ISNULL(@queue, N'') <> N'[ssbroker_internal].[pump_queue]'
-    BEGIN
-        IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
-        SET @is_ended = 0;
-        RETURN;
-    END;
+    IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @has_unread = 0, @has_timer = 0;
 
-    DECLARE @pending TABLE (position bigint NOT NULL, type nvarchar(256) NOT NULL, body varbinary(max) NULL);
-    INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
-    WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
-        AND to_service_name <> N'//ssbroker/pump';
-    DECLARE @first bigint = (SELECT MIN(position) FROM @pending), @last bigint = (SELECT MAX(position) FROM @pending);
-    DECLARE @has_options bit = 0, @mark nvarchar(30) = N'';
-    IF @first IS NOT NULL
-        SELECT @has_options = 1, @mark = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'')
-        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
-    -- The messages up to this position are not sent again.
-    DECLARE @rejected bigint = CASE
-        WHEN @has_options = 1 THEN @last
-        WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
-        WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
-        WHEN @code IN (-9615, -8430) THEN @first -- an invalid body
-        ELSE @last END;
-    IF @first IS NOT NULL
+    DECLARE @pending [ssbroker_internal].[dialog_messages];
+    IF @has_unread = 0
+        INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
+        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
+            AND to_service_name <> N'//ssbroker/pump';
+    IF EXISTS (SELECT 1 FROM @pending)
     BEGIN
-        INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
-            contract_name, broker_instance, message_type_name, error_code, reason, message_body)
-        SELECT SYSUTCDATETIME(), @handle, p.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
-            p.type, @code, LEFT(@mark + ISNULL(@reason, N'the conversation failed for an unknown reason'), 3000), p.body
-        FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position <= @rejected ORDER BY p.position;
-        DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
-        INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
-            broker_instance, message_type_name, message_body)
-        SELECT @front - 1 - (@last - p.position), d.route, d.lane, d.from_service_name,
-            d.to_service_name, d.contract_name, d.broker_instance, p.type, p.body
-        FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position > @rejected;
-    END;
+        DECLARE @last_unsent bigint = (SELECT CASE
+            WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
+            WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
+            WHEN @code IN (-9615, -8430) THEN MIN(position) -- an invalid body
+            ELSE MAX(position) END FROM @pending);
+        EXEC [ssbroker_internal].[take_back] @handle, @pending, @last_unsent, @code, @reason;
+    END
+    ELSE IF @has_unread = 1 OR @has_timer = 1 SET @is_ended = 0;
     IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
+    IF @is_ended = 0 RETURN;
+
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error;
     -- A dialog that is over in this state is abandoned, so nobody would acknowledge its end.
     IF @state = 'CO' END CONVERSATION @handle WITH CLEANUP;
     ELSE END CONVERSATION @handle;
 END;
 GO
--- Ends the target's side of a dialog, if that is in this database and has nothing unread. With @requeue, its unread messages return
--- to the front of the log first, so that the messages of the lane's next dialog cannot overtake them. Those of a dialog with
--- options move to ssbroker.unsent instead. @is_ended is NULL if there is nothing to end.
+-- A reader can commit its RECEIVE and reply later. So this sets @is_used to 1 until the dialog has been quiet for ten minutes. They
+-- begin again if @is_used is 1 already, after a message in either direction, and at a timer of our side.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_quiet] @handle uniqueidentifier, @target uniqueidentifier, @is_used bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @since datetime2(3), @known_count bigint, @is_separate bit = 0,
+        @count bigint = (SELECT send_sequence + receive_sequence FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target);
+    SELECT @since = quiet_since, @known_count = quiet_count, @is_separate = 1
+    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF @is_separate = 0
+        SELECT @since = quiet_since, @known_count = quiet_count FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
+    IF @is_used = 0 AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'CO')
+        EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
+    IF @is_used = 1 AND @since IS NULL RETURN;
+
+    SET @since = CASE WHEN @is_used = 1 THEN NULL WHEN @count = @known_count THEN ISNULL(@since, @now) ELSE @now END;
+    IF @since <= DATEADD(minute, -10, @now) RETURN;
+    SET @is_used = 1;
+    -- A timer leaves no trace once its message is read, so a quiet dialog is checked every minute.
+    IF @is_separate = 1
+        UPDATE s SET quiet_since = @since, quiet_count = @count, check_at = DATEADD(minute, 1, @now)
+        FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+    ELSE
+        UPDATE d SET quiet_since = @since, quiet_count = @count, target_handle = @target
+        FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+END;
+GO
+-- Ends the target's side of a dialog, if that is in this database and has neither an unread message nor a timer. With @requeue, it
+-- takes the unread messages back first. With @awaits_quiet, a reader gets time to finish. @is_ended is NULL if there is nothing to end.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_target]
-    @handle uniqueidentifier, @conversation uniqueidentifier, @requeue bit, @is_ended bit OUTPUT
+    @handle uniqueidentifier, @conversation uniqueidentifier, @requeue bit, @is_ended bit OUTPUT, @awaits_quiet bit = 0
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
+    DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @is_used bit, @error nvarchar(max);
     SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
     SELECT @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO');
     SET @is_ended = CASE WHEN @group IS NOT NULL THEN 0 END;
     IF @group IS NULL RETURN;
-    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
-    IF @requeue = 0
+    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
+
+    IF @requeue = 1 AND @has_unread = 1
     BEGIN
-        IF @has_unread = 1 RETURN;
-        -- Handlers have yet to reply to these messages.
-        IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_group_id = @group) RETURN;
-        IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @target) RETURN;
-    END
-    ELSE IF @queue IS NULL
-        THROW 50000, N'The queue of the target service is disabled.', 1;
-    ELSE IF @has_unread = 1
-    BEGIN
-        DECLARE @reason nvarchar(3000), @code int = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
-            ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
-        SELECT @reason = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'') + N'the conversation failed before the target received the message'
-        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
+        IF @queue IS NULL THROW 50000, N'The queue of the target service is disabled.', 1;
+        DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int), @last_unsent bigint = -1;
+        DECLARE @reason nvarchar(3000) = IIF(@code = -8470, N'the sending service was dropped', N'the conversation failed')
+            + N' before the target received the message';
+        -- An operator decides about a message whose sender was dropped, or has withdrawn it with an error.
+        IF @code = -8470 OR @code > 0
+            SELECT @last_unsent = 9223372036854775807 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
         DECLARE @sql nvarchar(max) = N'
-            DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
+            DECLARE @unread [ssbroker_internal].[dialog_messages];
             RECEIVE message_sequence_number, message_type_name, message_body FROM ' + @queue + N' INTO @unread
             WHERE conversation_handle = @target;
-            IF @reason IS NOT NULL
-            BEGIN
-                INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
-                    contract_name, broker_instance, message_type_name, error_code, reason, message_body)
-                SELECT SYSUTCDATETIME(), @handle, u.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
-                    u.type, @code, @reason, u.body
-                FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
-                WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'' ORDER BY u.position;
-                RETURN;
-            END;
-            DECLARE @last bigint = (SELECT MAX(position) FROM @unread),
-                @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
-            INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
-                broker_instance, message_type_name, message_body)
-            SELECT @front - 1 - (@last - u.position), d.route, d.lane, d.from_service_name, d.to_service_name, d.contract_name,
-                d.broker_instance, u.type, u.body
-            FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
-            WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';';
-        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @code int, @reason nvarchar(3000)',
-            @handle, @target, @code, @reason;
+            DELETE FROM @unread WHERE type LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';
+            EXEC [ssbroker_internal].[take_back] @handle, @unread, @last_unsent, @code, @reason;';
+        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @last_unsent bigint, @code int, @reason nvarchar(3000)',
+            @handle, @target, @last_unsent, @code, @reason;
+        IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
+        SET @error = NULL;
+    END
+    ELSE IF @requeue = 0 OR @awaits_quiet = 1
+    BEGIN
+        IF @has_unread = 1 SET @is_used = 1;
+        -- Handlers have yet to reply to these messages.
+        IF @is_used = 0 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_group_id = @group) SET @is_used = 1;
+        IF @is_used = 0 AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @target) SET @is_used = 1;
+        IF @awaits_quiet = 1 EXEC [ssbroker_internal].[check_quiet] @handle, @target, @is_used OUTPUT;
     END;
+    IF @is_used = 1 RETURN;
+
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
     END CONVERSATION @target;
     SET @is_ended = 1;
 END;

@@ -15,7 +15,7 @@ BEGIN
             WHERE conversation_handle = @handle AND state IN ('SO', 'CO')) AND [ssbroker_internal].[is_abandoned](@handle, @conversation) = 0
         BEGIN
             IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle)
-                EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT;
+                EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT, @awaits_quiet = 1;
             IF @target_ended = 1
             BEGIN
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle;
@@ -72,25 +72,26 @@ BEGIN
     EXEC [ssbroker_internal].[close_dialog] @handle;
 END;
 GO
--- Closes the dialogs that are over, and those that have been idle for ten minutes.
+-- Closes the dialogs that are over, and those that are quiet. To spare the application's queue, it checks that only for a dialog
+-- on which nothing has been sent for ten minutes.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_dialogs] AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
     DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME(),
-        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier;
+        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier, @quiet_since datetime2(3);
     SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
     DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
     -- Schedules that run together become idle together, and closing all their dialogs at once would hold up the log. So each stays
     -- for up to 510 more seconds, by the first byte of its route.
     DECLARE all_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT conversation_handle, conversation_id, target_handle, lane, sent,
+        SELECT conversation_handle, conversation_id, target_handle, lane, sent, quiet_since,
             IIF(lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(route, 1, 1) AS int), used), used)
         FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
     OPEN all_dialogs;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @used;
+        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used;
         IF @@FETCH_STATUS <> 0 BREAK;
         BEGIN TRY
             SET @sent = (SELECT send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
@@ -104,9 +105,14 @@ BEGIN
                     ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
                 END;
             IF @sent <> @known
-                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now WHERE conversation_handle = @handle;
+                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now, quiet_since = NULL WHERE conversation_handle = @handle;
             ELSE IF @sent IS NULL
                 EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 0;
+            ELSE IF @quiet_since > @idle_since
+            BEGIN
+                IF 1 IN ([ssbroker_internal].[awaits_timer](@target), [ssbroker_internal].[awaits_timer](@handle))
+                    UPDATE d SET quiet_since = NULL FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+            END
             ELSE IF @lane <> @timer_lane AND @used < @idle_since
                 EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 1;
         END TRY
@@ -124,12 +130,13 @@ BEGIN
         AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = x.conversation_handle);
 END;
 GO
--- Like close_dialog, for a separate dialog. Its target gets ten minutes to end it. @is_closed says that nothing is left of it.
+-- Like close_dialog, for a separate dialog. Its target gets ten minutes to end it before the pump checks whether it is quiet.
+-- @is_closed says that nothing is left of it.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueidentifier, @is_closed bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
-        @target uniqueidentifier, @requeue bit = 0,
+        @target uniqueidentifier, @requeue bit = 0, @awaits_quiet bit = 1,
         @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
     SELECT @conversation = conversation_id, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
     FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
@@ -137,8 +144,11 @@ BEGIN
     IF ISNULL(@state, '') <> 'DI' EXEC [ssbroker_internal].[find_target] @handle, @conversation, @target OUTPUT;
     DECLARE @is_over bit = CASE WHEN @state = 'CO' THEN 0 ELSE 1 END;
     IF @state = 'CO' AND @target IS NULL SET @is_over = [ssbroker_internal].[is_abandoned](@handle, @conversation);
-    -- A target reads an Error message first, and its END would then delete the message.
-    IF @state = 'ER' SET @requeue = 1;
+    -- A target reads an Error message first, and its END would then delete the message. Only the target's side shows the error
+    -- if ours is gone, as after DROP SERVICE.
+    IF @state = 'ER' SELECT @requeue = 1, @awaits_quiet = 0;
+    ELSE IF @is_over = 1 AND @target IS NOT NULL
+        SELECT @requeue = 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state = 'ER';
     SET @is_closed = 0;
     IF @is_over = 0 AND @is_idle = 0 RETURN;
     BEGIN TRANSACTION;
@@ -147,7 +157,7 @@ BEGIN
         EXEC [ssbroker_internal].[lock_pump] 'Shared';
         IF @is_over = 1 EXEC [ssbroker_internal].[end_initiator] @handle, @initiator_ended OUTPUT;
         IF @target IS NOT NULL AND (@is_idle = 1 OR @requeue = 1)
-            EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT;
+            EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT, @awaits_quiet;
         ELSE IF @target IS NOT NULL
             AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO'))
             SET @target_ended = 0;

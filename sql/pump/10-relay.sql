@@ -206,7 +206,7 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     DECLARE @rows [ssbroker_internal].[log_rows];
     DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
     SELECT @fence_lane = fence_lane, @fence_hold = fence_hold FROM [ssbroker_internal].[codes];

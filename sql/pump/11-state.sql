@@ -1,10 +1,13 @@
 -- State: what `doctor`, the activator and monitoring can ask. Nothing here changes a row or shows a body.
 
--- What keeps the server from running the pump: its 'role', one of its 'objects', its 'queue', its 'activation', or else NULL.
+-- What keeps the server from running the pump: its 'role', a 'hidden' catalog, one of its 'objects', its 'queue', its 'activation',
+-- or else NULL.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[pump_obstacle] () RETURNS nvarchar(10) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     -- Without the role, the objects are hidden.
     IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 RETURN N'role';
+    -- A denial binds the members of db_owner too.
+    IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0 RETURN N'hidden';
     DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = N'//ssbroker/pump');
     IF @queue IS NULL OR OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NULL RETURN N'objects';
     RETURN (SELECT CASE WHEN activation_procedure IS NULL THEN N'objects' WHEN is_receive_enabled = 0 THEN N'queue'
@@ -127,4 +130,46 @@ GO
 IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
     AND major_id = OBJECT_ID(N'ssbroker_internal.delivery_state') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[delivery_state] TO [public];
+GO
+-- The text of an error can quote its message. So a row needs RECEIVE on the queue of one of its two services.
+CREATE OR ALTER VIEW [ssbroker].[rejections] AS
+SELECT noted, conversation_handle, from_service_name, to_service_name, error_code, reason FROM [ssbroker_internal].[rejections]
+WHERE 1 = CASE WHEN IS_MEMBER(N'db_owner') = 1 THEN 1
+    WHEN HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(from_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(from_queue_id)), N'OBJECT', N'RECEIVE') = 1 THEN 1
+    ELSE HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(to_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(to_queue_id)), N'OBJECT', N'RECEIVE') END;
+GO
+-- The number of stored errors and the latest one for each pair of services, of which one is on the queue with the object_id @queue,
+-- or on any queue. Everybody may call it, and gets what the view shows them. A monitor also gets the other pairs, without the text.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[rejection_state] @queue int = NULL AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @is_owner bit = IS_MEMBER(N'db_owner'), @is_monitor bit = IS_MEMBER(N'ssbroker_monitor');
+    DECLARE @own TABLE (id int NOT NULL, name nvarchar(600) NOT NULL);
+    IF ISNULL(@is_owner, 0) = 0 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK))
+    BEGIN
+        -- In two steps, because HAS_PERMS_BY_NAME would wait for a lock on any other queue.
+        INSERT INTO @own SELECT object_id, QUOTENAME(SCHEMA_NAME(schema_id)) + N'.' + QUOTENAME(name) FROM sys.service_queues WITH (NOLOCK)
+        WHERE is_ms_shipped = 0 AND object_id = ISNULL(@queue, object_id);
+        DELETE FROM @own WHERE ISNULL(HAS_PERMS_BY_NAME(name, N'OBJECT', N'RECEIVE'), 0) = 0;
+    END;
+
+    WITH recent AS (
+        SELECT noted, conversation_handle, from_service_name, to_service_name,
+            CASE WHEN @is_owner = 1 OR from_queue_id IN (SELECT id FROM @own) OR to_queue_id IN (SELECT id FROM @own) THEN 1 ELSE 0 END AS is_own
+        FROM [ssbroker_internal].[rejections] WITH (NOLOCK)
+        WHERE noted >= DATEADD(day, -7, @now) AND (@queue IS NULL OR @queue IN (from_queue_id, to_queue_id))
+    ), ranked AS (
+        SELECT noted, conversation_handle, is_own, COUNT_BIG(*) OVER (PARTITION BY from_service_name, to_service_name) AS total,
+            ROW_NUMBER() OVER (PARTITION BY from_service_name, to_service_name ORDER BY noted DESC) AS position
+        FROM recent WHERE is_own = 1 OR @is_monitor = 1
+    )
+    SELECT r.from_service_name AS from_service, r.to_service_name AS service, l.total AS count, DATEDIFF(second, r.noted, @now) AS seconds,
+        r.error_code AS code, CASE WHEN l.is_own = 1 THEN LEFT(r.reason, 1000) END AS reason
+    FROM ranked AS l JOIN [ssbroker_internal].[rejections] AS r WITH (NOLOCK) ON r.noted = l.noted AND r.conversation_handle = l.conversation_handle
+    WHERE l.position = 1 ORDER BY r.from_service_name, r.to_service_name;
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.rejection_state') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[rejection_state] TO [public];
 GO

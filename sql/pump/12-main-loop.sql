@@ -25,14 +25,15 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
     SET TEXTSIZE 2147483647;
     -- The pump loses every deadlock, and one locked row cannot stop it for long.
     SET DEADLOCK_PRIORITY -10;
     SET LOCK_TIMEOUT 250;
-    DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
+    DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, handle uniqueidentifier NOT NULL, body varbinary(max) NULL);
+    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1;
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
         @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1, @failure nvarchar(2400), @logged nvarchar(2400) = N'';
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
@@ -49,7 +50,7 @@ BEGIN
     BEGIN
         DELETE FROM @received;
         BEGIN TRY
-            WAITFOR (RECEIVE message_type_name FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
+            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
             SET @is_woken = @@ROWCOUNT;
         END TRY
         BEGIN CATCH
@@ -57,9 +58,13 @@ BEGIN
             IF ERROR_NUMBER() NOT IN (1205, 1222) THROW;
             CONTINUE;
         END CATCH;
-        SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL;
+        SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL, @failed = NULL;
         IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
         BEGIN TRY
+            -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
+            SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
+            WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+            IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
             IF @now >= @next_sweep
             BEGIN
                 EXEC [ssbroker_internal].[set_timer] 5;
@@ -90,6 +95,12 @@ BEGIN
             -- Once in each run of this procedure, until nothing is left.
             IF OBJECT_ID(N'ssbroker.finished_jobs', N'U') IS NULL SET @is_removing = 0;
             IF @is_removing = 1 EXEC [ssbroker_internal].[remove_finished_jobs] @is_removing OUTPUT;
+            IF @has_old_errors = 1
+            BEGIN
+                DELETE TOP (1000) r FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+                WHERE noted < DATEADD(day, -7, @now);
+                IF @@ROWCOUNT < 1000 SET @has_old_errors = 0;
+            END;
 
             SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
                 SELECT ISNULL(@next_due, '99990101') UNION ALL

@@ -124,10 +124,29 @@ async fn an_idle_dialog_is_ended_by_its_target_first_and_only_when_nothing_is_un
     stage.sql(answer).await;
     stage.advance_until(10, 2, &format!("{TO_ORDERS} AND sent = 1")).await;
     let initiators = "sys.conversation_endpoints WITH (NOLOCK) WHERE far_service = N'orders'";
-    stage.advance_until(700, 1, &format!("{initiators} AND state = 'DI'")).await;
+    stage.advance_until(700, 1, &format!("{TO_ORDERS} AND quiet_since IS NOT NULL")).await;
+    stage.advance_until(600, 1, &format!("{initiators} AND state = 'DI'")).await;
 
     assert_eq!(stage.receive("dbo.Inbox", 1).await, ["unread"]);
     assert_eq!(stage.receive("dbo.Replies", 1).await, ["answer"]);
-    stage.advance_until(10, 0, TO_ORDERS).await;
+    stage.advance_until(30, 1, &format!("{TO_ORDERS} AND is_retired = 0 AND quiet_since IS NOT NULL")).await;
+    stage.advance_until(600, 0, TO_ORDERS).await;
     assert_eq!(stage.count(initiators).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_delayed_message_that_requires_encryption_waits_for_a_pool_and_then_becomes_unsent() {
+    let stage = Stage::start().await;
+    let store =
+        "INSERT INTO ssbroker.delayed_messages (due, from_service_name, to_service_name, message_type_name,
+            message_body, requires_encryption)
+        SELECT SYSUTCDATETIME(), N'web', N'orders', N'DEFAULT', CAST(body AS varbinary(max)), flag
+        FROM (VALUES (N'secret', 1), (N'plain', 0), (N'plain', NULL)) AS messages (body, flag);";
+    stage.sql(store).await;
+    assert_eq!(stage.receive("dbo.Inbox", 2).await, ["plain"; 2]);
+    assert_eq!(stage.count("ssbroker.delayed_messages").await, 1);
+
+    let marked = "ssbroker.unsent WHERE reason LIKE N'[[]encryption required] %' AND CAST(message_body AS nvarchar(9)) = N'secret'";
+    stage.has(1, marked).await;
+    assert_eq!(stage.count("dbo.Inbox").await + stage.count("ssbroker.delayed_messages").await, 0);
 }

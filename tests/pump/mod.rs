@@ -4,7 +4,10 @@
 
 mod dialogs;
 mod installing;
+mod names;
+mod other_readers;
 pub(crate) mod quiet;
+mod rejections;
 mod repairs;
 mod restored;
 mod roles;

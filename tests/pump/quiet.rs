@@ -39,7 +39,7 @@ async fn a_healthy_pump_writes_nothing_to_the_error_log() {
     stage.receive("ssbroker_watch.Orders", 4).await;
     stage.succeed(&["watch", "remove", "Tracked", "--yes"]).await;
     // Long enough for the idle dialogs to be closed.
-    sleep(Duration::from_secs(700)).await;
+    sleep(Duration::from_secs(1300)).await;
     assert_eq!(stage.count("ssbroker_internal.dialogs WHERE to_service_name = N'orders'").await, 0);
     assert_eq!(stage.error_log().await, [""; 0]);
 }

@@ -99,6 +99,21 @@ impl Stage {
         }
     }
 
+    /// Lets time pass for the pump's dialogs, and waits for its next sweep. That is cheaper than running the pump so long.
+    pub(crate) async fn pass_minutes(&self, minutes: u32) {
+        for (table, columns) in [
+            ("dialogs", "used quiet_since"),
+            ("separate_dialogs", "begun check_at quiet_since"),
+            ("close_attempts", "retry_at"),
+        ] {
+            let moved = Vec::from_iter(
+                columns.split(' ').map(|it| format!("{it} = DATEADD(minute, -{minutes}, {it})")),
+            );
+            self.sql(&format!("UPDATE ssbroker_internal.{table} SET {};", moved.join(", "))).await;
+        }
+        tokio::time::sleep(Duration::from_secs(12)).await;
+    }
+
     /// Receives the texts of the next messages of the application, waiting for at least `count`.
     pub(crate) async fn receive(&self, queue: &str, count: usize) -> Vec<String> {
         let sql = format!(

@@ -10,7 +10,7 @@ use super::stage::{Stage, send};
 use crate::support::run_script;
 
 /// Runs the script of `init --login`, and connects with that login.
-async fn team(stage: &Stage, name: &str) -> Broker {
+pub(super) async fn team(stage: &Stage, name: &str) -> Broker {
     let connection = stage.login(name).await;
     let script = stage.script_of_init(TempDir::new().unwrap().path(), name, &["--login", name]).await;
     run_script(&stage.broker, &script).await;

@@ -78,6 +78,7 @@ pub(super) const ADDED_TABLES: &[(&str, i32)] = &[
     ("table ssbroker_internal.separate_dialogs", 5),
     ("table ssbroker_internal.targets", 5),
     ("table ssbroker.dead_jobs", 6),
+    ("table ssbroker_internal.rejections", 7),
 ];
 
 /// The objects that their script creates only where all of these exist. Users may replace the policies with their own.

@@ -196,15 +196,17 @@ async fn init_shares_its_service_unless_it_is_set_and_suggests_a_send_that_leave
     stage.succeed(&set_up).await;
     assert_eq!(
         stage
-            .count("ssbroker_internal.targets WHERE service_name = N'//mail/service' AND setting = 'shared'")
+            .count(
+                "ssbroker_internal.targets WHERE service_name = N'//mail/service' AND setting = 'recorded'"
+            )
             .await,
         1
     );
 
-    let command = steps.lines().find(|line| line.starts_with("  ssbroker send")).unwrap();
+    let command = steps.lines().find(|line| line.starts_with("  ssbroker jobs add")).unwrap();
     stage.succeed(&Vec::from_iter(command.split_whitespace().skip(1))).await;
     stage.receive("dbo.mail_queue", 1).await;
-    tokio::time::sleep(Duration::from_secs(660)).await;
+    tokio::time::sleep(Duration::from_secs(1260)).await;
     assert_eq!(stage.count("sys.conversation_endpoints WHERE far_service IN (N'//mail/service', N'//mail/client') AND state <> 'CD'").await, 0);
 
     stage.sql("EXEC ssbroker.set_target N'//mail/service', N'separate';").await;

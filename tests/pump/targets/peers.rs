@@ -205,6 +205,8 @@ async fn assert_all_arrive(stage: &Stage, ways: &[Way], outside_reader: Option<&
         stage.sql("UPDATE ssbroker_internal.separate_dialogs SET begun = DATEADD(minute, -10, begun);").await;
     }
     orders(&stage.broker).flush().await.unwrap();
+    stage.pass_minutes(1).await;
+    stage.pass_minutes(10).await;
     stage.has(0, OPEN).await;
     stage.has(0, SEPARATE).await;
     assert_eq!(stage.error_log().await, [""; 0]);

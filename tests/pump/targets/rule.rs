@@ -65,7 +65,7 @@ async fn own_commands_restores_and_idle_dialogs_teach_nothing() {
         orders(&stage.broker).key("k").send_all(messages(2)).await.unwrap();
         stage.receive("dbo.Orders", 4).await;
         match event {
-            "idle" => tokio::time::sleep(Duration::from_secs(630)).await,
+            "idle" => tokio::time::sleep(Duration::from_secs(1260)).await,
             _ if event.starts_with("end") => _ = stage.succeed(&Vec::from_iter(event.split(' '))).await,
             _ => stage.set(event).await,
         }

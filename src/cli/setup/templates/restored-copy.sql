@@ -42,7 +42,7 @@ BEGIN TRY
 {% endfor %}
 {% endmacro %}
 {{ empty("ssbroker", ["delayed_messages"]) }}
-{{ empty("ssbroker_internal", ["scheduled", "outgoing", "held_lanes"]) }}
+{{ empty("ssbroker_internal", ["scheduled", "outgoing", "held_lanes", "rejections"]) }}
     -- The pump forgets its dialogs, or it would blame their targets for the ends below. What it knows about targets stays.
 {{ empty("ssbroker_internal", ["dialogs", "separate_dialogs", "close_attempts", "explained_ends"]) }}
     IF OBJECT_ID(N'ssbroker.pool_dialogs', N'U') IS NOT NULL UPDATE [ssbroker].[pool_dialogs] SET conversation_handle = NULL;

@@ -1,0 +1,112 @@
+//! The pump stores the errors of applications that nobody has read.
+
+use ssbroker::{Broker, Delivery};
+
+use super::dialogs::end_all;
+use super::other_readers::with_message;
+use super::stage::{Stage, send};
+use super::teams::team;
+
+const STORED: &str = "ssbroker_internal.rejections";
+
+/// Receives one message, and ends its conversation with the error 402.
+async fn reject(stage: &Stage, queue: &str, text: &str) {
+    let sql = format!(
+        "DECLARE @h uniqueidentifier; WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM {queue}), TIMEOUT 20000;
+         END CONVERSATION @h WITH ERROR = 402 DESCRIPTION = N'{text}';"
+    );
+    stage.sql(&sql).await;
+}
+
+/// The number of errors and the latest text for each pair of services.
+async fn state(login: &Broker, queue: &str) -> Vec<(i64, Option<String>)> {
+    let call =
+        format!("DECLARE @queue int = OBJECT_ID(N'{queue}'); EXEC ssbroker_internal.rejection_state @queue;");
+    let rows = login.batch(&call).await.unwrap().into_rows();
+    rows.iter().map(|row| (row.get("count").unwrap(), row.get("reason").unwrap())).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unread_error_is_kept_whole_for_seven_days() {
+    for (kind, text) in
+        [("shared", "<Code>1</Code> &lt; \"5%\"\r\nö😀".to_owned()), ("separate", "<".repeat(3000))]
+    {
+        let stage = with_message(kind).await;
+        reject(&stage, "dbo.Inbox", &text).await;
+        stage.has(0, "dbo.Replies").await;
+        let query = "SELECT reason FROM ssbroker.rejections
+            WHERE from_service_name = N'web' AND to_service_name = N'orders' AND error_code = 402;";
+        assert_eq!(stage.sql(query).await[0].get::<String>(0).unwrap(), text);
+        assert_eq!(stage.count("ssbroker.unsent").await, 0);
+
+        for (hours, left) in [(167, 1), (2, 0)] {
+            stage.sql(&format!("UPDATE {STORED} SET noted = DATEADD(hour, -{hours}, noted);")).await;
+            stage.pass_minutes(0).await;
+            assert_eq!(stage.count(STORED).await, left);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_error_behind_a_reply_is_left_to_the_reader_and_one_of_the_broker_is_not_stored() {
+    let mut stage = with_message("separate").await;
+    stage.sql("DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Inbox; SEND ON CONVERSATION @h (N'reply');").await;
+    stage.sql(&end_all("far_service = N'web'", "WITH ERROR = 7 DESCRIPTION = N'no'")).await;
+    stage.pass_minutes(1).await;
+    assert_eq!(stage.sql("RECEIVE * FROM dbo.Replies;").await.len(), 2);
+
+    stage.sql(&send("call", "")).await;
+    stage.receive("dbo.Inbox", 1).await;
+    stage.set("ERROR_BROKER_CONVERSATIONS").await;
+    stage.has(0, "ssbroker_internal.separate_dialogs").await;
+    assert_eq!(stage.count(STORED).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_an_error_without_a_dead_letter_is_stored() {
+    let stage = with_message("separate").await;
+    stage.sql(&send("second", "")).await;
+    reject(&stage, "dbo.Inbox", "by hand").await;
+    let handler = |delivery: Delivery| async move { delivery.end_with_error(422, "by a worker").await };
+    stage.broker.worker("dbo.Inbox", handler).run(stage.has(1, "ssbroker.dead_letters")).await.unwrap();
+    stage.has(0, "ssbroker_internal.separate_dialogs").await;
+    assert_eq!(state(&stage.broker, "").await, [(1, Some("by hand".to_owned()))]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_a_watchs_consumer_is_stored() {
+    let stage = Stage::start().await;
+    stage.sql("CREATE TABLE dbo.Orders (id int PRIMARY KEY);").await;
+    stage.succeed(&["watch", "add", "dbo.Orders", "--capture", "trigger", "--yes"]).await;
+    stage.sql("INSERT INTO dbo.Orders VALUES (1);").await;
+    reject(&stage, "ssbroker_watch.Orders", "no index").await;
+    stage.pass_minutes(0).await;
+    assert_eq!(state(&stage.broker, "ssbroker_watch.Orders").await, [(1, Some("no index".to_owned()))]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_two_sides_see_the_text_of_an_error() {
+    let stage = Stage::empty_on_any_server().await;
+    let (pay, news) = (team(&stage, "pay").await, team(&stage, "news").await);
+    let sender = Broker::connect(&stage.login("shop").await).await.unwrap();
+    let monitor = Broker::connect(&stage.login("watcher").await).await.unwrap();
+    stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER shop; GRANT RECEIVE ON dbo.pay_replies TO shop;").await;
+    stage.sql("ALTER ROLE ssbroker_monitor ADD MEMBER watcher;").await;
+    for (count, text) in [(1, "first"), (2, "account 4711")] {
+        sender.batch("EXEC ssbroker.send @queue = N'pay';").await.unwrap();
+        reject(&stage, "dbo.pay_queue", text).await;
+        stage.has(count, STORED).await;
+    }
+
+    let latest = [(2, Some("account 4711".to_owned()))];
+    assert_eq!(state(&sender, "").await, latest);
+    assert_eq!(state(&pay, "dbo.pay_queue").await, latest);
+    assert_eq!(state(&monitor, "").await, [(2, None)]);
+    for (login, queue) in [(&news, ""), (&news, "dbo.pay_queue"), (&stage.broker, "dbo.news_queue")] {
+        assert_eq!(state(login, queue).await.len(), 0);
+    }
+    for (login, rows) in [(&sender, 2), (&pay, 2), (&news, 0)] {
+        assert_eq!(login.batch("SELECT * FROM ssbroker.rejections;").await.unwrap().into_rows().len(), rows);
+        login.batch(&format!("SELECT * FROM {STORED};")).await.unwrap_err();
+    }
+}
