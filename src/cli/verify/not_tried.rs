@@ -2,13 +2,14 @@
 
 /// The parentheses name the statement files that a full run never sends, and the procedures that it never calls.
 /// `tests/cli/verify/coverage.rs` compares them with a recording of a run.
-pub(super) const NOT_TRIED: [&str; 9] = [
+pub(super) const NOT_TRIED: [&str; 10] = [
     "delivery between servers, with its endpoints, routes and certificates",
-    "reroute, bench, the handlers that `activator init --language` writes, and the scripts of `setup print` other than `tables`",
+    "reroute, bench, the handlers that `init --language` writes, and the scripts of `setup print` other than `tables`",
     "the activator's ordered feeds, HTTP delivery and active/standby pairs",
     "failover, restores and restarts of the server",
     "releasing jobs after a lost response (release_unanswered.sql)",
     "ssbroker.send on a MARS connection, and an outbox on the application's own connection",
+    "delayed messages that require encryption (delay_encrypted.sql)",
     "propagating OpenTelemetry traces (validated_types.sql)",
     "TestBroker, which always uses the emulator (lease_conversation.sql)",
     "the console, the scaler and the .NET package",

@@ -135,8 +135,8 @@ fn the_upgrade_starts_from_the_scripts_of_the_previous_release() {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     for name in ["tables.sql", "watch-orders.sql", "subscribe-search.sql"] {
         let read = |folder: &str| std::fs::read(root.join(folder).join(name)).unwrap();
-        let released = read("tests/released/schedules_and_history/written/sql");
-        assert!(read("src/cli/verify/checks/version_4") == released, "{name} differs");
+        let released = read("tests/released/recorded_targets/written/sql");
+        assert!(read("src/cli/verify/checks/version_6") == released, "{name} differs");
     }
 }
 

@@ -1,4 +1,4 @@
-//! The README's steps in an empty database: `activator init --jobs`, its script, a feed, and two ways to send.
+//! The README's steps in an empty database: `init --jobs`, its script, a feed, and three ways to send.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use crate::cli::Environment;
 use crate::cli::server::CONNECTION;
 use crate::cli::state_folder::StateFolder;
 
-const JOBS: [&str; 2] = ["ann@example.com", "bob@example.com"];
+const JOBS: [&str; 3] = ["ann@example.com", "bob@example.com", "cho@example.com"];
 
 pub(super) async fn reach_a_feed(scratch: &Scratch) -> Outcome<String> {
     let folder = StateFolder::create("verify")?;
@@ -19,13 +19,13 @@ pub(super) async fn reach_a_feed(scratch: &Scratch) -> Outcome<String> {
     install(scratch, folder, &record).await?;
 
     let text = std::fs::read(folder.join("activator.toml"))
-        .map_err(|error| Problem::failed("the configuration of `activator init`", error))?;
+        .map_err(|error| Problem::failed("the configuration of `init`", error))?;
     let environment = Environment::new([(CONNECTION.into(), scratch.connection_string.as_str().into())]);
     beside_activator(configured(folder, &text, &environment)?, send_and_wait(scratch, &record)).await?;
 
     same("the jobs that the handler got", &handled(&record), &JOBS)?;
     scratch.expect("SELECT COUNT(*) FROM ssbroker.dead_letters;", "0").await?;
-    Ok("the files of `activator init --jobs` work, and a feed gets each committed job once".to_owned())
+    Ok("the files of `init --jobs` work, and a feed gets each committed job once".to_owned())
 }
 
 async fn install(scratch: &Scratch, folder: &Path, record: &Path) -> Outcome {
@@ -34,17 +34,18 @@ async fn install(scratch: &Scratch, folder: &Path, record: &Path) -> Outcome {
     // In a handler's arguments, a percent sign begins a macro.
     let record = text(record).replace('%', "%%");
 
-    let init = ["activator", "init", "mail", "--jobs", "--dir", dir.as_str(), "--"];
+    let init = ["init", "mail", "--jobs", "--dir", dir.as_str(), "--"];
     let handler = [program.as_str(), "verify", "--feed-handler", record.as_str()];
     scratch.command_with(&[&init[..], &handler[..]].concat()).await?;
     scratch.command_with(&["setup", "run", text(&folder.join("setup.sql")).as_str()]).await.map(drop)
 }
 
 async fn send_and_wait(scratch: &Scratch, record: &Path) -> Outcome {
-    let [by_command, by_procedure] = JOBS;
-    scratch.command_with(&["send", "//mail/client", "//mail/service", by_command]).await?;
+    let [by_name, by_services, by_procedure] = JOBS;
+    scratch.command_with(&["jobs", "add", "mail", by_name]).await?;
+    scratch.command_with(&["send", "//mail/client", "//mail/service", by_services]).await?;
     for (text, end) in [("nobody@example.com", "ROLLBACK"), (by_procedure, "COMMIT")] {
-        let send = "EXEC ssbroker.send @from = N'//mail/client', @to = N'//mail/service'";
+        let send = "EXEC ssbroker.send @queue = N'mail'";
         scratch.run(&format!("BEGIN TRANSACTION; {send}, @text = N'{text}'; {end};")).await?;
     }
 

@@ -9,10 +9,12 @@ mod deferred;
 mod first_jobs;
 mod installation;
 mod job_limits;
+mod job_names;
 mod pools;
 mod pump;
 mod pump_dialogs;
 pub(super) mod receiving;
+mod rejections;
 mod requests;
 mod resets;
 mod roles;
@@ -36,7 +38,7 @@ const ROW_VERSIONS: Setup = Setup { option: Some("READ_COMMITTED_SNAPSHOT ON"), 
 const TWO_DATABASES: Setup = Setup { has_peer: true, ..Setup::OWN };
 
 /// These checks run again in the databases with other settings.
-const MAIN: [&str; 10] = [
+const MAIN: [&str; 11] = [
     "send-plain",
     "worker",
     "jobs",
@@ -45,6 +47,7 @@ const MAIN: [&str; 10] = [
     "commands-jobs",
     "procedure",
     "schedules",
+    "queue-name",
     "trigger-changes",
     "tracking-changes",
 ];
@@ -173,8 +176,15 @@ fn of_database_objects() -> Vec<Check> {
         shared("procedure", Procedure, |it| Box::pin(sending::procedure(it))),
         shared("schedules", Procedure, |it| Box::pin(schedules::run(it))),
         of_areas("pump-idle-dialog", Area::PUMP, &Setup::SHARED, |it| Box::pin(pump_dialogs::idle(it))),
+        of_areas("pump-timer", Area::PUMP, &Setup::SHARED, |it| Box::pin(pump_dialogs::timer(it))),
         shared("pump-unsent", Procedure, |it| Box::pin(pump_dialogs::unsent(it))),
         shared("pump-separate", Procedure, |it| Box::pin(pump_dialogs::separate(it))),
+        of_areas("pump-rejections", &[Procedure, Receiving], &Setup::SHARED, |it| {
+            Box::pin(rejections::leave_a_trace(it))
+        }),
+        of_areas("queue-name", &[Sending, Procedure, Commands], &Setup::SHARED, |it| {
+            Box::pin(job_names::work_everywhere(it))
+        }),
         shared("role-sender", Roles, |it| Box::pin(roles::sender(it))),
         shared("role-consumer", Roles, |it| Box::pin(roles::consumer(it))),
         shared("role-monitor", Roles, |it| Box::pin(roles::monitor(it))),

@@ -8,8 +8,31 @@ fn send(text: &str, contract: &str) -> String {
 }
 
 /// Keeps the pump awake while it waits. A sleeping pump checks its dialogs only every ten seconds.
-async fn wait_for_sweep(scratch: &Scratch, query: &str, expected: &str) -> Outcome {
+pub(super) async fn wait_for_sweep(scratch: &Scratch, query: &str, expected: &str) -> Outcome {
     scratch.wait_for(&format!("EXEC ssbroker.wake_pump; {query}"), expected).await
+}
+
+/// Moves a time of the pump's shared dialog back by an hour.
+fn move_back(column: &str) -> String {
+    format!(
+        "UPDATE ssbroker_internal.dialogs SET {column} = DATEADD(hour, -1, {column}) WHERE to_service_name = N'b_#';"
+    )
+}
+
+/// The pump spares a dialog with a timer, which it finds in `sys.conversation_endpoints`.
+pub(super) async fn timer(scratch: &Scratch) -> Outcome<String> {
+    const TARGET: &str = "DECLARE @h uniqueidentifier =
+        (SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE far_service = N'a_#');";
+    let awaits = format!("{TARGET} SELECT ssbroker_internal.awaits_timer(@h);");
+    scratch.run(&send("first", "DEFAULT")).await?;
+    scratch.expect_messages("qb_#", &["first"]).await?;
+    scratch.expect(&awaits, "0").await?;
+
+    scratch.run(&format!("{TARGET} BEGIN CONVERSATION TIMER (@h) TIMEOUT = 3600;")).await?;
+    scratch.expect(&awaits, "1").await?;
+    scratch.run(&format!("{TARGET} BEGIN CONVERSATION TIMER (@h) TIMEOUT = 1;")).await?;
+    scratch.wait_for(&awaits, "0").await?;
+    Ok("the pump sees the conversation timer of a target until it has fired".to_owned())
 }
 
 pub(super) async fn idle(scratch: &Scratch) -> Outcome<String> {
@@ -18,9 +41,10 @@ pub(super) async fn idle(scratch: &Scratch) -> Outcome<String> {
     scratch.expect_messages("qb_#", &["first"]).await?;
     // The sweep that sees the message records its own time, which is then moved back.
     wait_for_sweep(scratch, &format!("SELECT sent FROM {DIALOG};"), "1").await?;
-    scratch
-        .run("UPDATE ssbroker_internal.dialogs SET used = DATEADD(hour, -1, used) WHERE to_service_name = N'b_#';")
-        .await?;
+    scratch.run(&move_back("used")).await?;
+    wait_for_sweep(scratch, &format!("SELECT COUNT(quiet_since) FROM {DIALOG};"), "1").await?;
+    scratch.expect(OPEN_ENDPOINTS, "2").await?;
+    scratch.run(&move_back("quiet_since")).await?;
     wait_for_sweep(scratch, &format!("SELECT COUNT(*) FROM {DIALOG};"), "0").await?;
     scratch.wait_for(OPEN_ENDPOINTS, "0").await?;
     scratch.run(&send("second", "DEFAULT")).await?;

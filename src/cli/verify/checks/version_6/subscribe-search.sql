@@ -1,7 +1,7 @@
 -- One installation runs at a time. The lock ends with this script, or with its session.
 DECLARE @outcome int;
 EXEC @outcome = sp_getapplock @Resource = N'ssbroker.setup', @LockMode = 'Exclusive', @LockOwner = 'Session', @LockTimeout = 300000;
-IF @outcome < 0 THROW 50000, N'Another session has held the application lock ssbroker.setup for five minutes. End it, and try again.', 1;
+IF @outcome < 0 THROW 50000, N'Another installation has held the application lock ssbroker.setup for five minutes. Try again when it has finished.', 1;
 GO
 -- Gives a subscriber its own queue with the events of a watch. Run it as a member of db_owner.
 -- It takes effect completely or not at all.

@@ -1,7 +1,7 @@
 -- One installation runs at a time. The lock ends with this script, or with its session.
 DECLARE @outcome int;
 EXEC @outcome = sp_getapplock @Resource = N'ssbroker.setup', @LockMode = 'Exclusive', @LockOwner = 'Session', @LockTimeout = 300000;
-IF @outcome < 0 THROW 50000, N'Another session has held the application lock ssbroker.setup for five minutes. End it, and try again.', 1;
+IF @outcome < 0 THROW 50000, N'Another installation has held the application lock ssbroker.setup for five minutes. Try again when it has finished.', 1;
 GO
 -- Creates or updates a watch, which puts the changes of a table on a queue. Run it as a member of db_owner.
 -- It takes effect completely or not at all. It stops if an open transaction holds the table for five seconds, because writers
@@ -10,11 +10,19 @@ SET ANSI_NULLS ON;
 SET QUOTED_IDENTIFIER ON;
 GO
 SET NOCOUNT ON;
+SET LOCK_TIMEOUT 5000;
+-- Outside TRY, the script would go on after a lock timeout.
+BEGIN TRY
+    EXEC [ssbroker_internal].[check_hidden_rows] N'Orders', @is_forced = 1;
+END TRY
+BEGIN CATCH
+    THROW;
+END CATCH;
 DECLARE @name nvarchar(100) = N'Orders', @id int = OBJECT_ID(N'[dbo].[Orders]', N'U'), @filter nvarchar(max) = NULL,
     @level tinyint, @column_level tinyint, @reason nvarchar(2048), @missed nvarchar(2048), @is_intact bit = 0;
 IF @id IS NULL THROW 50000, N'The table of the watch does not exist.', 1;
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'[ssbroker_internal].[read:Orders]')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
     THROW 50000, N'The watch has a later version than this script. Print the script again with a newer ssbroker.', 1;
 -- The columns that the script was written for. The code of the key and of --where also depends on the details of their types.
 DECLARE @columns TABLE (name sysname NOT NULL, type sysname NOT NULL, details nvarchar(200) NULL, is_sent bit NOT NULL, is_key bit NOT NULL,
@@ -48,8 +56,8 @@ SELECT @column_level = ISNULL(MAX(found), 0) FROM (
 ) AS compared WHERE EXISTS (SELECT 1 FROM @before);
 -- Another capture mode or --key puts the events of a row on another conversation, and needs a reload too. The ids of the columns
 -- tell a new --key from a renamed one.
-DECLARE @old_capture nvarchar(8), @old_key sysname, @owned_database bit;
-SELECT @old_capture = capture, @old_key = key_column, @owned_database = owns_database_tracking
+DECLARE @old_capture nvarchar(8), @old_key sysname;
+SELECT @old_capture = capture, @old_key = key_column
 FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE name = @name;
 IF @old_capture <> N'trigger' OR @old_capture IS NOT NULL AND ISNULL(@old_key, N'') <> ISNULL(NULL, N'') AND EXISTS (
     SELECT 1 FROM (SELECT column_id FROM [ssbroker_internal].[watched_columns] WITH (NOLOCK) WHERE watch_name = @name AND is_order = 1) AS b
@@ -63,11 +71,12 @@ IF @column_level > @level SELECT @level = @column_level, @reason = CASE WHEN @ol
 SELECT @missed = MIN(reason) FROM [ssbroker_internal].[watch_problems] WHERE watch_name = @name AND kind = 'queue';
 IF @level = 0 AND @missed IS NULL AND [ssbroker_internal].[repair_of](@name, N'trigger', N'cud', CASE WHEN @missed IS NULL THEN @level ELSE 2 END,
     N'auto', N'never') = 0
-    EXEC [ssbroker_internal].[check_intact] @name, @id, N'ssbroker_watch_Orders', N'b2967079894c3be8cc79fe56612499d2a2c1715fbda2f5eb6ae222a6867f8e3f', 0, @is_intact OUTPUT;
+    EXEC [ssbroker_internal].[check_intact] @name, @id, N'ssbroker_watch_Orders', N'601672bb5e4e0c6f216a34e495d2365da6c4a82a333e8a1e29bd26009d561911', 0, @is_intact OUTPUT;
 IF @is_intact = 1
 BEGIN
     UPDATE [ssbroker_internal].[watches] SET last_repair = NULL, reloaded = NULL WHERE name = @name AND (last_repair >= 0 OR reloaded IS NOT NULL);
     EXEC [ssbroker].[resume_watches];
+    SET LOCK_TIMEOUT -1;
     RETURN;
 END;
 SET NOCOUNT ON;
@@ -146,9 +155,9 @@ BEGIN TRY
     EXEC (N'CREATE OR ALTER PROCEDURE [ssbroker_internal].[read:Orders] @is_backfill bit, @rows bigint OUTPUT, @only_locks bit = 0
 WITH EXECUTE AS N''ssbroker_watch_Orders'' AS
 BEGIN
-    -- ssbroker schema version 004
-    -- fingerprint b2967079894c3be8cc79fe56612499d2a2c1715fbda2f5eb6ae222a6867f8e3f
     SET NOCOUNT ON;
+    DECLARE @schema_version char(30) = ''-- ssbroker schema version 006'';
+    DECLARE @fingerprint nchar(64) = N''601672bb5e4e0c6f216a34e495d2365da6c4a82a333e8a1e29bd26009d561911'';
     DECLARE @name nvarchar(100) = N''Orders'', @id int, @step int, @done bigint, @since bigint, @begun bigint;
     SELECT @id = table_id, @step = backfill_step, @done = backfilled_rows, @since = tracked_version, @begun = begin_version
     FROM [ssbroker_internal].[watches] WITH (UPDLOCK) WHERE name = @name;
@@ -229,7 +238,11 @@ BEGIN
     SET ROWCOUNT 0;
     -- A trigger starts with XACT_ABORT ON, under which even a caught error fails the write.
     SET XACT_ABORT OFF;
-    DECLARE @inserted bigint, @deleted bigint, @gone bigint, @repeats bigint, @place tinyint = 0;
+    -- With a writer''s OFF, NULL and an empty value would have the same bytes.
+    SET CONCAT_NULL_YIELDS_NULL ON;
+    DECLARE @inserted bigint, @deleted bigint, @gone bigint, @repeats bigint, @place tinyint = 0,
+        @is_nested bit = CASE WHEN TRIGGER_NESTLEVEL() > 1 THEN 1 ELSE 0 END,
+        @transaction uniqueidentifier = CAST(CURRENT_TRANSACTION_ID() AS binary(16));
     BEGIN TRY
         -- A column that is dropped or renamed later resolves to the NULL in `dropped`, so that this code still compiles.
         SELECT @inserted = SUM(inserts), @deleted = SUM(deletes), @gone = SUM(1 - SIGN(inserts)), @repeats = MAX(inserts | deletes)
@@ -237,7 +250,7 @@ BEGIN
             SELECT 1 AS is_new, [id] AS k0 FROM inserted UNION ALL SELECT 0, [id] AS k0 FROM deleted) AS r
             GROUP BY r.k0) AS by_key;
         IF @inserted IS NULL RETURN;
-        IF TRIGGER_NESTLEVEL() > 1
+        IF @is_nested = 1
             OR NOT EXISTS (SELECT 1 FROM sys.triggers WITH (NOLOCK) WHERE object_id = @@PROCID AND parent_id = OBJECT_ID(N''[dbo].[Orders]''))
         BEGIN
             DECLARE @trigger int = @@PROCID;
@@ -271,7 +284,7 @@ BEGIN
         ELSE IF @gone > 0
             SELECT TOP (1) @is_merge = 1 FROM (VALUES (NULL)) AS dropped ([id]) CROSS APPLY (SELECT [id] AS k0 FROM deleted) AS d
             WHERE EXISTS (SELECT 1 FROM (VALUES (NULL, NULL)) AS dropped ([id], [n]) WHERE EXISTS (
-                SELECT 1 FROM [dbo].[Orders] WITH (NOLOCK) WHERE d.k0 = [id]));
+                SELECT 1 FROM [dbo].[Orders] AS t WITH (NOLOCK) WHERE d.k0 = [id]));
         IF @is_merge = 1
             INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, row_key, from_service_name, to_service_name,
                 contract_name, message_type_name, message_body)
@@ -281,7 +294,7 @@ BEGIN
                     @time) AS varbinary(max))
             FROM (
                 SELECT CASE WHEN i.is_there IS NULL AND l.number IS NOT NULL AND EXISTS (SELECT 1 FROM (VALUES (NULL, NULL)) AS dropped ([id], [n]) WHERE EXISTS (
-                    SELECT 1 FROM [dbo].[Orders] WITH (NOLOCK) WHERE d.k0 = [id]))
+                    SELECT 1 FROM [dbo].[Orders] AS t WITH (NOLOCK) WHERE d.k0 = [id]))
                     THEN l.number - 1 ELSE @first + 2 * ROW_NUMBER() OVER (ORDER BY (SELECT NULL)) - 1 + ISNULL(i.is_there, 0) * @size / 2 END AS number,
                     CAST(SUBSTRING(HASHBYTES(''SHA2_256'', ISNULL(CAST(ISNULL(i.k0, d.k0) AS varbinary(400)), 0x)), 1, 1) AS int) % 16 AS lane,
                     CASE WHEN d.is_there IS NULL THEN CAST(HASHBYTES(''SHA2_256'', 0x9DF326AFFA72E474A7A3E5441C1AB3CD59444D3A5DC41AA3E234BFFB1058069A + CAST(CURRENT_TRANSACTION_ID() AS binary(8)) + CAST(DATALENGTH(i.k0) AS binary(4)) + CAST(i.k0 AS varbinary(1700)) + 0x01) AS binary(16)) END AS row_key,
@@ -328,6 +341,33 @@ BEGIN
                 ) AS d ON d.k0 = i.k0
             ) AS e;
         IF @@ROWCOUNT > 0 EXEC [ssbroker].[wake_pump];
+        -- Under MERGE or a cascade, another trigger can run first and write these rows again. Its events are then in the log before ours.
+        -- Such a nested write leaves a note with the id of its transaction, so that other transactions need not read the table.
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[find_note](N''Orders'', @transaction))
+        BEGIN
+            IF @place = 1
+                INSERT INTO [ssbroker_internal].[watch_notes] WITH (ROWLOCK) (watch_name, stale_level, stale_reason)
+                VALUES (N''Orders'', 2, N''another trigger wrote rows after its table was renamed, which can put events out of order'');
+            ELSE IF EXISTS (SELECT 1 FROM (SELECT r.* FROM (VALUES (NULL, NULL)) AS dropped ([id], [n]) CROSS APPLY (
+                    SELECT 1 AS is_selected, [id] AS k0, ISNULL(CAST([n] AS varbinary(max)) + 0x01, 0x) AS v1 FROM inserted) AS r) AS i
+                OUTER APPLY (SELECT r.* FROM (VALUES (NULL, NULL)) AS dropped ([id], [n]) CROSS APPLY (
+                    SELECT TOP (1) 1 AS is_selected, [id] AS k0, ISNULL(CAST([n] AS varbinary(max)) + 0x01, 0x) AS v1
+                    FROM [dbo].[Orders] AS t WITH (NOLOCK) WHERE [id] = i.k0) AS r) AS d
+                WHERE d.is_selected <> i.is_selected OR i.is_selected = 1 AND (NOT (d.k0 = i.k0) OR i.v1 <> d.v1
+                    OR d.is_selected IS NULL AND EXISTS (SELECT 1 FROM [ssbroker_internal].[find_note](N''Orders'', CAST(CAST(HASHBYTES(''SHA2_256'', 0x9DF326AFFA72E474A7A3E5441C1AB3CD59444D3A5DC41AA3E234BFFB1058069A + CAST(CURRENT_TRANSACTION_ID() AS binary(8)) + CAST(DATALENGTH(i.k0) AS binary(4)) + CAST(i.k0 AS varbinary(1700)) + 0x01) AS binary(16)) AS uniqueidentifier)))))
+                INSERT INTO [ssbroker_internal].[watch_notes] WITH (ROWLOCK) (watch_name, stale_level, stale_reason)
+                VALUES (N''Orders'', 2, N''another trigger changed a row before the watch''''s trigger ran, which puts events out of order; use --capture tracking'');
+        END
+        ELSE IF @is_nested = 1
+            INSERT INTO [ssbroker_internal].[watch_notes] WITH (ROWLOCK) (watch_name, id) VALUES (N''Orders'', @transaction);
+        -- It also leaves a note for each key that it removes.
+        IF @is_nested = 1 AND @gone > 0
+            INSERT INTO [ssbroker_internal].[watch_notes] WITH (ROWLOCK) (watch_name, id)
+            SELECT DISTINCT N''Orders'', removed.id FROM (
+                SELECT CAST(CAST(HASHBYTES(''SHA2_256'', 0x9DF326AFFA72E474A7A3E5441C1AB3CD59444D3A5DC41AA3E234BFFB1058069A + CAST(CURRENT_TRANSACTION_ID() AS binary(8)) + CAST(DATALENGTH(d.k0) AS binary(4)) + CAST(d.k0 AS varbinary(1700)) + 0x01) AS binary(16)) AS uniqueidentifier) AS id
+                FROM (VALUES (NULL)) AS dropped ([id]) CROSS APPLY (
+                    SELECT [id] AS k0 FROM deleted EXCEPT SELECT [id] AS k0 FROM inserted) AS d) AS removed
+            WHERE NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[find_note](N''Orders'', removed.id));
     END TRY
     BEGIN CATCH
         -- The write goes on without its events, unless the server has ended or doomed its transaction.
@@ -357,13 +397,10 @@ BEGIN CATCH
     IF XACT_STATE() <> 0 ROLLBACK;
     THROW;
 END CATCH;
--- ALTER DATABASE cannot be part of a transaction.
-IF @owned_database = 1 AND NOT EXISTS (SELECT 1 FROM sys.change_tracking_tables)
-    AND EXISTS (SELECT 1 FROM sys.change_tracking_databases WHERE database_id = DB_ID())
-    ALTER DATABASE CURRENT SET CHANGE_TRACKING = OFF;
 SET XACT_ABORT OFF;
 SET LOCK_TIMEOUT -1;
 SET DEADLOCK_PRIORITY NORMAL;
+EXEC [ssbroker_internal].[check_hidden_rows] @name;
 GO
 IF APPLOCK_MODE('public', N'ssbroker.setup', 'Session') = N'Exclusive'
     EXEC sp_releaseapplock @Resource = N'ssbroker.setup', @LockOwner = 'Session';

@@ -1,0 +1,48 @@
+//! A message that its target rejects leaves a trace: its error, or a dead letter.
+
+use super::super::problem::{Outcome, same};
+use super::super::scratch::{OPEN_ENDPOINTS, Scratch};
+use super::pump_dialogs::wait_for_sweep;
+use super::receiving::beside_worker;
+use crate::client::{HandlerResult, OwnedDelivery as Delivery};
+
+const SEND: &str = "EXEC ssbroker.send N'a_#', N'b_#', @text = N'an invoice';";
+const REJECT: &str = "DECLARE @h uniqueidentifier;
+    WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM [qb_#]), TIMEOUT 60000;
+    END CONVERSATION @h WITH ERROR = 402 DESCRIPTION = N'total < 0 & unpaid';";
+const ERRORS: &str = "SELECT error_code, reason FROM ssbroker.rejections WHERE to_service_name = N'b_#';";
+/// The Error message is XML, in which the server escapes two characters of this text.
+const STORED: &str = "402 total < 0 & unpaid";
+
+pub(super) async fn leave_a_trace(scratch: &Scratch) -> Outcome<String> {
+    scratch.run("EXEC ssbroker.set_target N'b_#', N'separate';").await?;
+    by_hand(scratch).await?;
+    by_worker(scratch).await?;
+    Ok("an unread error is stored for its team, and a message that a worker rejects is a dead letter"
+        .to_owned())
+}
+
+async fn by_hand(scratch: &Scratch) -> Outcome {
+    const STATE: &str = "EXECUTE AS USER = N'u_#'; EXEC ssbroker_internal.rejection_state; REVERT;";
+    scratch.run(SEND).await?;
+    scratch.run(REJECT).await?;
+    wait_for_sweep(scratch, ERRORS, STORED).await?;
+
+    scratch.run("CREATE USER [u_#] WITHOUT LOGIN;").await?;
+    scratch.expect(STATE, "").await?;
+    scratch.run("GRANT RECEIVE ON [qb_#] TO [u_#];").await?;
+    same("whether a consumer learns of the error", &scratch.run(STATE).await?.ends_with(STORED), &true)
+}
+
+async fn by_worker(scratch: &Scratch) -> Outcome {
+    const LETTERS: &str =
+        "SELECT CAST(message_body AS nvarchar(50)) FROM ssbroker.dead_letters WHERE service_name = N'b_#';";
+    async fn reject(delivery: Delivery) -> HandlerResult {
+        delivery.end_with_error(400, "it is invalid").await
+    }
+
+    scratch.run(SEND).await?;
+    beside_worker(scratch, &scratch.broker, reject, scratch.wait_for(LETTERS, "an invoice")).await?;
+    wait_for_sweep(scratch, OPEN_ENDPOINTS, "0").await?;
+    scratch.expect(ERRORS, STORED).await
+}
