@@ -380,7 +380,7 @@ pub const CHECKS: &[Check] = &[
     check(
         "messages-rejected",
         Warning,
-        "A target has rejected messages, and no sender has read the errors",
+        "Nobody has read the errors of rejected messages",
         "sql/15-pump.sql",
         rejections::unread,
         Raised,

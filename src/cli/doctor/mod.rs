@@ -93,7 +93,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
 /// Expands the short name of a queue of jobs, and says so.
 fn full_name(typed: &str, snapshot: &Snapshot) -> String {
     let Some(queue) = snapshot.queue_for_short_name(typed) else { return typed.to_owned() };
-    terminal::remark(format_args!("using the queue {}.{} for {typed}", queue.schema, queue.name));
+    terminal::remark(format_args!("{typed} stands for the queue {}.{}", queue.schema, queue.name));
     queue.quoted()
 }
 
