@@ -200,11 +200,11 @@ fn simulate(seeds: Range<u64>) {
 #[test]
 #[ignore = "slow"]
 fn every_error_reply_timer_and_endpoint_is_accounted_for() {
-    simulate(0..2);
+    simulate(0..1);
 }
 
 #[test]
 #[ignore = "slow"]
 fn further_seeds_account_for_every_error_and_endpoint() {
-    simulate(2..8);
+    simulate(1..8);
 }
