@@ -182,16 +182,15 @@ async fn wait_for_room(room: &Arc<Semaphore>, line: Vec<u8>) -> Waiting {
 #[cfg(test)]
 mod tests {
     use super::{LONGEST, Lines};
+    use crate::activator::platform::testing::line_reader;
     use std::sync::Arc;
     use std::time::Duration;
     use tokio::io::AsyncWriteExt;
 
-    #[cfg(unix)]
     #[tokio::test]
     async fn a_line_whose_write_never_began_has_not_been_read() {
-        let mut command = tokio::process::Command::new("sh");
-        let mut child =
-            command.args(["-c", "read line"]).stdin(std::process::Stdio::piped()).spawn().unwrap();
+        let mut command = tokio::process::Command::from(line_reader());
+        let mut child = command.stdin(std::process::Stdio::piped()).spawn().unwrap();
         let mut input = super::Input { pipe: child.stdin.take(), written: 0 };
         input.write(b"first\n").await.unwrap();
         child.wait().await.unwrap();

@@ -9,6 +9,7 @@ use crate::activator::config::LogLevel;
 use crate::activator::config::parse_duration;
 use crate::activator::launch::LaunchId;
 use crate::client::Message;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -151,9 +152,7 @@ fn is_meant_for(line: &str, id: u64) -> bool {
     }
 
     // Output without a line break can run into an answer.
-    let has_answer = line.match_indices('{').any(|(start, _)| {
-        Raw::deserialize(&mut serde_json::Deserializer::from_str(&line[start..])).is_ok_and(is_answer)
-    });
+    let has_answer = line.match_indices('{').any(|(start, _)| begins_with_answer(&line[start..], id));
     // Wrong quoting leaves no valid JSON, but the id is normally the first or the last field.
     let compact = line.replace(' ', "");
     let start = format!("{{\"id\":{id},");
@@ -163,14 +162,43 @@ fn is_meant_for(line: &str, id: u64) -> bool {
     has_answer || has_id
 }
 
+fn begins_with_answer(text: &str, id: u64) -> bool {
+    let raw = Raw::<u64>::deserialize(&mut serde_json::Deserializer::from_str(text));
+    raw.is_ok_and(|raw| raw.id == Some(id) && raw.read().is_ok())
+}
+
+/// Whether a text begins like a reply, even one whose body is not valid.
+fn begins_reply(text: &str) -> bool {
+    let compact: String = text.split_whitespace().collect();
+    let after_id = compact.strip_prefix("{\"id\":").and_then(|rest| rest.split_once(','));
+    let fields = after_id.map_or(compact.trim_start_matches('{'), |(_, fields)| fields);
+    fields.starts_with("\"reply\":{\"type\":") && fields.contains(",\"body\":")
+}
+
+/// Describes a line that is not valid, although it begins like an object and has a key `done` or `reply`. The keys may
+/// have any case and quotes, as when a language prints its own objects.
+pub(super) fn mistaken_answer(line: &[u8]) -> Option<String> {
+    if !line.trim_ascii_start().starts_with(b"{") {
+        return None;
+    }
+
+    let text = String::from_utf8_lossy(line).to_ascii_lowercase();
+    let is_key = |(start, key): (usize, &str)| {
+        let after = text[start + key.len()..].trim_start_matches(['"', '\'', '\\', ' ']);
+        after.starts_with([':', '=']) && !text[..start].ends_with(|c: char| c.is_alphanumeric() || c == '_')
+    };
+    let has_key = text.match_indices("done").chain(text.match_indices("reply")).any(is_key);
+    if has_key { HandlerLine::parse(line).err() } else { None }
+}
+
 /// The latest lines of other output, for as long as they can be the start of an answer that spans several lines.
 #[derive(Debug, Default)]
 pub(super) struct Fragment(String);
 
 impl Fragment {
-    /// Adds a line, and fails if the lines together are an answer to this message.
+    /// Adds a line, and fails if the lines together are an answer to this message, or a reply with any id.
     fn add(&mut self, line: &str, id: u64) -> Result<(), String> {
-        let read = |text: &str| Raw::deserialize(&mut serde_json::Deserializer::from_str(text));
+        let read = |text: &str| Raw::<IgnoredAny>::deserialize(&mut serde_json::Deserializer::from_str(text));
         let is_unfinished = |text: &str| read(text).is_err_and(|error| error.is_eof());
 
         let earlier = std::mem::take(&mut self.0);
@@ -178,15 +206,9 @@ impl Fragment {
             let text = format!("{earlier}\n{line}");
             // An indented object can be an element of an array that the handler logs.
             let is_indented = !text.starts_with('{');
-            let is_answer = read(&text).is_ok_and(|raw| match (&raw.reply, &raw.end_error) {
-                (None, None) => !is_indented && raw.id == Some(id) && raw.read().is_ok(),
-                _ => raw.id.is_none_or(|found| found == id),
-            });
-            // This also finds a reply whose body is not valid.
-            let compact: String = text.split_whitespace().collect();
-            let begins_reply = compact.starts_with(&format!("{{\"id\":{id},\"reply\":{{\"type\":"))
-                && compact.contains(",\"body\":");
-            if is_answer || begins_reply {
+            let is_decision = !is_indented && begins_with_answer(&text, id);
+            let is_reply = read(&text).is_ok_and(|raw| raw.reply.is_some() || raw.end_error.is_some());
+            if is_decision || is_reply || begins_reply(&text) {
                 return Err(format!(
                     "an answer spans several lines; write it on one line: {}",
                     excerpt(text.as_bytes())
@@ -208,8 +230,8 @@ impl Fragment {
 /// Every field an answer may have.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Raw {
-    id: Option<u64>,
+struct Raw<Id = u64> {
+    id: Option<Id>,
     done: Option<bool>,
     retry: Option<String>,
     fail: Option<String>,
@@ -330,7 +352,7 @@ fn excerpt(line: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::super::body::{Content, Decoding};
-    use super::{Fed, Fragment, HandlerLine, Hello, Instruction, line};
+    use super::{Fed, Fragment, HandlerLine, Hello, Instruction, line, mistaken_answer};
     use crate::activator::config::LogLevel;
     use crate::activator::launch::LaunchId;
     use crate::client::{Body, ConversationGroup, ConversationHandle, Message, MessageKind, SqlDateTime};
@@ -428,6 +450,10 @@ mod tests {
         for output in [
             pretty(r#"{"id":4,"reply":{"type":"//t","body":{"text":"x"}}}"#),
             pretty(r#"{"reply":{"type":"//t"}}"#),
+            pretty(r#"{"id":1004,"reply":{"type":"//t"}}"#),
+            pretty(r#"{"id":"4","reply":{"type":"//t"},"done":true}"#),
+            pretty(r#"{"id":-1.5,"reply":{"type":"//t"}}"#),
+            "{\n\"id\": \"x\",\n\"reply\": {\"type\": \"//t\", \"body\": 7}}".to_owned(),
             pretty(r#"{"id":4,"end_error":{"code":7,"text":"no"}}"#),
             pretty(r#"{"id":4,"done":true}"#),
             format!("{{\n{}", pretty(r#"{"id":4,"fail":"no"}"#)),
@@ -451,6 +477,18 @@ mod tests {
         ] {
             let lines = read_all(&pretty(json)).unwrap();
             assert!(lines.iter().all(|read| matches!(read, HandlerLine::Log { .. })), "{json}");
+        }
+    }
+
+    #[test]
+    fn only_an_invalid_object_with_the_key_of_an_answer_is_a_mistaken_answer() {
+        for text in
+            ["{'id': 1, 'done': True}", " { id: 1, done: true }", r#"{"done":true}"#, "{ Id = 1, Reply = x }"]
+        {
+            assert!(mistaken_answer(text.as_bytes()).is_some(), "{text}");
+        }
+        for text in ["done: 1", r#"{"step":"done"}"#, r#"{"undone":1}"#, r#"{"log":"done: 1"}"#] {
+            assert_eq!(mistaken_answer(text.as_bytes()), None, "{text}");
         }
     }
 

@@ -54,6 +54,13 @@ pub(crate) fn idler() -> Command {
     idler
 }
 
+/// A command that reads one line and exits.
+pub(crate) fn line_reader() -> Command {
+    let mut reader = Command::new("sh");
+    reader.args(["-c", "read line"]);
+    reader
+}
+
 /// A file that accepts every write, but cannot be synced to disk.
 pub(crate) const NOWHERE: &str = "/dev/null";
 
