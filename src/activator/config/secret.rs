@@ -145,6 +145,45 @@ pub(super) fn substitute(written: &str, folder: &Path, resolver: &dyn Resolver) 
     Ok(resolved + rest)
 }
 
+/// Replaces the references in a text in which `${` can also be literal, as in a password. A reference that cannot be
+/// resolved stays as it is. Returns the text and the warnings, which hold no value.
+pub(super) fn substitute_leniently(
+    written: &str,
+    folder: &Path,
+    resolver: &dyn Resolver,
+) -> (String, Vec<String>) {
+    let (mut resolved, mut rest, mut warnings) = (String::new(), written, Vec::new());
+    while let Some(start) = find_reference(rest) {
+        resolved.push_str(&rest[..start]);
+        rest = &rest[start + "${".len()..];
+
+        let reference = rest.split_once('}').filter(|(name, _)| !name.contains("${"));
+        let reason = match reference.map(|(name, after)| (name, look_up(name, folder, resolver), after)) {
+            None => "a reference has no closing '}'".to_owned(),
+            Some((_, Err(reason), _)) => reason,
+            Some((name, Ok(value), _)) if value.contains('\0') => {
+                format!("${{{name}}} contains a NUL character")
+            }
+            Some((name, Ok(value), after)) => {
+                warnings.extend(value.is_empty().then(|| format!("${{{name}}} is empty")));
+                resolved.push_str(&value);
+                rest = after;
+                continue;
+            }
+        };
+        warnings.push(format!("{reason}; the reference is passed on as it is written"));
+        resolved.push_str("${");
+    }
+    (resolved + rest, warnings)
+}
+
+/// The position of the first `${env:` or `${file:`.
+pub(super) fn find_reference(text: &str) -> Option<usize> {
+    let is_reference =
+        |start: &usize| ["${env:", "${file:"].iter().any(|kind| text[*start..].starts_with(kind));
+    text.match_indices("${").map(|(start, _)| start).find(is_reference)
+}
+
 /// Splits a text at its first reference: the text before it, what is between the braces, and the text after it.
 fn next_reference(text: &str) -> Result<Option<(&str, &str, &str)>, String> {
     let Some((before, reference)) = text.split_once("${") else { return Ok(None) };
@@ -184,7 +223,7 @@ fn without_blank_lines(text: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{Resolver, resolve, without_blank_lines};
+    use super::{Resolver, resolve, substitute_leniently, without_blank_lines};
     use std::io;
     use std::path::Path;
 
@@ -221,6 +260,20 @@ mod tests {
         assert_eq!(resolved("password=${env:BOTH};x=y").unwrap(), "password=\"a\"\"b'c\";x=y");
         assert_eq!(resolved("${env:ODD}").unwrap(), "a;b'c=");
         assert_eq!(resolved("no reference $ { }").unwrap(), "no reference $ { }");
+    }
+
+    #[test]
+    fn a_lenient_text_keeps_what_is_no_reference_and_warns_of_what_cannot_be_resolved() {
+        for (text, expected, warning_count) in [
+            ("a:${env:PLAIN}:${file:ea}", "a:s3cret:from file", 0),
+            ("p${x}${ ${env:PLAIN}${", "p${x}${ s3cret${", 0),
+            ("${env:NONE}${env:PLAIN}${file:none}", "${env:NONE}s3cret${file:none}", 2),
+            ("${env:${env:PLAIN}${env:}${file:", "${env:s3cret${env:}${file:", 3),
+        ] {
+            let (value, warnings) = substitute_leniently(text, Path::new("/run/secrets"), &Fixed);
+            assert_eq!((value.as_str(), warnings.len()), (expected, warning_count));
+            assert!(!warnings.concat().contains("s3cret"));
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@ use super::super::argument::ArgumentTemplate;
 use super::super::model::{Application, QueueAddress, Reenable};
 use super::super::place;
 use super::super::raw::{Located, RawApplication, RawReenable};
+use super::super::secret::{files, find_reference, substitute_leniently};
 use super::Judge;
 use crate::activator::platform::HAS_DRIVES;
 use crate::activator::text::command_line::split_command_line;
@@ -175,6 +176,11 @@ impl Judge<'_> {
             self.report.fault(written.line, "an argument cannot contain a NUL character");
             return None;
         }
+        if find_reference(&written.value).is_some() {
+            let text = "a ${env:..} or ${file:..} reference in args is passed on as it is written, because other accounts can \
+                        read arguments; put it into env";
+            self.report.warn(written.line, text);
+        }
         if is_legacy {
             return Some(ArgumentTemplate::parse_legacy(&written.value));
         }
@@ -191,10 +197,21 @@ impl Judge<'_> {
         } else if value.value.contains('\0') {
             format!("the value of '{name}' cannot contain a NUL character")
         } else {
-            return Some((name, value.value));
+            let value = self.variable_value(&name, &value);
+            return Some((name, value));
         };
         self.report.fault(line, message);
         None
+    }
+
+    fn variable_value(&mut self, name: &str, written: &Located<String>) -> String {
+        let (value, warnings) = substitute_leniently(&written.value, self.folder, self.resolver);
+        let doubts =
+            files(&written.value, self.folder).filter_map(|file| self.resolver.doubt_about_file(&file));
+        for warning in warnings.into_iter().chain(doubts) {
+            self.report.warn(written.line, format!("env.{name}: {warning}"));
+        }
+        value
     }
 }
 
