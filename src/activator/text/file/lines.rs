@@ -101,7 +101,7 @@ impl<R: Read> LineReader<R> {
         let is_first = self.decoder.is_none();
         let wanted = if is_first { HEAD } else { 1 };
         let length = self.read_at_least(wanted)?;
-        let is_last = length < wanted;
+        let is_last = length < wanted && !is_short_line(&self.chunk[..length]);
         self.rest = match self.decode(length, is_last) {
             Ok(()) if is_last => Rest::Nothing,
             Ok(()) => Rest::More,
@@ -127,10 +127,10 @@ impl<R: Read> LineReader<R> {
         decoder.decode(bytes, is_last, &mut self.text)
     }
 
-    /// Fills the start of the chunk. Returns fewer than `wanted` bytes only at the end of the input.
+    /// Fills the start of the chunk. Returns fewer than `wanted` bytes only at the end of the input, or for a short line.
     fn read_at_least(&mut self, wanted: usize) -> io::Result<usize> {
         let mut length = 0;
-        while length < wanted {
+        while length < wanted && !is_short_line(&self.chunk[..length]) {
             match self.source.read(&mut self.chunk[length..]) {
                 Ok(0) => break,
                 Ok(read) => length += read,
@@ -140,4 +140,9 @@ impl<R: Read> LineReader<R> {
         }
         Ok(length)
     }
+}
+
+/// Whether the first bytes are a whole line such as `{}`, which must not wait for more input from a pipe.
+fn is_short_line(head: &[u8]) -> bool {
+    matches!(head, [b' '..=b'~', b' '..=b'~', b'\n'])
 }
