@@ -24,7 +24,7 @@ use crate::activator::monitoring::web::Web;
 use crate::activator::pair::Pair;
 use crate::activator::platform;
 use crate::activator::process::children::Children;
-use crate::activator::process::launcher::Launcher;
+use crate::activator::process::launcher::{FileLimit, Launcher};
 use crate::activator::process::output::Runs;
 use crate::activator::process::reaper::Reaper;
 use crate::activator::state::history::History;
@@ -109,6 +109,7 @@ impl Activator {
     ///
     /// If it is set, handlers on Linux write through pipes, so their output files never exceed the size limit.
     /// The program's subcommand `keep-output`, which `ssbroker` has, drains the pipes after this process exits.
+    /// The activator then also raises this process's soft limit on open files if its handlers could exceed that.
     #[must_use]
     pub fn program(mut self, program: impl Into<PathBuf>) -> Self {
         self.program = Some(program.into());
@@ -235,6 +236,8 @@ impl Activator {
         let addresses: Vec<String> = links.iter().map(Link::address).collect();
         let board = Board::new(&self.config, &addresses, SystemTime::now());
         let has_keeper = self.program.is_some();
+        // Only the trampoline can restore the limit for a handler, and another program may not have it.
+        let file_limit = has_keeper.then(|| FileLimit::fitted_to(&self.config));
         let program = self.program.map_or_else(platform::own_program, Ok).map_err(ActivatorError::System)?;
         platform::identify(std::process::id()).map_err(ActivatorError::System)?;
         let dir = &self.config.state.dir;
@@ -254,7 +257,7 @@ impl Activator {
         let mut event_loop = EventLoop {
             supervisor: Supervisor::new(Arc::clone(&self.config), move || ids.next_id()),
             journal: JournalWriter::new(journal),
-            launcher: Launcher::new(program, Arc::clone(&runs), reaper, &self.config, &links),
+            launcher: Launcher::new(program, Arc::clone(&runs), reaper, file_limit, &self.config, &links),
             http: HttpApps::new(Arc::clone(&feeds), self.inbox.sender(), board.clone()),
             children: Children::new(Arc::clone(&runs), feeds, self.inbox.sender(), board.clone()),
             pauses: Pauses::open(dir),

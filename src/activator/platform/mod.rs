@@ -46,6 +46,9 @@ pub(crate) use system::{
 // For the output of handlers.
 pub(crate) use system::{make_named_pipe, wait_for_lock, wait_until_readable};
 
+// For many handlers.
+pub(crate) use system::{open_file_limit, raise_open_file_limit};
+
 // For the guard of a pair.
 pub(crate) use system::{ignore_polite_signals, kill, kill_group, spawn_guard, uptime, wait_for_child};
 

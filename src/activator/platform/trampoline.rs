@@ -22,6 +22,9 @@ pub const SUBCOMMAND: &str = "launch-handler";
 /// Exit code of the subcommand when the handler could not be started, as shells use it.
 pub const EXIT_CODE: u8 = 127;
 
+/// The variable that gives the trampoline a soft limit on open files to restore. The handler does not inherit it.
+pub(crate) const SOFT_FILE_LIMIT: &str = "SSBROKER_SOFT_FILE_LIMIT";
+
 /// Written when set-up is complete and only the exec remains.
 pub(super) const BEFORE_EXEC: &str = "starting\n";
 /// Written before the reason of a failure.

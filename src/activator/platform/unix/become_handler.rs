@@ -3,9 +3,12 @@
 //! User and groups are set with system calls that affect one thread. They affect the whole process only because it has
 //! no other thread, which is true of this subcommand and has to stay so.
 
+use super::file_limit::set_soft_limit;
 use super::image::foreign;
 use super::system;
-use crate::activator::platform::trampoline::{BEFORE_EXEC, FAILED, HandoverError, SUBCOMMAND, Surroundings};
+use crate::activator::platform::trampoline::{
+    BEFORE_EXEC, FAILED, HandoverError, SOFT_FILE_LIMIT, SUBCOMMAND, Surroundings,
+};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::ffi::{OsStr, OsString};
 use std::fs::{File, OpenOptions};
@@ -62,7 +65,7 @@ fn become_handler(
     }
     // Continue even if the daemon is gone: the intent is journalled, and a successor adopts the handler.
     let _ = status.write_all(BEFORE_EXEC.as_bytes());
-    let source = Command::new(program).args(arguments).stderr(errors).exec();
+    let source = Command::new(program).args(arguments).env_remove(SOFT_FILE_LIMIT).stderr(errors).exec();
     failed(format!("start {}{}", Path::new(program).display(), hint(program, &source)))(source)
 }
 
@@ -97,6 +100,8 @@ fn set_limits(surroundings: &Surroundings) -> Result<(), HandoverError> {
     }
     if let Some(files) = surroundings.files {
         set_limit(Resource::Nofile, files, files).map_err(refused("limit the number of open files"))?;
+    } else if let Some(files) = std::env::var(SOFT_FILE_LIMIT).ok().and_then(|text| text.parse().ok()) {
+        set_soft_limit(files).map_err(refused("restore the limit on open files"))?;
     }
     Ok(())
 }

@@ -4,6 +4,7 @@ mod accounts;
 mod become_handler;
 mod channel;
 mod event_log;
+mod file_limit;
 mod files;
 mod image;
 // Also built for tests on Linux, so that the compiler checks it there.
@@ -41,6 +42,7 @@ pub(crate) use accounts::{accounts, own_account};
 pub(crate) use become_handler::exec_handler;
 pub(crate) use channel::{Caller, ControlChannel, call, control_path};
 pub(crate) use event_log::{has_event_log, log_event};
+pub(crate) use file_limit::{open_file_limit, raise_open_file_limit};
 pub(crate) use files::{
     HAS_DRIVES, STATE_FOLDER, for_own_user, give_to, lock, make_passable_folder, make_private,
     make_private_folder, open_without_waiting, sync_folder, unlock,

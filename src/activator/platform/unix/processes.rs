@@ -6,7 +6,10 @@
 use super::system::{self, boot_id, has_variable, is_trampoline, kill_if, pids, stat};
 use crate::activator::launch::{LaunchId, Outcome, Process};
 use rustix::io::Errno;
-use rustix::process::{Pid, Signal, WaitOptions, kill_process, kill_process_group, waitpid};
+use rustix::process::{
+    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, kill_process, kill_process_group, test_kill_process,
+    waitid, waitpid,
+};
 use std::io;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
@@ -24,9 +27,21 @@ pub(crate) fn identify(pid: u32) -> io::Result<Process> {
 
 /// Whether this exact process is still running. A zombie does not count as running.
 pub(crate) fn is_running(process: &Process) -> bool {
-    let same_boot = boot_id().is_ok_and(|boot_id| boot_id == process.boot_id);
-    same_boot
-        && stat(process.pid).is_ok_and(|stat| stat.start_time == process.start_time && !stat.has_ended())
+    if boot_id().is_ok_and(|boot_id| boot_id != process.boot_id) {
+        return false;
+    }
+    match stat(process.pid) {
+        Ok(stat) => stat.start_time == process.start_time && !stat.has_ended(),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => false,
+        // Any other error, such as a lack of file descriptors, says nothing about the process.
+        Err(_) => raw(process.pid).is_ok_and(|pid| !has_certainly_ended(pid)),
+    }
+}
+
+/// Whether there is no such process, or it is a child that has exited. This needs no file descriptor, and reaps nothing.
+fn has_certainly_ended(pid: Pid) -> bool {
+    let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    test_kill_process(pid) == Err(Errno::SRCH) || matches!(waitid(WaitId::Pid(pid), options), Ok(Some(_)))
 }
 
 /// Finds the process that was launched with this id, by its environment. Its children inherit the id, so the match
@@ -47,7 +62,7 @@ pub(crate) fn ask_to_end(process: &Process, _launch: LaunchId) -> io::Result<()>
 /// Signals the process group led by `process`, which includes the handler's children. Does nothing if the id now
 /// belongs to another process, or if the group is empty.
 fn signal_group(process: &Process, signal: Signal) -> io::Result<()> {
-    if stat(process.pid).is_ok_and(|stat| stat.start_time != process.start_time) {
+    if is_reused(process) {
         return Ok(());
     }
     unless_gone(kill_process_group(raw(process.pid)?, signal))
@@ -88,7 +103,7 @@ pub(crate) fn kill_group(process: &Process) -> io::Result<()> {
 /// Kills only this process, not its group.
 pub(crate) fn kill(process: &Process) {
     // It has already exited, or belongs to another user.
-    let _ = kill_if(process.pid, |_| is_running(process));
+    let _ = kill_if(process.pid, |pid| identify(pid).is_ok_and(|found| found == *process));
 }
 
 /// Blocks the calling thread until a child exits.
@@ -108,7 +123,9 @@ pub(crate) fn end_child(pid: u32) {
 /// Reaps a child that has ended. `None` if it still runs, or is not a child of this process.
 pub(crate) fn reap(process: &Process) -> Option<Outcome> {
     // If the process was reaped elsewhere, its id may now belong to another child.
-    stat(process.pid).ok().filter(|stat| stat.start_time == process.start_time)?;
+    if is_reused(process) {
+        return None;
+    }
     let (_, status) = waitpid(Some(raw(process.pid).ok()?), WaitOptions::NOHANG).ok()??;
     let code = status.exit_status().map(Outcome::Code);
     Some(code.or(status.terminating_signal().map(Outcome::Signal)).unwrap_or(Outcome::Unknown))
@@ -142,8 +159,17 @@ pub(crate) async fn ended(process: &Process) {
 /// Whether a process is running in the session that `leader` led. The kernel does not reuse a session's id while the
 /// session has members. So if the id now belongs to a process with another start time, our session is empty.
 fn is_member(pid: u32, leader: &Process) -> bool {
-    let led_by_other = stat(leader.pid).is_ok_and(|stat| stat.start_time != leader.start_time);
-    !led_by_other && stat(pid).is_ok_and(|stat| stat.session == leader.pid && !stat.has_ended())
+    // This runs for every process after each exit, and one system call rules most of them out.
+    let session = nix::unistd::getsid(Some(nix::unistd::Pid::from_raw(pid.cast_signed())));
+    if session.is_ok_and(|session| session.as_raw().unsigned_abs() != leader.pid) {
+        return false;
+    }
+    !is_reused(leader) && stat(pid).is_ok_and(|stat| stat.session == leader.pid && !stat.has_ended())
+}
+
+/// Whether the id is known to belong to another process now.
+fn is_reused(process: &Process) -> bool {
+    stat(process.pid).is_ok_and(|stat| stat.start_time != process.start_time)
 }
 
 fn mark(launch: LaunchId) -> String {

@@ -3,10 +3,12 @@
 //!
 //! `plan` computes the program, arguments and environment. The caller writes the journal.
 
+mod file_limit;
 mod legacy_line;
 mod plan;
 mod started;
 
+pub(crate) use file_limit::FileLimit;
 pub(crate) use started::{Feed, Started};
 
 use crate::activator::config::Config;
@@ -34,6 +36,8 @@ use tokio::sync::oneshot;
 #[derive(Debug)]
 pub(crate) struct Launcher {
     starter: Starter,
+    /// `None` if the limit on open files is left alone.
+    file_limit: Option<FileLimit>,
     /// One for each notification service, in the order of the configuration.
     endpoints: Vec<Arc<Endpoint>>,
     /// Variables of the daemon's environment that handlers must not inherit. A name is never removed from this set,
@@ -99,11 +103,13 @@ impl Launcher {
         program: PathBuf,
         runs: Arc<Runs>,
         reaper: Reaper,
+        file_limit: Option<FileLimit>,
         config: &Config,
         links: &[Link],
     ) -> Self {
         Self {
             starter: Starter { program, runs, reaper },
+            file_limit,
             endpoints: plan::endpoints(config, links),
             secret_variables: config.secret_variables.clone(),
             inherited: plan::inherited(platform::own_environment(), &config.secret_variables),
@@ -113,6 +119,9 @@ impl Launcher {
 
     /// From the next launch on, passes the notification services of `config` to handlers.
     pub(crate) fn rebind(&mut self, config: &Config, links: &[Link]) {
+        if let Some(limit) = &mut self.file_limit {
+            limit.fit(config);
+        }
         self.endpoints = plan::endpoints(config, links);
         self.secret_variables.extend(config.secret_variables.iter().cloned());
         self.inherited = plan::inherited(platform::own_environment(), &self.secret_variables);
@@ -134,7 +143,8 @@ impl Launcher {
         let endpoint = self.endpoints.get(order.listener).ok_or(StartError::NoListener(order.listener))?;
         let (launch, program) = (order.launch, order.app.command.clone());
         let (order, endpoint) = (order.clone(), Arc::clone(endpoint));
-        let plan = Plan { order, endpoint, inherited: self.inherited.clone() };
+        let soft_file_limit = self.file_limit.as_ref().and_then(FileLimit::to_restore);
+        let plan = Plan { order, endpoint, inherited: self.inherited.clone(), soft_file_limit };
         let directly = lock(&self.starting).insert(program.clone());
         let (report, reported) = oneshot::channel();
         let (starter, starting) = (self.starter.clone(), Arc::clone(&self.starting));
@@ -187,7 +197,8 @@ impl Starter {
             None => (None, platform::no_input().map_err(failed("open /dev/null"))?, files.out.into()),
         };
         let mut streams = Streams { input, output, errors: files.err.into() };
-        let is_plain = !platform::HAS_HELPER || (directly && surroundings.are_plain());
+        let is_plain =
+            !platform::HAS_HELPER || (directly && surroundings.are_plain() && plan.soft_file_limit.is_none());
         let handler = is_plain.then(|| plan.handler(environment(), Path::is_file)).flatten();
         let handler =
             handler.map(|handler| plan.with_legacy_line(handler)).transpose().map_err(StartError::Refused)?;
@@ -208,6 +219,9 @@ impl Starter {
                 (pid.map_err(failed("start the helper process"))?, Some(ours))
             }
         };
+
+        // Identifying the process takes a file descriptor, and these may be the last ones.
+        drop(streams);
         self.started(launch, pid, status, feed)
     }
 

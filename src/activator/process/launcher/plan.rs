@@ -7,7 +7,7 @@ use super::legacy_line;
 use crate::activator::config::{Config, ConnectionString, NotificationService};
 use crate::activator::connections::Link;
 use crate::activator::feed::Assignment;
-use crate::activator::platform::trampoline::Surroundings;
+use crate::activator::platform::trampoline::{SOFT_FILE_LIMIT, Surroundings};
 use crate::activator::platform::{self, Environment, Program};
 use crate::activator::process::accounts::Identity;
 use crate::activator::supervisor::LaunchOrder;
@@ -62,6 +62,8 @@ pub(super) struct Plan {
     pub(super) endpoint: Arc<Endpoint>,
     /// The part of the daemon's environment that every handler inherits.
     pub(super) inherited: Environment,
+    /// The daemon's original limit on open files, if it has raised its own.
+    pub(super) soft_file_limit: Option<u64>,
 }
 
 impl Plan {
@@ -111,7 +113,8 @@ impl Plan {
         Program {
             path: own_program.to_owned(),
             arguments: [OsString::from(own_program)].into_iter().chain(called).collect(),
-            environment,
+            environment: environment
+                .with(self.soft_file_limit.map(|limit| owned((SOFT_FILE_LIMIT, limit.to_string())))),
             // The trampoline creates the session itself.
             leads_session: false,
             legacy_line: None,
@@ -247,6 +250,7 @@ mod tests {
             order: LaunchOrder { launch: LaunchId::from_u128(1), app, listener: 0, target },
             endpoint: endpoints(&config, &connections::all(&config).unwrap()).remove(0),
             inherited: inherited(own.iter().copied().map(owned), &config.secret_variables),
+            soft_file_limit: None,
         }
     }
 

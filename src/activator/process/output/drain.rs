@@ -84,7 +84,8 @@ impl Drain {
     }
 
     fn copy(&self, file: &mut Option<File>) -> io::Result<Copied> {
-        let mut chunk = [0; CHUNK];
+        // On the stack, this memory would stay in use for each waiting thread.
+        let mut chunk = vec![0; CHUNK];
         let length = match (&self.pipe).read(&mut chunk) {
             Ok(0) => return Ok(Copied::End),
             Ok(length) => length,

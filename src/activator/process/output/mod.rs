@@ -149,10 +149,12 @@ impl Runs {
     /// Cleans up after a launch has ended: removes its empty files, and the oldest files beyond the retention limits.
     pub(crate) fn finish(&self, launch: LaunchId) -> io::Result<()> {
         self.release(launch);
-        for extension in ["out", "err"] {
-            remove_if_empty(&self.path(launch, extension))?;
+        let files = ["out", "err"].map(|extension| self.path(launch, extension));
+        for file in &files {
+            remove_if_empty(file)?;
         }
-        self.prune()
+        // Pruning lists the files of all running handlers too.
+        if files.iter().any(|file| file.exists()) { self.prune() } else { Ok(()) }
     }
 
     /// Removes the files of a launch whose handler never started.

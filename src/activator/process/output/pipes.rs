@@ -128,6 +128,8 @@ impl Pipes {
 #[cfg(feature = "cli")]
 pub(crate) fn keep_output(state_dir: &Path) {
     platform::ignore_polite_signals();
+    // A reload may have added handlers since this process inherited its limit.
+    platform::raise_open_file_limit(u64::MAX);
     // An error also means that the activator is gone.
     let _ = io::copy(&mut io::stdin(), &mut io::sink());
     thread::scope(|scope| {
