@@ -5,12 +5,13 @@
 //! first event.
 
 use super::event_loop::EventLoop;
+use crate::activator::inbox::{Input, Receipt};
 use crate::activator::launch::{LaunchId, Outcome};
 use crate::activator::monitoring::log_lines;
 use crate::activator::platform;
 use crate::activator::state::history::Run;
 use crate::activator::state::journal::{Entry, KeptNotice, Process, Replay, RunningLaunch, UnfinishedLaunch};
-use crate::activator::supervisor::Event;
+use crate::activator::supervisor::{AnyEvent, Event};
 use crate::activator::text::moments::rfc3339;
 use std::collections::HashMap;
 use std::time::SystemTime;
@@ -44,17 +45,9 @@ pub(crate) struct Recovered {
     /// that must survive it, and must not be written without it.
     pub(crate) entries: Vec<Entry>,
     /// Running processes to adopt.
-    pub(crate) adopted: Vec<Survivor>,
+    pub(crate) adopted: Vec<RunningLaunch>,
     /// Notifications to act on, once all survivors are counted.
     pub(crate) remembered: Vec<KeptNotice>,
-}
-
-/// A process of an earlier daemon that still runs.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Survivor {
-    pub(crate) launch: LaunchId,
-    pub(crate) app: String,
-    pub(crate) process: Process,
 }
 
 impl EventLoop {
@@ -104,10 +97,12 @@ impl EventLoop {
         }
     }
 
-    async fn adopt(&mut self, Survivor { launch, app, process }: Survivor) {
+    async fn adopt(&mut self, RunningLaunch { launch, notice, process }: RunningLaunch) {
+        let KeptNotice { app, service, target } = notice;
         let pid = process.pid;
         self.children.adopt(&app, launch, process, &self.config);
-        self.take_in(Event::Adopted { launch, app, pid }.into()).await;
+        let event = AnyEvent::Adopted { launch, app, pid, service, target };
+        self.take_in(Input { event, receipt: Receipt::none() }).await;
     }
 
     /// Adds to the history the processes that ended while no daemon ran, and those that may have run without being
@@ -158,8 +153,7 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
     let mut recovered = Recovered { remembered: replay.kept, ..Recovered::default() };
     for running in replay.running {
         if system.is_running(&running.process) {
-            let RunningLaunch { launch, notice, process } = running;
-            recovered.adopted.push(Survivor { launch, app: notice.app, process });
+            recovered.adopted.push(running);
         } else {
             // No daemon waited for the process, so its exit status is unknown, as is whether it received any messages.
             recovered.act_again(running.notice);
@@ -168,7 +162,7 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
     }
     for UnfinishedLaunch { launch, notice } in replay.unfinished {
         match system.find(launch) {
-            Some(process) => recovered.adopt_unreported(launch, notice.app, process),
+            Some(process) => recovered.adopt_unreported(launch, notice, process),
             None => recovered.give_up(launch, notice),
         }
     }
@@ -177,9 +171,9 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
 
 impl Recovered {
     /// Adopts a process whose daemon crashed after starting it but before journaling the start.
-    fn adopt_unreported(&mut self, launch: LaunchId, app: String, process: Process) {
+    fn adopt_unreported(&mut self, launch: LaunchId, notice: KeptNotice, process: Process) {
         self.entries.push(Entry::Started { launch, process: process.clone() });
-        self.adopted.push(Survivor { launch, app, process });
+        self.adopted.push(RunningLaunch { launch, notice, process });
     }
 
     /// Marks a launch as failed. Either the daemon crashed before starting the process, or the process has exited too.
@@ -201,7 +195,7 @@ impl Recovered {
 
 #[cfg(test)]
 mod tests {
-    use super::{ProcessTable, Survivor, settle};
+    use super::{ProcessTable, settle};
     use crate::activator::launch::{LaunchId, Outcome, Target};
     use crate::activator::state::journal::{
         Entry, KeptNotice, Process, Replay, RunningLaunch, UnfinishedLaunch,
@@ -251,7 +245,7 @@ mod tests {
             [kept, ended],
             "the first before the second, as the second may be lost"
         );
-        assert_eq!(recovered.adopted, [Survivor { launch: id(2), app: "a".to_owned(), process: process(2) }]);
+        assert_eq!(recovered.adopted, [running(2)]);
         assert_eq!(recovered.remembered, [notice("a")], "it may have ended before it received anything");
     }
 

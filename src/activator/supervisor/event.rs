@@ -2,6 +2,7 @@
 //!
 //! Plain values. A log of events explains any run, because the code that executes actions makes no decisions.
 
+use super::feeds::FeedEvent;
 use super::record::Record;
 use crate::activator::config::{Application, Config};
 use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Target};
@@ -118,6 +119,37 @@ pub enum Event {
     ShutdownRequested,
     /// The time that [`super::Supervisor::wake_at`] named has come.
     Tick,
+}
+
+/// Any event that the supervisor handles. [`Event`] cannot grow, because programs match it exhaustively.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum AnyEvent {
+    General(Event),
+    Feed(FeedEvent),
+    /// [`Event::Adopted`], with the notification service and the queue that the process was launched for.
+    Adopted {
+        launch: LaunchId,
+        app: String,
+        pid: u32,
+        service: String,
+        target: Target,
+    },
+    /// The application's queue can be used again, after an outage or after it was disabled.
+    Recovered {
+        app: String,
+    },
+}
+
+impl From<Event> for AnyEvent {
+    fn from(event: Event) -> Self {
+        Self::General(event)
+    }
+}
+
+impl From<FeedEvent> for AnyEvent {
+    fn from(event: FeedEvent) -> Self {
+        Self::Feed(event)
+    }
 }
 
 /// An action for the daemon to execute. Actions are executed in the order in which they are returned.

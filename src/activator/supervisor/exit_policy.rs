@@ -9,6 +9,10 @@ use std::time::{Duration, Instant};
 /// The largest fraction of a backoff that jitter removes, so that applications which failed together do not restart
 /// together.
 const SPREAD: f64 = 0.25;
+/// A pause ends early at most this often, so that a server that keeps dropping connections causes few launches.
+const BETWEEN_EARLY_ENDS: Duration = Duration::from_secs(15);
+/// How long after an outage a process may still fail because of it. Drivers time out after 15 to 30 seconds.
+const AFTER_OUTAGE: Duration = Duration::from_secs(30);
 
 /// The recent failures and launches of one application.
 #[derive(Debug)]
@@ -19,6 +23,10 @@ pub(crate) struct ExitPolicy {
     failures: u32,
     /// End of the pause after the last failure.
     pause_until: Option<Instant>,
+    /// When the queue last became usable again.
+    recovered_at: Option<Instant>,
+    /// The time to which a recovery has last shortened a pause.
+    early_end: Option<Instant>,
     has_given_up: bool,
     /// Until when the failures are reported, unless another failure occurs.
     told_until: Option<Instant>,
@@ -68,6 +76,8 @@ impl ExitPolicy {
             rate,
             failures: 0,
             pause_until: None,
+            recovered_at: None,
+            early_end: None,
             has_given_up: false,
             told_until: None,
             launches: VecDeque::new(),
@@ -96,12 +106,40 @@ impl ExitPolicy {
         let delay = self.pause(chance);
         self.pause_until = Some(now + delay);
         self.told_until = Some(now + delay + self.backoff.reset_after);
-        Consequence::Pause { delay, failures }
+
+        let since_recovery = self.recovered_at.map(|at| now.saturating_duration_since(at));
+        if since_recovery
+            .is_some_and(|since| since < AFTER_OUTAGE && lasted.is_none_or(|lasted| lasted > since))
+        {
+            self.shorten_pause(now);
+        }
+        Consequence::Pause { delay: self.pause_until.map_or(delay, |until| until - now), failures }
+    }
+
+    /// Records that the server is back, or that the queue is enabled again. Stopped restarts stay stopped.
+    pub(crate) fn recovered(&mut self, now: Instant) {
+        if self.has_given_up {
+            return;
+        }
+
+        // Repeated outages must not keep resetting the backoff of a handler that fails anyway.
+        if self.recovered_at.replace(now).is_none_or(|before| now >= before + self.backoff.reset_after) {
+            (self.failures, self.told_until) = (0, None);
+        }
+        self.shorten_pause(now);
+    }
+
+    fn shorten_pause(&mut self, now: Instant) {
+        let end = self.early_end.map_or(now, |last| now.max(last + BETWEEN_EARLY_ENDS));
+        if self.pause_until.is_some_and(|until| until > end) {
+            (self.pause_until, self.early_end) = (Some(end), Some(end));
+        }
     }
 
     /// Records a successful exit, which resets the failure count.
     pub(crate) fn ended_well(&mut self) {
         (self.failures, self.told_until) = (0, None);
+        self.early_end = None;
     }
 
     /// An operator allows an immediate restart.

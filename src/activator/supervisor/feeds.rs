@@ -3,7 +3,7 @@
 //! Part of the supervisor's machine, and as pure as the rest of it. A crash belongs either to a message or to the
 //! program. Once a handler has read a message, the delivery engine counts its failures and the launch backoff does not.
 
-use super::event::{Action, Event};
+use super::event::Action;
 use super::process_record::ProcessRecord;
 use super::record::Record;
 use super::state::{EndReason, Launch, Phase};
@@ -11,7 +11,7 @@ use super::{Stage, Supervisor};
 use crate::activator::launch::{LaunchId, Source, Target};
 use std::time::Instant;
 
-/// An event about feed-mode handlers. These are not variants of [`Event`], because programs match that exhaustively.
+/// An event about feed-mode handlers. These are not variants of [`Event`](super::Event), because programs match that exhaustively.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FeedEvent {
     /// A handler has read its first message, and the result is committed.
@@ -28,25 +28,6 @@ pub(crate) enum FeedEvent {
     RestartHanging { launch: LaunchId },
     /// A handler hangs at the time of a reload, which may or may not have asked for its replacement.
     HangsAtReload { launch: LaunchId },
-}
-
-/// Any event that the supervisor handles.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum AnyEvent {
-    General(Event),
-    Feed(FeedEvent),
-}
-
-impl From<Event> for AnyEvent {
-    fn from(event: Event) -> Self {
-        Self::General(event)
-    }
-}
-
-impl From<FeedEvent> for AnyEvent {
-    fn from(event: FeedEvent) -> Self {
-        Self::Feed(event)
-    }
 }
 
 impl Supervisor {
@@ -170,10 +151,13 @@ impl Supervisor {
             return;
         };
         launch.ending = Some(EndReason::Asked);
-        let index = launch.app;
         out.push(Action::Terminate { launch: id, pid });
-        // The server sends no notification for the messages that the feed leaves.
-        self.keep_notice(index, out);
+
+        // The server sends no notification for the messages that the feed leaves. A successor takes them anyway.
+        if !launch.needs_successor {
+            let index = launch.app;
+            self.keep_notice(index, out);
+        }
     }
 }
 

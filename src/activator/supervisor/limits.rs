@@ -72,15 +72,29 @@ impl Supervisor {
     /// failed or its outcome is unknown.
     pub(super) fn judge_exit(&mut self, ended: &Ended, now: Instant, out: &mut Vec<Action>) {
         let state = &mut self.apps[ended.app];
-        let has_failed = has_failed(ended.ending, ended.outcome, state.app.kind == Kind::Resident);
+        let outcome = match ended.outcome {
+            // Polling launches it again if it has left messages.
+            Outcome::Code(_) if state.app.ignores_exit_code() => Outcome::Code(0),
+            outcome => outcome,
+        };
+
+        let has_failed = has_failed(ended.ending, outcome, state.app.kind == Kind::Resident);
         if has_failed && !ended.is_excused {
             self.count_failure(ended, now, out);
-        } else if !has_failed && ended.outcome == Outcome::Code(0) {
+        } else if !has_failed && outcome == Outcome::Code(0) {
             state.policy.ended_well();
         }
         if has_failed || ended.needs_successor || ended.outcome == Outcome::Unknown {
             self.keep_notice(ended.app, out);
         }
+    }
+
+    /// Ends the pause of an application whose queue can be used again.
+    pub(super) fn recovered(&mut self, app: &str, now: Instant, out: &mut Vec<Action>) {
+        let Some(index) = self.named(app) else { return };
+        self.apps[index].policy.recovered(now);
+        self.act_on_pending(index, now, out);
+        self.keep_alive(index, now, out);
     }
 
     fn count_failure(&mut self, ended: &Ended, now: Instant, out: &mut Vec<Action>) {

@@ -16,6 +16,7 @@ mod pair;
 mod process_record;
 mod reconfiguring;
 mod record;
+mod renaming;
 mod resident;
 mod routing;
 pub mod slots;
@@ -23,8 +24,9 @@ mod state;
 mod stopping;
 mod takeover;
 
+pub(crate) use event::AnyEvent;
 pub use event::{Action, Event, LaunchOrder};
-pub(crate) use feeds::{AnyEvent, FeedEvent};
+pub(crate) use feeds::FeedEvent;
 pub use operator::{AppCount, OperatorRecord};
 pub use process_record::ProcessRecord;
 pub use record::Record;
@@ -121,6 +123,21 @@ impl Supervisor {
             Event::ReloadRefused { faults } => Self::reload_refused(faults, out),
             Event::ShutdownRequested => self.shutdown_requested(now, out),
             Event::Tick => self.tick(now, out),
+        }
+        actions
+    }
+
+    /// The same as [`handle`](Self::handle), including the events that only the daemon sends.
+    pub(crate) fn handle_any(&mut self, event: AnyEvent, now: Instant) -> Vec<Action> {
+        let mut actions = Vec::new();
+        match event {
+            AnyEvent::General(event) => return self.handle(event, now),
+            AnyEvent::Feed(event) => return self.handle_feed_event(event, now),
+            AnyEvent::Adopted { launch, app, pid, service, target } => {
+                self.adopted(launch, app, pid, now, &mut actions);
+                self.restore_source(launch, &service, target);
+            }
+            AnyEvent::Recovered { app } => self.recovered(&app, now, &mut actions),
         }
         actions
     }
@@ -241,6 +258,8 @@ impl Supervisor {
             let started = Launch {
                 app: index,
                 listener: Some(listener),
+                target: Some(target.clone()),
+                other_slot: None,
                 permit,
                 command_line,
                 phase: Phase::Starting,
@@ -325,6 +344,7 @@ impl Supervisor {
         let launch = self.launches.remove(&id).expect("the launch was found just now");
         self.apps[launch.app].slots.release(launch.permit);
         self.keep_notice(launch.app, out);
+        self.release_other_slot(launch.other_slot, now, out);
         let state = &mut self.apps[launch.app];
         let is_wanted = self.stage == Stage::Running && !state.is_retired;
         let (app, reason) = (state.app.name.clone(), failure.0.clone());
@@ -373,6 +393,7 @@ impl Supervisor {
             // It was asked to exit, perhaps before it had received anything.
             self.keep_notice(launch.app, out);
         }
+        self.release_other_slot(launch.other_slot, now, out);
         self.stop_if_done(out);
     }
 
@@ -425,6 +446,8 @@ impl Supervisor {
 
 #[cfg(test)]
 mod limit_tests;
+#[cfg(test)]
+mod recovery_tests;
 #[cfg(test)]
 mod schedule_tests;
 #[cfg(test)]

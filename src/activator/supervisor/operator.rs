@@ -56,6 +56,32 @@ pub struct AppCount<'a> {
     pub next_launch: Option<Instant>,
 }
 
+impl AppCount<'_> {
+    /// The same counts with an empty name, so that they can be kept.
+    pub(crate) fn unnamed(self) -> AppCount<'static> {
+        let Self {
+            app: _,
+            running,
+            is_pending,
+            is_paused,
+            has_given_up,
+            failures,
+            failures_until,
+            next_launch,
+        } = self;
+        AppCount {
+            app: "",
+            running,
+            is_pending,
+            is_paused,
+            has_given_up,
+            failures,
+            failures_until,
+            next_launch,
+        }
+    }
+}
+
 impl fmt::Display for OperatorRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

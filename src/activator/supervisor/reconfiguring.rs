@@ -29,6 +29,9 @@ impl Supervisor {
         }
         self.routes =
             Routes::new(self.apps.iter().map(|state| (!state.is_retired).then(|| Arc::clone(&state.app))));
+        for launch in self.ids_of_launches() {
+            self.count_by_queue(launch);
+        }
         // An application that failed and is the same as before keeps its pause.
         self.act_on_waiting(now, out);
     }

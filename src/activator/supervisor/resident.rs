@@ -68,7 +68,7 @@ pub(crate) fn home(config: &Config, app: &Application) -> Source {
 
 /// The first enabled service that is in the database of the queue, else the first enabled one, else the
 /// first.
-fn listener_for(services: &[NotificationService], database: &str) -> usize {
+pub(super) fn listener_for(services: &[NotificationService], database: &str) -> usize {
     let is_there = |service: &NotificationService| {
         let options = BrokerOptions::from_connection_string(service.connection.expose());
         let own = options.ok().and_then(|options| options.database().map(str::to_lowercase));

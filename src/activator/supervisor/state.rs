@@ -33,9 +33,13 @@ pub(super) struct AppState {
 /// One launch, from the order until its end.
 pub(super) struct Launch {
     pub(super) app: usize,
-    /// The notification service whose connection it has; `None` for an adopted process.
+    /// The notification service whose connection it has, if that is known.
     pub(super) listener: Option<usize>,
+    /// The queue that it was launched for, if that is known.
+    pub(super) target: Option<Target>,
     pub(super) permit: LaunchPermit,
+    /// If another application has taken its queue over, the position of that application and a slot of it.
+    pub(super) other_slot: Option<(usize, LaunchPermit)>,
     /// Without secrets, for the log.
     pub(super) command_line: Vec<String>,
     pub(super) phase: Phase,
@@ -114,8 +118,7 @@ impl AppState {
 
     /// Whether its queue is this one, by the names that decide where a notification goes.
     pub(super) fn reads(&self, queue: &Target) -> bool {
-        let name = format!("{}.{}.{}", queue.database, queue.schema, queue.queue);
-        name.to_lowercase() == self.app.on.to_string().to_lowercase()
+        self.app.on.is_queue_of(queue)
     }
 
     /// Whether an operator has paused the application, or the jobs of its queue.

@@ -119,6 +119,9 @@ impl Supervisor {
 
     fn leave_behind(&mut self, id: LaunchId, out: &mut Vec<Action>) {
         let Some(launch) = self.launches.remove(&id) else { return };
+        if let Some((index, permit)) = launch.other_slot {
+            self.apps[index].slots.release(permit);
+        }
         let state = &mut self.apps[launch.app];
         state.slots.release(launch.permit);
         let (app, pid) = (state.app.name.clone(), launch.phase.pid());

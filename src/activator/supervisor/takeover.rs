@@ -5,8 +5,8 @@
 use super::event::Action;
 use super::record::Record;
 use super::state::{AppState, Launch, Phase};
-use super::{Stage, Supervisor};
-use crate::activator::launch::{LaunchId, Source};
+use super::{Stage, Supervisor, resident};
+use crate::activator::launch::{LaunchId, Source, Target};
 use std::time::Instant;
 
 impl Supervisor {
@@ -30,7 +30,9 @@ impl Supervisor {
         let deadline = self.deadline(index, now);
         let adopted = Launch {
             app: index,
+            target: None,
             permit,
+            other_slot: None,
             command_line: Vec::new(),
             phase,
             deadline,
@@ -60,6 +62,23 @@ impl Supervisor {
         } else if self.stage != Stage::Running {
             self.terminate(launch, now, out);
         }
+    }
+
+    /// Records what an adopted process was launched for, so that its successor gets the same connection and names.
+    pub(super) fn restore_source(&mut self, id: LaunchId, service: &str, target: Target) {
+        let Some(launch) = self.launches.get_mut(&id) else { return };
+        let (state, services) = (&mut self.apps[launch.app], &self.config.notifications);
+
+        // Several databases can have a service of this name, so the one for the queue's database comes first.
+        let home = resident::listener_for(services, &target.database);
+        let is_named = |at: &usize| services.get(*at).is_some_and(|it| it.enabled && it.name == service);
+        let listener = std::iter::once(home).chain(0..services.len()).find(is_named).unwrap_or(home);
+
+        if state.reads(&target) {
+            state.last = Some(Source { listener, target: target.clone() });
+        }
+        (launch.listener, launch.target) = (Some(listener), Some(target));
+        self.count_by_queue(id);
     }
 
     /// Treats a kept notification like a new one, if the application is still configured for its queue.

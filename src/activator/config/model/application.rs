@@ -6,6 +6,7 @@ use super::super::argument::{ArgumentTemplate, MacroValues};
 use super::hang::Hang;
 use super::process::{Account, BackoffSettings, Kind, Limits, Rate};
 use super::reenable::Reenable;
+use crate::activator::launch::Target;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
@@ -114,6 +115,11 @@ impl Application {
         self.is_legacy() && self.kind.feed().is_none()
     }
 
+    /// Whether every exit code counts as a success. A batch file returns the code of its last command by accident.
+    pub(crate) fn ignores_exit_code(&self) -> bool {
+        self.is_legacy() && self.kind == Kind::Launch
+    }
+
     /// The handler's arguments with the macros filled in.
     #[must_use]
     pub fn arguments_for(&self, values: MacroValues<'_>) -> Vec<String> {
@@ -133,6 +139,14 @@ pub struct QueueAddress {
     pub schema: String,
     /// Name of the queue.
     pub queue: String,
+}
+
+impl QueueAddress {
+    /// Whether `target` names this queue, on any server and without regard to case.
+    pub(crate) fn is_queue_of(&self, target: &Target) -> bool {
+        let name = format!("{}.{}.{}", target.database, target.schema, target.queue);
+        name.to_lowercase() == self.to_string().to_lowercase()
+    }
 }
 
 impl fmt::Display for QueueAddress {
