@@ -3,7 +3,7 @@
 use super::Admin;
 use super::statements::activator_checks as texts;
 use crate::client::error::Result;
-use crate::client::statements::Statement;
+use crate::client::statements::{Statement, inspect};
 use crate::client::values::{QueueLocation, QueueName, Row};
 
 /// Whether a login may end the conversations of a queue.
@@ -76,6 +76,12 @@ impl Admin<'_> {
             first_of_many: row.get::<Option<i64>>("first_ready")?.filter(|_| is_cut_off),
             taken: row.get("taken")?,
         })
+    }
+
+    /// Whether messages can be received from a queue; `None` if it is missing or hidden.
+    pub(crate) async fn is_queue_enabled(self, queue: &QueueLocation) -> Result<Option<bool>> {
+        let results = self.session().await?.execute(&inspect::queue_settings(queue)).await?;
+        results.first_row().map(|row| row.get("is_receive_enabled")).transpose()
     }
 
     /// Whether the login has a permission on an object; `None` if the object is missing or hidden.

@@ -177,12 +177,11 @@ impl EventLoop {
 
     pub(super) async fn take_in(&mut self, Input { event, receipt }: Input) {
         let is_reload = matches!(event, AnyEvent::General(Event::Reconfigured { .. }));
-        let (report, mut actions) = match event {
-            AnyEvent::General(event) => {
-                (self.take_report(&event), self.supervisor.handle(event, Instant::now()))
-            }
-            AnyEvent::Feed(event) => (None, self.supervisor.handle_feed_event(event, Instant::now())),
+        let report = match &event {
+            AnyEvent::General(event) => self.take_report(event),
+            _ => None,
         };
+        let mut actions = self.supervisor.handle_any(event, Instant::now());
         // Record the run in the history before the journal drops the launch. Then at least one of the two has it,
         // whenever the daemon crashes.
         actions.iter().for_each(|action| self.note_run(action));
@@ -380,8 +379,10 @@ impl EventLoop {
     fn log(&self, record: &Record) {
         log_lines::write(record);
         self.board.record(record);
-        if matches!(record, Record::QueueDisabled { .. }) {
-            // The next poll raises the warning with its fix.
+        if let Record::QueueDisabled { target } = record
+            && !self.board.queue_disabled(target)
+        {
+            // Any application may depend on a queue that belongs to none, such as a notification queue.
             self.listeners.looks().soon();
         }
         if matches!(record, Record::Stopping { .. }) {

@@ -7,10 +7,24 @@ use crate::activator::launch::LaunchId;
 use crate::activator::state::journal::Entry;
 use crate::activator::supervisor::{OperatorRecord, Record};
 use std::sync::atomic::AtomicU64;
+use std::sync::{Mutex, PoisonError};
 use tracing::field::display;
 
 /// How many log lines this process has dropped or failed to write. The program's logging counts them for the metrics.
 pub(crate) static DROPPED_LOG_LINES: AtomicU64 = AtomicU64::new(0);
+
+/// Why this process cannot write its log file.
+static LOG_FAILURE: Mutex<Option<String>> = Mutex::new(None);
+
+/// Records why the log file cannot be written, or with `None` that it can.
+#[cfg(feature = "cli")]
+pub(crate) fn set_log_failure(reason: Option<String>) {
+    *LOG_FAILURE.lock().unwrap_or_else(PoisonError::into_inner) = reason;
+}
+
+pub(super) fn log_failure() -> Option<String> {
+    LOG_FAILURE.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
 
 /// Writes one record.
 pub(crate) fn write(record: &Record) {

@@ -17,7 +17,7 @@ use crate::client::{
 };
 use crate::diagnosis::watching::Watcher;
 use serde::Serialize;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 
 /// The severity of a finding.
@@ -75,7 +75,8 @@ pub async fn check_live(config: &Config) -> Vec<LiveFinding> {
 /// Like `check_live`, but without checking the HTTP endpoints.
 pub(crate) async fn check_servers(config: &Config) -> Vec<LiveFinding> {
     let placed = vec![false; config.applications.len()];
-    let mut check = Check { config, findings: Vec::new(), placed, roster: Roster::default() };
+    let mut check =
+        Check { config, findings: Vec::new(), placed, roster: Roster::default(), owners: HashSet::new() };
     let mut servers = HashMap::new();
     for (index, service) in config.notifications.iter().enumerate().filter(|(_, service)| service.enabled) {
         match check.service(index, service).await {
@@ -110,6 +111,8 @@ struct Check<'a> {
     /// Whether the queue of the application at the same position was found anywhere.
     placed: Vec<bool>,
     roster: Roster,
+    /// The databases whose owner was checked, each with the position of its notification service.
+    owners: HashSet<(usize, String)>,
 }
 
 /// The connection of a notification service.
@@ -147,7 +150,18 @@ impl Check<'_> {
         if let Some(found) = permission_check::of_service(&broker, self.config, service).await? {
             self.add(Severity::Fault, &service.name, found);
         }
+        self.owner(index, &broker, &here.database).await?;
         Ok(Some(Server { broker, here, sessions: SessionsOfPoll::default() }))
+    }
+
+    async fn owner(&mut self, index: usize, broker: &Broker, database: &str) -> client::Result<()> {
+        let service = &self.config.notifications[index];
+        if self.owners.insert((index, database.to_lowercase()))
+            && let Some(found) = permission_check::lost_owner(broker, service, database).await?
+        {
+            self.add(Severity::Fault, &service.name, found);
+        }
+        Ok(())
     }
 
     /// Checks an application through the services that would poll it. Returns whether any server has its database.
@@ -266,6 +280,9 @@ impl Check<'_> {
         for found in all.into_iter().filter(|found| findings::concerns(app, found)) {
             let is_needed = found.id == "disabled-unheard" && watcher.reenables;
             self.add(if is_needed { Severity::Fault } else { severity(found.id) }, &app.name, found);
+        }
+        if state.database.is_accessible {
+            self.owner(index, broker, &app.on.database).await?;
         }
         if watcher.reenables && !state.can_alter {
             self.add(Severity::Fault, &app.name, rights::no_alter(&app.on, &state));
@@ -443,8 +460,8 @@ fn severity(id: &str) -> Severity {
         | "queue-without-service"
         | "session-blocked" => Severity::Warning,
         // These are about messages and not about the set-up, so they must not stop the deployment that fixes them.
-        "messages-unsent" | "pump-late" | "pump-unseen" | "delayed-overdue" | "schedule-failing"
-        | "schedule-overdue" | "schedule-skipped" => Severity::Warning,
+        "messages-rejected" | "messages-unsent" | "pump-late" | "pump-unseen" | "delayed-overdue"
+        | "schedule-failing" | "schedule-overdue" | "schedule-skipped" => Severity::Warning,
         held if held.starts_with("held-") => Severity::Warning,
         right if right.starts_with("right-") => Severity::Warning,
         _ => Severity::Fault,

@@ -3,11 +3,14 @@
 //! Each finding has the T-SQL that grants what is missing. A missing table is reported by `live_check`.
 
 use super::live_check::Severity;
-use super::reconcile::findings::bracketed;
+use super::reconcile::findings::{bracketed, warning};
 use crate::activator::config::{Application, Config, NotificationService};
+use crate::activator::connections::is_in_database;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::admin::activator_checks::Ownership;
+use crate::client::inspect::snapshot::read::look_at;
 use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, QueueName, WATCH_SCHEMA};
+use crate::diagnosis::{Focus, judge};
 
 /// An object in the schema `ssbroker`, and the permissions that its user needs.
 type Need = (&'static str, &'static [&'static str]);
@@ -39,6 +42,26 @@ pub(super) async fn of_service(
     let pair = config.pair.as_ref().filter(|pair| pair.lease == service.name).map(|_| OF_PAIR);
     let needs: Vec<Need> = history.into_iter().chain(pair).collect();
     missing_on_objects(broker, &needs).await
+}
+
+/// Checks that a database still has its owner. `own` is the connection of `service`.
+pub(super) async fn lost_owner(
+    own: &Broker,
+    service: &NotificationService,
+    database: &str,
+) -> client::Result<Option<Found>> {
+    const PARTS: [&str; 2] = ["databases", "ownership"];
+    let options = BrokerOptions::from_connection_string(service.connection.expose())?;
+    let snapshot = if is_in_database(&options, database) {
+        look_at(own.sessions(), &PARTS).await?
+    } else {
+        let other = Broker::with_options(options.with_database(database).with_max_pool_size(1)).await?;
+        look_at(other.sessions(), &PARTS).await?
+    };
+
+    let finding =
+        judge(&snapshot, &Focus::default()).findings.into_iter().find(|it| it.id == "database-owner-gone");
+    Ok(finding.map(warning))
 }
 
 /// Checks an application on whose queue the login has no RECEIVE. A member of the role then counts no dead letters there,

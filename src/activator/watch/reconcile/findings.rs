@@ -87,7 +87,7 @@ pub(crate) fn jobs_on_watch(app: &Application) -> Option<Found> {
     })
 }
 
-fn warning(finding: Finding) -> Found {
+pub(crate) fn warning(finding: Finding) -> Found {
     Found { id: finding.id, text: format!("{}: {}", finding.subject, finding.seen), cure: finding.cure }
 }
 
@@ -115,6 +115,14 @@ pub(super) fn lost(
             }
         },
     })
+}
+
+/// Whether the warnings with these ids already explain why polling has to launch a handler.
+pub(super) fn explain_launch(warned: &[&str], judge: &MissingHandler) -> bool {
+    match judge.futile() {
+        0 => warned.iter().any(|id| EXPLAIN_SILENCE.contains(id)),
+        _ => warned.iter().any(|id| matches!(*id, "exits-without-receive" | "messages-left")),
+    }
 }
 
 /// What is wrong with the handlers of a queue, or with its notifications.

@@ -38,7 +38,7 @@ impl Backlog {
             Waiting { depth: state.depth.known(), oldest: age.and_then(|age| now.checked_sub(age)) };
         let waits = ready == Some(true) || (waiting.depth.is_some_and(|depth| depth > 1) && is_held(state));
         let was_taken = self.last.replace(waiting).is_some_and(|last| waiting.follows(&last));
-        if !waits || is_read(state) {
+        if !waits || has_waiting_reader(state) {
             self.unread_since = None;
         } else if was_taken {
             self.unread_since = Some(now);
@@ -46,6 +46,11 @@ impl Backlog {
             self.unread_since.get_or_insert(now);
         }
         self.unread_since
+    }
+
+    /// Records that a message was taken although the last poll did not show it, and returns `now`.
+    pub(super) fn saw_progress(&mut self, now: Instant) -> Instant {
+        *self.unread_since.insert(now)
     }
 }
 
@@ -65,12 +70,10 @@ fn is_held(state: &QueueState) -> bool {
     monitor.is_some_and(|monitor| monitor.state == MonitorState::ReceivesOccurring)
 }
 
-/// Whether a reader is active now. A monitor reports that for some seconds after each RECEIVE, and forever if the
-/// remaining messages cannot be received.
-fn is_read(state: &QueueState) -> bool {
-    let Some(monitor) = state.monitor.as_ref().known().and_then(Option::as_ref) else { return false };
-    let is_receivable = state.ready.known() == Some(true);
-    monitor.tasks_waiting > 0 || (is_receivable && monitor.state == MonitorState::ReceivesOccurring)
+/// Whether a reader waits in RECEIVE. The monitor's state proves no reader, because the pump also runs RECEIVE on the
+/// queue, and rolls it back.
+fn has_waiting_reader(state: &QueueState) -> bool {
+    state.monitor.as_ref().known().and_then(Option::as_ref).is_some_and(|monitor| monitor.tasks_waiting > 0)
 }
 
 /// The processes that hang at `now`, with how long each has shown no sign of work.
@@ -161,7 +164,7 @@ mod tests {
         let at = start + 3 * MINUTE;
         assert_eq!(backlog.see(&notified(9, MINUTE), at), Some(at), "the oldest is another one");
         let read = looked(true, 9, Some(2 * MINUTE), MonitorState::ReceivesOccurring);
-        assert_eq!(backlog.see(&read, start + 4 * MINUTE), None, "somebody has just received");
+        assert_eq!(backlog.see(&read, start + 4 * MINUTE), Some(at), "a RECEIVE has taken nothing");
         assert_eq!(backlog.see(&looked(false, 0, None, MonitorState::Inactive), start + 5 * MINUTE), None);
     }
 

@@ -8,7 +8,7 @@
 //! restarted with exponential backoff.
 
 use crate::activator::monitoring::status::Handlers;
-use crate::client::MonitorState;
+use crate::client::{Backoff, MonitorState};
 use std::time::{Duration, Instant};
 
 /// How long to wait for a notification before it counts as lost, or for another activator to react.
@@ -22,6 +22,11 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// The longest backoff if the login cannot see whether a RECEIVE ran. It is short because messages may simply have
 /// arrived faster than they were received.
 const LONGEST_BLIND_PAUSE: Duration = Duration::from_secs(5);
+/// The backoff after a legacy handler's exit code if the login sees neither the queue nor its monitor. It is long because
+/// the code may mean nothing, and notifications still launch at once.
+const UNVERIFIED: Backoff = Backoff::new(Duration::from_secs(15), Duration::from_secs(300));
+/// What remains of a backoff when its cause is gone. A server that keeps dropping connections causes no more launches.
+const SHORTENED_PAUSE: Duration = Duration::from_secs(10);
 
 /// The result of polling a queue. A field is `None` if the login may not see it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -52,6 +57,8 @@ pub(super) struct MissingHandler {
     /// The number of launches that have already been evaluated.
     launches: u64,
     futile: u32,
+    /// How many handlers in a row were launched only because of an exit code.
+    unverified: u32,
     /// When our last process was seen to have exited. For a while afterwards, signs of a reader are attributed to it.
     ended_at: Option<Instant>,
     /// Whether messages were found for which no notification came. Reset when no message waits.
@@ -79,7 +86,10 @@ impl MissingHandler {
             self.waiting_since = None;
             return NextStep::Fine;
         }
-        if handlers.launches > self.launches {
+        if handlers.has_ignored_exit_code && *look == Look::default() {
+            return self.judge_unverified(handlers, now);
+        }
+        if self.has_new_launch(handlers) {
             (self.launches, self.ended_at, self.waiting_since) = (handlers.launches, Some(now), None);
             self.ended(look, now);
         }
@@ -104,6 +114,34 @@ impl MissingHandler {
         NextStep::Launch
     }
 
+    /// Nothing shows whether the handler has received. If it has not, the server will never notify again.
+    fn judge_unverified(&mut self, handlers: Handlers, now: Instant) -> NextStep {
+        if self.has_new_launch(handlers) || self.not_before.is_none() {
+            (self.launches, self.ended_at) = (handlers.launches, Some(now));
+            self.not_before = Some(now + UNVERIFIED.longest(self.unverified));
+        }
+        if let Some(end) = self.backoff_end(now) {
+            return NextStep::LookAgain(end);
+        }
+        (self.unverified, self.not_before) = (self.unverified.saturating_add(1), None);
+        NextStep::Launch
+    }
+
+    /// Whether a handler was launched whose result has not been evaluated yet.
+    pub(super) fn has_new_launch(&self, handlers: Handlers) -> bool {
+        handlers.launches > self.launches
+    }
+
+    /// The end of the current backoff, if there is one.
+    pub(super) fn backoff_end(&self, now: Instant) -> Option<Instant> {
+        self.not_before.filter(|end| *end > now)
+    }
+
+    /// Records that the queue can be used again.
+    pub(super) fn shorten_backoff(&mut self) {
+        self.not_before = self.not_before.min(self.ended_at.map(|ended| ended + SHORTENED_PAUSE));
+    }
+
     /// How many handlers in a row exited and left messages, without any RECEIVE that the login could see.
     pub(super) fn futile(&self) -> u32 {
         self.futile
@@ -114,8 +152,9 @@ impl MissingHandler {
         self.futile = 0;
     }
 
-    /// Records that another activator may have got the notification, and its handler may still be starting.
-    pub(super) fn saw_other_listener(&mut self) {
+    /// Records that the event notification is not to blame: another activator may have got the notification, or this one
+    /// could not act on it.
+    pub(super) fn excuse_notification(&mut self) {
         self.lost = false;
     }
 
@@ -140,7 +179,7 @@ impl MissingHandler {
             }
             None => LONGEST_BLIND_PAUSE,
         };
-        let pause = crate::client::Backoff::new(FIRST_PAUSE, longest).longest(self.futile);
+        let pause = Backoff::new(FIRST_PAUSE, longest).longest(self.futile);
         self.futile = self.futile.saturating_add(1);
         self.not_before = Some(now + pause);
     }
@@ -274,6 +313,30 @@ mod tests {
             now = at;
             assert_eq!(judge.judge(&waits, handlers(0, launches), now), NextStep::Launch);
         }
+    }
+
+    #[test]
+    fn a_legacy_exit_code_causes_rare_launches_only_if_the_login_sees_nothing() {
+        let (mut judge, mut now) = (MissingHandler::default(), Instant::now());
+        let exited = |launches| Handlers { has_ignored_exit_code: true, ..handlers(0, launches) };
+        for (launches, seconds) in (1..).zip([15, 30, 60, 120, 240, 300]) {
+            let due = now + Duration::from_secs(seconds);
+            assert_eq!(judge.judge(&Look::default(), exited(launches), now), NextStep::LookAgain(due));
+            assert_eq!(judge.judge(&Look::default(), exited(launches), due), NextStep::Launch);
+            now = due;
+        }
+        assert_eq!(judge.judge(&Look::default(), handlers(0, 7), now), NextStep::Fine);
+        assert_eq!(judge.judge(&look(false, MonitorState::Inactive), exited(8), now), NextStep::Fine);
+    }
+
+    #[test]
+    fn a_recovery_shortens_the_backoff() {
+        let (mut judge, now) = (MissingHandler::default(), Instant::now());
+        for launches in 1..10 {
+            judge.judge(&look(true, MonitorState::Notified), handlers(0, launches), now);
+        }
+        judge.shorten_backoff();
+        assert_eq!(judge.backoff_end(now), Some(now + Duration::from_secs(10)));
     }
 
     #[test]

@@ -3,21 +3,23 @@
 //! One task for each notification service, which uses that service's connection and no other. It polls the
 //! applications that the [`Roster`] gives it, as follows:
 //!
-//! - *sweep*, every second while an application is idle: one request for all queues without a process, which asks
-//!   for the first row that can be received and never counts rows. Its results are evaluated by the pure
-//!   [`missing_handler`].
-//! - *full poll*, at start, once a minute, after an outage, and for each status request: the settings, permissions,
-//!   depth, age, monitor and event notifications of each queue. The pure [`findings`] turn them into warnings.
+//! - [`sweep`], every second: one request for each group of queues, which asks for the first row that can be received
+//!   and never counts rows. Its results are evaluated by the pure [`missing_handler`].
+//! - *full poll*, at start, once a minute, after an outage, and for each status request. It *inspects* each queue: its
+//!   settings, permissions, depth, age, monitor and event notifications. The pure [`findings`] turn them into warnings.
+//! - the inspection of a single queue that is due sooner, such as one with a new warning.
+//! - whether a queue is enabled, while it is not or while its handlers fail ([`availability`]).
 //! - the tables of dead letters and retries, every five seconds and with each full poll ([`stored`]). The check
 //!   that delivery goes on follows it ([`stall`]).
 //! - the depth and age of all queues, every five seconds ([`depths`]).
 //! - the backlog of a busy feed, and of a busy queue without a working event notification, every second ([`scaling`]).
-//! - the end of a process wakes it at once.
+//! - the end of a process makes it poll that queue at once.
 //!
 //! With fewer permissions it does less, and reports once what is missing. A failed scan starts and ends nothing, and
 //! launches by notification continue. Its only change on the server is one that an application can ask for
 //! ([`switching`]).
 
+mod availability;
 mod depths;
 pub(crate) mod findings;
 mod hanging;
@@ -28,6 +30,7 @@ mod scaling;
 mod set;
 mod stall;
 mod stored;
+mod sweep;
 mod switching;
 mod watched;
 
@@ -36,19 +39,16 @@ pub(crate) use watched::missing_queue;
 
 use crate::activator::config::Config;
 use crate::activator::connections::{Health, Link};
-use crate::activator::inbox::{EventSender, Until};
+use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::monitoring::status::{Board, LookRequest, QueueStatus};
-use crate::activator::supervisor::Event;
-use crate::activator::tasks::beat;
 use crate::activator::tasks::guarded;
 use crate::activator::text::errors;
 use crate::activator::watch::reenabling::Reenabling;
 use crate::activator::watch::roster::Roster;
 use crate::admin::queue_snapshot::SessionsOfPoll;
-use crate::client::{self, Broker, Error, ErrorKind, MonitorState, QueueLocation, ServiceName};
+use crate::client::{self, Broker, DatabaseState, Error, ErrorKind, ServiceName};
 use depths::DepthPoll;
-use missing_handler::NextStep;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use stored::StoredPoll;
@@ -103,8 +103,11 @@ struct Reconciler {
     parts: Parts,
     queues: Vec<Watched>,
     full_look_at: Instant,
-    /// When the last full poll ran.
-    looked_at: Instant,
+    sweep_at: Instant,
+    /// No queue is due for an inspection or a check before this time.
+    queue_due_at: Instant,
+    /// The revision of the board whose changes have been noticed.
+    revision: u64,
     health: Health,
     stored: StoredPoll,
     depths: DepthPoll,
@@ -119,7 +122,9 @@ impl Reconciler {
             parts,
             queues: Vec::new(),
             full_look_at: now,
-            looked_at: now,
+            sweep_at: now,
+            queue_due_at: now,
+            revision: 0,
             health: Health::default(),
             stored: StoredPoll::new(),
             depths: DepthPoll::after(now),
@@ -208,53 +213,78 @@ impl Reconciler {
     async fn look(&mut self) -> client::Result<Instant> {
         let link = self.parts.link.clone();
         let broker = link.broker().await?;
-        self.look_sooner_at_those_that_run();
-        if self.full_look_at <= Instant::now() || self.parts.board.wants_look(self.parts.index) {
+        let now = Instant::now();
+        if self.full_look_at <= now || self.parts.board.wants_look(self.parts.index) {
             self.full_look(broker).await?;
-            self.look_sooner_at_those_that_run();
             self.stored.hurry();
             self.depths = DepthPoll::after(Instant::now());
-        }
-        let mut next = self.sweep(broker).await?;
-        for queue in &mut self.queues {
-            match queue.scale(broker, &self.parts).await {
-                Ok(again) => next = again.map_or(next, |at| next.min(at)),
-                Err(error) => self.full_look_at = self.full_look_at.min(queue.set_aside(&self.parts, error)?),
+            self.sweep_at = now;
+        } else if self.queue_due_at <= now {
+            let due = self.positions(|queue| queue.inspect_at <= now);
+            if !due.is_empty()
+                && let Some(here) = broker.inspect_database(None).await?
+            {
+                self.inspect(broker, &here, due).await?;
             }
         }
-        next = next.min(self.depths.poll(broker, &self.parts, &self.queues).await?);
-        Ok(next.min(self.full_look_at).min(self.stored.poll(broker, &self.parts, &mut self.queues).await?))
+        self.sweep_if_due(broker).await?;
+        self.check_between_sweeps(broker).await?;
+
+        let depths_at = self.depths.poll(broker, &self.parts, &self.queues).await?;
+        let stored_at = self.stored.poll(broker, &self.parts, &mut self.queues).await?;
+        let queues_at = self.queue_due_at.max(now + MIN_POLL_INTERVAL);
+        Ok(self.full_look_at.min(self.sweep_at).min(queues_at).min(depths_at).min(stored_at))
     }
 
-    /// Moves the next full poll forward, so that a hanging process or a pending message is found in time.
-    fn look_sooner_at_those_that_run(&mut self) {
-        let for_stalls = self.parts.config.borrow().alerts.stalled_after.map(|after| SWEEP.max(after / 2));
-        let pauses = self.queues.iter().filter_map(Watched::longest_pause).chain(for_stalls);
-        if let Some(pause) = pauses.min() {
-            self.full_look_at = self.full_look_at.min(self.looked_at + pause.max(MIN_POLL_INTERVAL));
-        }
+    fn positions(&self, is_wanted: impl Fn(&Watched) -> bool) -> Vec<usize> {
+        (0..self.queues.len()).filter(|at| is_wanted(&self.queues[*at])).collect()
     }
 
     /// Runs a full poll of everything that the login can see.
     async fn full_look(&mut self, broker: &Broker) -> client::Result<()> {
         let Some(here) = broker.inspect_database(None).await? else { return Ok(()) };
         self.has_database = true;
+        if self.parts.board.begin_look(self.parts.index) {
+            self.queues.iter_mut().for_each(|queue| queue.availability.lose());
+        }
         self.parts.roster.send_if_modified(|roster| roster.connected(self.parts.index, &here));
-        self.looked_at = Instant::now();
-        self.full_look_at = self.looked_at + FULL;
-        let service = self.parts.service.clone();
-        self.look_at_service(broker, &service).await?;
+
+        // Only an inspection finds a message that has stalled on its way to the queue.
+        let stalled_after = self.parts.config.borrow().alerts.stalled_after;
+        self.full_look_at =
+            Instant::now() + stalled_after.map_or(FULL, |after| (after / 2).clamp(SWEEP, FULL));
+
+        self.look_at_service(broker, &self.parts.service).await?;
+        self.inspect(broker, &here, (0..self.queues.len()).collect()).await
+    }
+
+    /// Inspects the queues at these positions. That takes a while if they are many, so the sweeps go on meanwhile.
+    async fn inspect(
+        &mut self,
+        broker: &Broker,
+        here: &DatabaseState,
+        mut due: Vec<usize>,
+    ) -> client::Result<()> {
         let known_services: Vec<String> =
             self.parts.config.borrow().notifications.iter().map(|one| one.name.clone()).collect();
-        let mut sessions = SessionsOfPoll::default();
-        for queue in &mut self.queues {
-            let look_at = match queue.look(broker, &self.parts, &here, &known_services, &mut sessions).await {
-                Ok(look_at) => look_at,
-                Err(error) => Some(queue.set_aside(&self.parts, error)?),
-            };
-            self.full_look_at = look_at.map_or(self.full_look_at, |at| self.full_look_at.min(at));
+        let (mut sessions, begun) = (SessionsOfPoll::default(), Instant::now());
+        // An inspection can end a backoff, so those queues go first.
+        due.sort_by_cached_key(|at| !self.parts.board.handlers(&self.queues[*at].app.name).is_backing_off);
+
+        for at in due {
+            let queue = &mut self.queues[at];
+            queue.inspect_at = begun + queue.longest_pause();
+            match queue.look(broker, &self.parts, here, &known_services, &mut sessions).await {
+                Ok(Some(sooner)) => queue.inspect_by(sooner),
+                Ok(None) => {}
+                Err(error) => queue.set_aside(&self.parts, error)?,
+            }
+            queue.is_inspected = true;
+
+            if begun.elapsed() >= SWEEP / 2 {
+                self.sweep_if_due(broker).await?;
+            }
         }
-        self.parts.board.has_looked(self.parts.index);
         Ok(())
     }
 
@@ -270,78 +300,6 @@ impl Reconciler {
             self.parts.board.look_at_service(self.parts.index, depth, found);
         }
         Ok(())
-    }
-
-    /// Looks for messages in queues that have no process.
-    async fn sweep(&mut self, broker: &Broker) -> client::Result<Instant> {
-        let idle: Vec<usize> =
-            (0..self.queues.len()).filter(|at| self.queues[*at].is_idle(&self.parts.board)).collect();
-        let readable: Vec<usize> = idle.iter().copied().filter(|at| self.queues[*at].is_readable()).collect();
-        let locations: Vec<QueueLocation> =
-            readable.iter().map(|at| self.queues[*at].location.clone()).collect();
-        let ready = match broker.ready_queues(&locations).await {
-            Ok(ready) => ready,
-            Err(error) if error.kind() == ErrorKind::Failover => self.poll_each(broker, &readable).await?,
-            Err(error) => {
-                // Something has changed: a queue is gone, or a permission was revoked. The full poll finds out which.
-                self.full_look_at = Instant::now() + RETRY;
-                return Err(error);
-            }
-        };
-        let mut next = self.full_look_at;
-        for at in idle {
-            let ready = readable.binary_search(&at).ok().map(|position| ready[position]);
-            next = next.min(beat::after(Instant::now(), SWEEP));
-            next = next.min(self.judge(at, ready, broker).await?);
-        }
-        Ok(next)
-    }
-
-    /// Polls these queues one by one, so that a database that cannot be read on this replica hides no other.
-    async fn poll_each(&mut self, broker: &Broker, queues: &[usize]) -> client::Result<Vec<bool>> {
-        let mut ready = Vec::new();
-        for at in queues {
-            let queue = &mut self.queues[*at];
-            match broker.has_ready_messages(&queue.location).await {
-                Ok(is_ready) => ready.push(is_ready),
-                Err(error) => {
-                    self.full_look_at = self.full_look_at.min(queue.set_aside(&self.parts, error)?);
-                    ready.push(false);
-                }
-            }
-        }
-        Ok(ready)
-    }
-
-    async fn judge(&mut self, at: usize, ready: Option<bool>, broker: &Broker) -> client::Result<Instant> {
-        let far = Instant::now() + FULL;
-        let look = match self.queues[at].see(ready, broker).await {
-            Ok(look) => look,
-            Err(error) => return self.queues[at].set_aside(&self.parts, error),
-        };
-        let queue = &mut self.queues[at];
-        let handlers = self.parts.board.handlers(&queue.app.name);
-        match queue.missing_handler.judge(&look, handlers, Instant::now()) {
-            NextStep::Fine => Ok(far),
-            NextStep::LookAgain(at) => Ok(at),
-            NextStep::Launch => {
-                let Some(target) = queue.target.clone() else { return Ok(far) };
-                // An error leaves the question open, and must not prevent the launch.
-                if queue.missing_handler.is_lost()
-                    && look.monitor == Some(Some(MonitorState::Notified))
-                    && broker.admin().may_have_other_listener().await.unwrap_or(true)
-                {
-                    queue.missing_handler.saw_other_listener();
-                }
-                let event = Event::Reconcile { listener: self.parts.index, target };
-                // Sending fails only if the event loop has ended. No receipt is needed, because the next poll shows the
-                // result.
-                let _ = self.parts.events.send(event, Until::Safe).await.map(drop);
-                // Run a full poll soon, to find out why no notification came.
-                self.full_look_at = self.full_look_at.min(Instant::now() + SWEEP);
-                Ok(far)
-            }
-        }
     }
 
     /// Logs one line for each change, as a listener does. Nothing else depends on it.

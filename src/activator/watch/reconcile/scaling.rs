@@ -44,6 +44,11 @@ impl Scaling {
         self.is_unnotified = found.iter().any(|found| UNNOTIFIED.contains(&found.id));
     }
 
+    /// Records that no handler runs.
+    pub(super) fn rest(&mut self) {
+        (self.behind_since, self.handlers) = (None, None);
+    }
+
     /// Records a poll, and returns whether another handler is due.
     fn see(&mut self, is_ready: bool, now: Instant) -> bool {
         self.behind_since = is_ready.then(|| self.behind_since.unwrap_or(now));

@@ -225,8 +225,8 @@ impl World {
         let handlers = Handlers {
             running,
             pending: self.supervisor.is_pending(app),
-            paused: false,
             launches: self.queues[app].launches,
+            ..Handlers::default()
         };
         let queue = &mut self.queues[app];
         if !MissingHandler::is_idle(handlers) || self.now < queue.look_at {

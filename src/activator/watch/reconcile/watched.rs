@@ -1,12 +1,13 @@
 //! One application's queue on one server: its location, what the login can see of it, and whether it lacks a handler.
 
+use super::availability::Availability;
 use super::findings;
 use super::hanging::{self, Backlog};
 use super::held::{Held, count_locked, handlers_are_idle};
 use super::missing_handler::{Look, MissingHandler};
 use super::scaling::Scaling;
-use super::stall::StallCheck;
-use super::{Parts, RETRY, concerns_only, nothing};
+use super::stall::{QueueProgress, StallCheck};
+use super::{FULL, Parts, RETRY, concerns_only, nothing};
 use crate::activator::config::Application;
 use crate::activator::inbox::Until;
 use crate::activator::launch::Target;
@@ -33,6 +34,12 @@ pub(super) struct Watched {
     pub(super) location: QueueLocation,
     /// What this service did for the application at its last full poll.
     pub(super) duty: Duty,
+    /// When it is inspected next, unless a full poll comes first.
+    pub(super) inspect_at: Instant,
+    pub(super) is_inspected: bool,
+    /// When its handlers are checked next, unless a sweep comes first.
+    pub(super) check_at: Instant,
+    pub(super) availability: Availability,
     pub(super) missing_handler: MissingHandler,
     pub(super) scaling: Scaling,
     pub(super) stall: StallCheck,
@@ -41,9 +48,10 @@ pub(super) struct Watched {
     /// Its `object_id`, if the login can see its depth.
     pub(super) counted_as: Option<i32>,
     backlog: Backlog,
+    progress: QueueProgress,
     held: Held,
-    /// The ids of the warnings at the last full poll.
-    warned: Vec<&'static str>,
+    /// The ids of the warnings at the last inspection.
+    pub(super) warned: Vec<&'static str>,
     can_select: bool,
     /// Whether the login had RECEIVE on the queue at the last full poll.
     pub(super) can_receive: bool,
@@ -65,12 +73,17 @@ impl Watched {
             location: QueueLocation::in_database(&app.on.database, name),
             app: Arc::clone(app),
             duty: Duty::None,
+            inspect_at: Instant::now(),
+            is_inspected: false,
+            check_at: Instant::now(),
+            availability: Availability::default(),
             scaling: Scaling::default(),
             stall: StallCheck::default(),
             missing_handler: MissingHandler::new(launches, has_taken_over),
             target: None,
             counted_as: None,
             backlog: Backlog::default(),
+            progress: QueueProgress::default(),
             held: Held::default(),
             warned: Vec::new(),
             can_select: false,
@@ -126,7 +139,7 @@ impl Watched {
         Ok(look)
     }
 
-    /// Runs a full poll and writes the result to the board. Returns when to poll again, if that is sooner than usual.
+    /// Inspects the queue and writes the result to the board. Returns when to do so again, if that is sooner than usual.
     pub(super) async fn look(
         &mut self,
         broker: &Broker,
@@ -139,6 +152,7 @@ impl Watched {
         let Some(state) = self.inspect(broker, parts, here).await? else { return Ok(None) };
         if state.details == Visible::Known(None) {
             self.stop_polling();
+            self.availability.lose();
             let found = missing_queue(broker, &self.app).await?;
             parts.board.look(parts.index, &self.app.name, None, nothing(), vec![found]);
             return Ok(None);
@@ -159,6 +173,7 @@ impl Watched {
         found.retain(|found| findings::concerns(&self.app, found));
         // A queue that holds its jobs back stays notified, because nobody receives.
         found.retain(|found| found.id != "stuck-notified" || parts.board.job_limit(&self.app.name).is_none());
+        self.follow_availability(parts, &found).await;
         found.extend(findings::of_handlers(&self.app.on, &self.missing_handler, self.monitor.is_some()));
         if self.missing_handler.is_lost() && self.missing_handler.futile() == 0 {
             found.extend(findings::lost(&self.app.on, &snapshot, &watcher, &found));
@@ -194,7 +209,14 @@ impl Watched {
         state: &QueueState,
     ) -> client::Result<Option<Instant>> {
         let now = Instant::now();
-        let unread_since = self.backlog.see(state, now);
+        let mut unread_since = self.backlog.see(state, now);
+        let may_hang = self.app.kind.feed().is_none() && board.handlers(&self.app.name).running > 0;
+        if !may_hang || !self.can_select || unread_since.is_none_or(|since| since == now) {
+            self.progress = QueueProgress::default();
+        } else if self.progress.poll(broker, &self.location, self.counted_as).await? {
+            unread_since = Some(self.backlog.saw_progress(now));
+        }
+
         let has_moved = unread_since == Some(now);
         if has_moved && handlers_are_idle(board, &self.app, state) {
             self.held.saw_other_reader();
@@ -268,9 +290,14 @@ impl Watched {
         let _ = parts.events.send(event, Until::Safe).await.map(drop);
     }
 
-    /// The longest time between full polls that still finds a hanging process or a held message in time.
-    pub(super) fn longest_pause(&self) -> Option<Duration> {
-        self.app.hang.after.map(|after| after / 2)
+    /// The longest time between inspections that still finds a hanging process or a held message in time.
+    pub(super) fn longest_pause(&self) -> Duration {
+        self.app.hang.after.map_or(FULL, |after| FULL.min(after / 2))
+    }
+
+    /// Makes the next inspection due no later than this time.
+    pub(super) fn inspect_by(&mut self, time: Instant) {
+        self.inspect_at = self.inspect_at.min(time);
     }
 
     /// Whether to skip this queue because its application names another server. That is the case with `strict_server`,
@@ -285,21 +312,23 @@ impl Watched {
         self.target = None;
         self.monitor = None;
         self.can_select = false;
+        self.availability.is_enabled = None;
     }
 
-    /// Handles a queue that cannot be polled now. The other queues are still polled. Returns when to poll this one
-    /// again.
+    /// Handles a queue that cannot be polled now. The other queues are still polled, and this one is inspected soon.
     ///
     /// # Errors
     /// Returns `error` if it concerns the whole connection: the server does not respond, or is failing over.
-    pub(super) fn set_aside(&mut self, parts: &Parts, error: Error) -> client::Result<Instant> {
+    pub(super) fn set_aside(&mut self, parts: &Parts, error: Error) -> client::Result<()> {
         if !concerns_only(&self.app.on.database, parts.link.options().database(), &error) {
             return Err(error);
         }
         self.stop_polling();
         let found = findings::unseen(&self.app.on, &errors::chain(&error));
         parts.board.look(parts.index, &self.app.name, None, nothing(), vec![found]);
-        Ok(Instant::now() + RETRY)
+        self.availability.lose();
+        self.inspect_at = Instant::now() + RETRY;
+        Ok(())
     }
 
     fn learn(&mut self, state: &QueueState) {
@@ -319,7 +348,14 @@ impl Watched {
         self.can_receive = state.can_receive;
         self.login.clone_from(&state.database.login);
         self.counted_as = state.depth.known().and(details).map(|details| details.id);
-        let id = details.map(|details| details.id).filter(|_| state.monitor.missing().is_none());
+        self.availability.is_enabled = details.map(|details| details.is_receive_enabled);
+
+        // Only polling slows a failing legacy handler down, so it must not trust a monitor that cannot notify.
+        let cannot_notify =
+            state.monitor == Visible::Known(None) || self.availability.is_enabled == Some(false);
+        let uses_monitor =
+            state.monitor.missing().is_none() && !(cannot_notify && self.app.ignores_exit_code());
+        let id = details.map(|details| details.id).filter(|_| uses_monitor);
         self.monitor = id.map(|id| (state.database.database.clone(), id));
     }
 }

@@ -23,6 +23,10 @@ use std::time::{Duration, Instant, SystemTime};
 pub(super) struct AppBoard {
     pub(super) app: Arc<Application>,
     pub(super) handlers: Handlers,
+    /// The board's revision when `handlers` last changed.
+    pub(super) revision: u64,
+    /// The supervisor's last counts, without the name.
+    last_count: Option<AppCount<'static>>,
     pub(super) notifications: u64,
     pub(super) failed_launches: u64,
     pub(super) failed_exits: u64,
@@ -31,7 +35,7 @@ pub(super) struct AppBoard {
     children: Vec<ChildStatus>,
     pub(super) last_exit: Option<LastExit>,
     /// Why its last launch failed. Cleared by a successful launch.
-    obstacle: Option<String>,
+    pub(super) obstacle: Option<String>,
     /// Why a launch would fail, according to the latest check of its files.
     missing_program: Option<String>,
     has_given_up: bool,
@@ -124,6 +128,12 @@ pub(crate) struct Handlers {
     pub(crate) paused: bool,
     /// The number of launches so far.
     pub(crate) launches: u64,
+    /// Whether launches wait for the backoff after a failure.
+    pub(crate) is_backing_off: bool,
+    /// Whether the last process was a legacy handler whose exit code was not 0.
+    pub(crate) has_ignored_exit_code: bool,
+    /// How often the server has reported that it disabled the queue.
+    pub(crate) times_disabled: u64,
 }
 
 impl AppBoard {
@@ -131,6 +141,8 @@ impl AppBoard {
         Self {
             app: Arc::clone(app),
             handlers: Handlers::default(),
+            revision: 0,
+            last_count: None,
             notifications: 0,
             failed_launches: 0,
             failed_exits: 0,
@@ -153,14 +165,21 @@ impl AppBoard {
         }
     }
 
-    /// Copies the supervisor's counts. `at` is the same moment as `now`.
-    pub(super) fn count(&mut self, count: &AppCount<'_>, now: SystemTime, at: Instant) {
+    /// Copies the supervisor's counts, and returns whether they have changed. `at` is the same moment as `now`.
+    pub(super) fn count(&mut self, count: &AppCount<'_>, now: SystemTime, at: Instant) -> bool {
+        let count = count.unnamed();
+        if self.last_count.replace(count) == Some(count) {
+            return false;
+        }
+
+        self.handlers.is_backing_off = count.next_launch.is_some();
         (self.handlers.running, self.handlers.pending) = (count.running, count.is_pending);
         self.handlers.paused = count.is_paused;
         self.has_given_up = count.has_given_up;
         (self.failures, self.failures_until) = (count.failures, count.failures_until);
         self.next_launch = count.next_launch.map(|next| now + next.saturating_duration_since(at));
         self.warn(now);
+        true
     }
 
     /// Updates the state to the current time: failures may have expired, and feeds may have paused or resumed.
@@ -330,7 +349,9 @@ impl AppBoard {
     pub(super) fn end(&mut self, launch: LaunchId, outcome: Outcome, now: SystemTime) {
         let is_excused = self.feeds.get(&launch).is_some_and(|feed| feed.has_lost_job());
         self.forget(launch);
-        if outcome != Outcome::Code(0) && !is_excused {
+        let is_ignored = self.app.ignores_exit_code() && matches!(outcome, Outcome::Code(code) if code != 0);
+        self.handlers.has_ignored_exit_code = is_ignored;
+        if outcome != Outcome::Code(0) && !is_excused && !is_ignored {
             self.failed_exits += 1;
         }
         let stderr_tail = self.tails.remove(&launch).unwrap_or_default();

@@ -115,11 +115,13 @@ impl Board {
         self.lock().lose_sight(index);
     }
 
-    /// Records that a full poll of this listener's server has completed.
-    pub(crate) fn has_looked(&self, index: usize) {
-        if let Some(listener) = self.lock().listeners.get_mut(index) {
-            listener.is_out_of_sight = false;
-        }
+    /// Records that a full poll has reached this listener's server. Returns whether that was unreachable at any time since
+    /// the previous one began.
+    pub(crate) fn begin_look(&self, index: usize) -> bool {
+        self.lock()
+            .listeners
+            .get_mut(index)
+            .is_some_and(|listener| std::mem::take(&mut listener.is_out_of_sight))
     }
 
     /// Whether the server of this listener needs an early poll, because it was unreachable and the listener is not

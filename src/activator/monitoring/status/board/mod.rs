@@ -26,6 +26,7 @@ use crate::activator::supervisor::{Record, Supervisor};
 use crate::activator::text::moments::rfc3339;
 use app::AppBoard;
 use listener::ListenerBoard;
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::watch;
@@ -45,12 +46,17 @@ struct BoardState {
 #[derive(Debug, Default)]
 struct State {
     apps: Vec<AppBoard>,
+    /// The position of each application, by name.
+    positions: HashMap<String, usize>,
+    /// Increases with each change of an application that the polling must notice.
+    revision: u64,
     listeners: Vec<ListenerBoard>,
     unmatched: u64,
     unreadable: u64,
     pair: Option<PairStatus>,
     /// The warnings about the activator as a whole.
     warnings: Warnings,
+    log_warning: Warnings,
     standby_problems: Option<Vec<Problem>>,
 }
 
@@ -94,19 +100,52 @@ impl Board {
     pub(crate) fn count(&self, supervisor: &Supervisor) {
         let (mut state, now, at) = (self.lock(), SystemTime::now(), Instant::now());
         let mut changed = false;
+        state.revision += 1;
+        let revision = state.revision;
         for (place, count) in supervisor.counts().enumerate() {
             // Both lists are in configuration order, which avoids a search. This code runs before every launch.
             let is_in_place = state.apps.get(place).is_some_and(|board| board.app.name == count.app);
             let app = if is_in_place { state.apps.get_mut(place) } else { state.app(count.app) };
             let Some(app) = app else { continue };
-            let before = app.handlers;
-            app.count(&count, now, at);
-            changed |= app.handlers != before;
+            if app.count(&count, now, at) {
+                (app.revision, changed) = (revision, true);
+            }
         }
         drop(state);
         if changed {
             self.wake();
         }
+    }
+
+    /// Records that the server has disabled a queue. Returns whether an enabled application reads it.
+    pub(crate) fn queue_disabled(&self, target: &Target) -> bool {
+        let mut state = self.lock();
+        state.revision += 1;
+        let (revision, mut is_read) = (state.revision, false);
+        for board in
+            state.apps.iter_mut().filter(|board| board.app.enabled && board.app.on.is_queue_of(target))
+        {
+            board.handlers.times_disabled += 1;
+            (board.revision, is_read) = (revision, true);
+        }
+        drop(state);
+
+        self.wake();
+        is_read
+    }
+
+    /// Returns the current revision, and the applications that have changed since an earlier one.
+    pub(crate) fn changed_since(&self, revision: u64) -> (u64, Vec<String>) {
+        let state = self.lock();
+        let changed = state.apps.iter().filter(|board| board.revision > revision);
+        (state.revision, changed.map(|board| board.app.name.clone()).collect())
+    }
+
+    /// Whether a notification would have launched a handler: the listener works, and the last launch has not failed.
+    pub(crate) fn acts_on_notifications(&self, listener: usize, app: &str) -> bool {
+        let mut state = self.lock();
+        state.listeners.get(listener).is_some_and(|it| it.error.is_none())
+            && state.app(app).is_some_and(|board| board.obstacle.is_none())
     }
 
     /// Wakes the tasks that wait for changes.
@@ -277,7 +316,7 @@ impl Board {
             apps: state.apps.iter().map(|app| app.status(audience)).collect(),
             listeners: state.listeners.iter().map(ListenerBoard::status).collect(),
             pair: state.pair.clone(),
-            warnings: state.warnings.list().to_vec(),
+            warnings: [state.warnings.list(), state.log_warning.list()].concat(),
         }
     }
 
@@ -300,6 +339,7 @@ impl Board {
     fn current(&self) -> MutexGuard<'_, State> {
         let (mut state, now, at) = (self.lock(), SystemTime::now(), Instant::now());
         state.apps.iter_mut().for_each(|app| app.pass(now, at));
+        drop(state.log_warning.replace(self_check::unwritable_log().into_iter().collect(), now));
         state
     }
 
@@ -319,6 +359,8 @@ impl State {
             board.places.clear();
             self.apps.push(board);
         }
+        self.positions = self.apps.iter().map(|board| board.app.name.clone()).zip(0..).collect();
+
         let mut before = std::mem::take(&mut self.listeners);
         for (service, server) in config.notifications.iter().zip(servers) {
             let same = |board: &ListenerBoard| board.service == service.name && board.server == *server;
@@ -330,7 +372,7 @@ impl State {
     }
 
     fn app(&mut self, name: &str) -> Option<&mut AppBoard> {
-        self.apps.iter_mut().find(|board| board.app.name == name)
+        self.apps.get_mut(*self.positions.get(name)?)
     }
 
     fn record(&mut self, record: &Record, now: SystemTime) {
@@ -411,7 +453,7 @@ mod tests {
         let seen: Notice = notice("S", "q0");
         let numbers = QueueStatus { depth: Some(7), oldest: Some(3), ..QueueStatus::default() };
         board.listener(0, ListenerState::Listening, None);
-        board.has_looked(0);
+        assert!(!board.begin_look(0));
         board.look(0, "app0", Some(Target::from(&seen)), numbers, Vec::new());
         board.look_at_service(0, Some(2), Vec::new());
         assert_eq!((board.status().apps[0].depth, board.wants_look(0)), (Some(7), false));
@@ -425,7 +467,7 @@ mod tests {
         assert!(!board.wants_look(0));
         board.listener(0, ListenerState::Listening, None);
         assert!(board.wants_look(0));
-        board.has_looked(0);
+        assert!(board.begin_look(0));
         assert!(!board.wants_look(0));
     }
 }

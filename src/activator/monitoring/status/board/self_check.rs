@@ -1,6 +1,7 @@
 //! The results of the activator's self-checks: its configuration, its programs and, on a standby, its servers.
 
 use super::Board;
+use crate::activator::monitoring::log_lines::log_failure;
 use crate::activator::monitoring::readiness::{Facts, Problem, RECENT_SUCCESS};
 use crate::activator::monitoring::status::warnings::Found;
 use std::time::SystemTime;
@@ -41,4 +42,9 @@ impl Board {
             standby_problems: state.standby_problems.clone(),
         }
     }
+}
+
+pub(super) fn unwritable_log() -> Option<Found> {
+    let cure = "free space on the disk of `log.file`, or fix its permissions; messages are still handled";
+    log_failure().map(|text| Found { id: "log-unwritable", text, cure: cure.to_owned() })
 }

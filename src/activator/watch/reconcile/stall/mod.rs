@@ -13,7 +13,7 @@ use crate::activator::config::{Application, write_duration};
 use crate::activator::monitoring::status::warnings::Found;
 use crate::admin::activator_checks::Census;
 use crate::admin::stored_messages::Retries;
-use crate::client::{self, Broker};
+use crate::client::{self, Broker, QueueLocation};
 use departures::Departures;
 use rule::{Observation, Stall};
 use std::time::{Duration, Instant};
@@ -36,6 +36,26 @@ pub(super) struct StallCheck {
     finished: u64,
     departures: Departures,
     stall: Stall,
+}
+
+/// Counts a queue whose depth and age show no progress. They hide it while messages of a higher priority keep arriving.
+#[derive(Debug, Default)]
+pub(super) struct QueueProgress {
+    census: Census,
+    departures: Departures,
+}
+
+impl QueueProgress {
+    /// Returns whether a message has left the queue since the last call.
+    pub(super) async fn poll(
+        &mut self,
+        broker: &Broker,
+        queue: &QueueLocation,
+        id: Option<i32>,
+    ) -> client::Result<bool> {
+        self.census = broker.admin().census(queue, id, &self.census).await?;
+        Ok(self.departures.see(Some(&self.census), 0))
+    }
 }
 
 impl Watched {

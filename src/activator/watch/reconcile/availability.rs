@@ -1,0 +1,96 @@
+//! Notices that a queue can be used again, which ends the backoff of the handlers that failed meanwhile.
+//!
+//! The server sends no event when a queue is enabled. So one small request probes a queue that is disabled, or whose
+//! handlers fail, and a change makes its inspection due.
+
+use super::Parts;
+use super::watched::Watched;
+use crate::activator::inbox::Receipt;
+use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::supervisor::AnyEvent;
+use crate::activator::watch::roster::Duty;
+use crate::client::{self, Broker};
+use std::time::{Duration, Instant};
+
+/// The time between two probes of a disabled queue.
+const WHILE_DISABLED: Duration = Duration::from_secs(2);
+/// The time between two probes during one backoff, or between two inspections if the whole database is unusable.
+const WHILE_FAILING: Duration = Duration::from_secs(10);
+/// The findings with which every handler fails.
+const UNUSABLE: [&str; 4] = ["broker-disabled", "database-offline", "database-read-only", "queue-disabled"];
+
+/// Whether one queue can be used, from poll to poll.
+#[derive(Debug, Default)]
+pub(super) struct Availability {
+    /// What the last inspection saw; `None` if the login cannot see it.
+    pub(super) is_enabled: Option<bool>,
+    is_lost: bool,
+    /// The time of the last probe, and the number of launches until then.
+    probed: Option<(Instant, u64)>,
+    /// How many BROKER_QUEUE_DISABLED events have been noticed.
+    times_disabled: u64,
+}
+
+impl Availability {
+    /// Records that the queue or its server cannot be reached.
+    pub(super) fn lose(&mut self) {
+        self.is_lost = true;
+    }
+}
+
+impl Watched {
+    /// Learns from the findings of an inspection whether the queue can be used, and reports a recovery.
+    pub(super) async fn follow_availability(&mut self, parts: &Parts, found: &[Found]) {
+        let is_lost = found.iter().any(|found| UNUSABLE.contains(&found.id));
+        let was_lost = std::mem::replace(&mut self.availability.is_lost, is_lost);
+        if is_lost || was_lost || !parts.board.acts_on_notifications(parts.index, &self.app.name) {
+            self.missing_handler.excuse_notification();
+        }
+        if is_lost || !was_lost {
+            return;
+        }
+
+        self.missing_handler.shorten_backoff();
+        let handlers = parts.board.handlers(&self.app.name);
+        if handlers.is_backing_off || handlers.running > 0 {
+            parts.events.report(AnyEvent::Recovered { app: self.app.name.clone() }, Receipt::none()).await;
+        }
+    }
+
+    /// Makes the inspection due if the queue has been enabled or disabled since the last one.
+    pub(super) async fn probe(&mut self, broker: &Broker, parts: &Parts) -> client::Result<()> {
+        if self.duty != Duty::Poll {
+            return Ok(());
+        }
+
+        let (handlers, now) = (parts.board.handlers(&self.app.name), Instant::now());
+        if std::mem::replace(&mut self.availability.times_disabled, handlers.times_disabled)
+            != handlers.times_disabled
+        {
+            self.availability.lose();
+            self.inspect_by(now);
+            return Ok(());
+        }
+
+        let Availability { is_enabled, is_lost, probed, .. } = self.availability;
+        let is_failing = handlers.is_backing_off || self.missing_handler.backoff_end(now).is_some();
+        let interval = match is_enabled {
+            Some(false) => WHILE_DISABLED,
+            _ if is_failing && is_lost => {
+                self.inspect_by(now + WHILE_FAILING);
+                return Ok(());
+            }
+            Some(true) if is_failing => WHILE_FAILING,
+            _ => return Ok(()),
+        };
+
+        if probed.is_none_or(|(at, launches)| now >= at + interval || launches != handlers.launches) {
+            self.availability.probed = Some((now, handlers.launches));
+            if broker.admin().is_queue_enabled(&self.location).await? != is_enabled {
+                self.availability.lose();
+                self.inspect_by(now);
+            }
+        }
+        Ok(())
+    }
+}
