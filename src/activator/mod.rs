@@ -74,7 +74,7 @@ pub(crate) use feed::{AnsweredBody, BodyFields, Content, Decoding, Header, Heade
 pub use inbox::{EventSender, NotHandled};
 pub use monitoring::control::{ReloadHandle, Reloaded};
 #[cfg(feature = "cli")]
-pub(crate) use monitoring::log_lines::DROPPED_LOG_LINES;
+pub(crate) use monitoring::log_lines::{DROPPED_LOG_LINES, set_log_failure};
 #[cfg(feature = "console")]
 pub(crate) use monitoring::page::{STYLE, moment};
 pub use monitoring::{control, status};

@@ -1,13 +1,14 @@
 //! Sets up the program's logging: destination, format and level. Library code never calls this.
 
 mod background;
+mod file;
 
 use std::io::{self, Write};
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 
 use tracing::{Level, Metadata};
-use tracing_appender::rolling::{InitError, RollingFileAppender, Rotation};
+use tracing_appender::rolling::InitError;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
@@ -18,10 +19,11 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::activator::DROPPED_LOG_LINES;
-use crate::activator::config::{LogFormat, LogLevel, LogRotation, LogSettings};
+use crate::activator::config::{LogFormat, LogLevel, LogSettings};
 use crate::activator::platform::{self, Severity};
 use crate::printable;
 use background::FlushGuard;
+use file::LogFile;
 
 /// Logs as `settings` say, for the rest of the process. Lines carry RFC 3339 times in UTC.
 ///
@@ -56,14 +58,8 @@ fn open(settings: &LogSettings) -> Result<WholeLines<Box<dyn Write + Send>>, Ini
     let Some(file) = &settings.file else {
         return Ok(WholeLines::new(Box::new(io::stderr()), settings.format));
     };
-    let folder = file.parent().unwrap_or_else(|| std::path::Path::new("/"));
-    let name = file.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let appender = RollingFileAppender::builder()
-        .rotation(rotation(settings.rotation))
-        .max_log_files(settings.keep as usize)
-        .filename_prefix(name)
-        .build(folder)?;
-    Ok(WholeLines::new(Box::new(appender), settings.format))
+    let file = LogFile::open(file, settings.rotation, settings.keep as usize)?;
+    Ok(WholeLines::new(Box::new(file), settings.format))
 }
 
 /// A second call has no effect: the first one decides for the process.
@@ -137,14 +133,6 @@ fn filter(level: LogLevel, muted_module: Option<&str>) -> EnvFilter {
     EnvFilter::new(format!("{level},tiberius=off,hyper_util=off,notify=off{muted}"))
 }
 
-fn rotation(rotation: LogRotation) -> Rotation {
-    match rotation {
-        LogRotation::Daily => Rotation::DAILY,
-        LogRotation::Hourly => Rotation::HOURLY,
-        LogRotation::Never => Rotation::NEVER,
-    }
-}
-
 /// Writes whole lines. After a partial write, such as on a full disk, the next line still starts on a new line. Lost
 /// lines are counted.
 struct WholeLines<W> {
@@ -152,19 +140,22 @@ struct WholeLines<W> {
     format: LogFormat,
     /// Lines that could not be written since the last one that could.
     lost: u64,
+    /// Whether a full disk has caused any of those losses.
+    was_disk_full: bool,
     /// Whether the output ends within a line.
     is_torn: bool,
 }
 
 impl<W: Write> WholeLines<W> {
     fn new(output: W, format: LogFormat) -> Self {
-        Self { output, format, lost: 0, is_torn: false }
+        Self { output, format, lost: 0, was_disk_full: false, is_torn: false }
     }
 
     /// Writes one event as one line, with control characters escaped. An error is only counted.
     fn write_event(&mut self, line: &[u8]) {
         let event = String::from_utf8_lossy(line.strip_suffix(b"\n").unwrap_or(line));
-        if self.put_line(format!("{}\n", printable::line(&event)).as_bytes()).is_err() {
+        if let Err(error) = self.put_line(format!("{}\n", printable::line(&event)).as_bytes()) {
+            self.was_disk_full |= error.kind() == io::ErrorKind::StorageFull;
             self.lost += 1;
             DROPPED_LOG_LINES.fetch_add(1, Ordering::Relaxed);
         }
@@ -194,7 +185,7 @@ impl<W: Write> WholeLines<W> {
         if self.lost > 0 {
             let notice = self.notice();
             self.put(notice.as_bytes())?;
-            self.lost = 0;
+            (self.lost, self.was_disk_full) = (0, false);
         }
         self.put(line)
     }
@@ -203,7 +194,8 @@ impl<W: Write> WholeLines<W> {
         let mut time = String::new();
         // If the clock cannot be read, the timestamp stays empty.
         let _ = SystemTime.format_time(&mut Writer::new(&mut time));
-        let message = format!("{} lines of this log could not be written and are lost", self.lost);
+        let cause = if self.was_disk_full { ": the disk was full" } else { "" };
+        let message = format!("{} lines of this log could not be written and are lost{cause}", self.lost);
         match self.format {
             LogFormat::Text => format!("{time}  WARN {message}\n"),
             LogFormat::Json => {
@@ -262,10 +254,13 @@ mod tests {
     #[test]
     fn lines_that_a_full_disk_does_not_take_are_counted_and_none_is_glued_to_another() {
         for (format, notice) in [
-            (LogFormat::Text, "  WARN 3 lines of this log could not be written and are lost"),
+            (
+                LogFormat::Text,
+                "  WARN 3 lines of this log could not be written and are lost: the disk was full",
+            ),
             (
                 LogFormat::Json,
-                "\"level\":\"WARN\",\"message\":\"3 lines of this log could not be written and are lost\"}",
+                "\"level\":\"WARN\",\"message\":\"3 lines of this log could not be written and are lost: the disk was full\"}",
             ),
         ] {
             let output = Disk { written: Vec::new(), room: 10 };
