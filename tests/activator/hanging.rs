@@ -78,3 +78,19 @@ async fn a_handler_that_writes_now_and_then_does_not_hang() {
     });
     assert!(!warned.await);
 }
+
+/// The pump checks for unread messages in this way.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_receive_that_is_rolled_back_hides_no_hanging_handler() {
+    let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
+    let daemon = site.daemon(state.path(), &shell("Orders", "exec sleep 300", "hang = { after = \"1s\" }"));
+    site.send("Orders", 2).await;
+    daemon.launched(1).await;
+
+    crate::support::eventually(|| async {
+        site.run("BEGIN TRANSACTION; SAVE TRANSACTION s; RECEIVE status FROM dbo.Orders; ROLLBACK TRANSACTION s; COMMIT;").await;
+        let warnings = until(state.path(), "Orders", |app| Some(app.warnings.clone())).await;
+        warnings.iter().any(|it| it.id == "handler-hangs").then_some(()).ok_or("no warning")
+    })
+    .await;
+}

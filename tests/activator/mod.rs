@@ -15,6 +15,8 @@ mod ending_first;
 pub(crate) mod endpoint;
 #[cfg(unix)]
 mod feed;
+#[cfg(target_os = "linux")]
+mod file_limit;
 mod growth;
 #[cfg(unix)]
 mod handlers;
@@ -27,6 +29,10 @@ mod internal;
 #[cfg(unix)]
 mod limits;
 mod listeners;
+#[cfg(target_os = "linux")]
+mod log_warnings;
+#[cfg(unix)]
+mod many_queues;
 #[cfg(unix)]
 mod operation;
 #[cfg(target_os = "linux")]
@@ -45,6 +51,8 @@ mod process;
 #[cfg(unix)]
 mod readiness;
 mod reconcile;
+#[cfg(unix)]
+mod recovering;
 mod reenabling;
 #[cfg(unix)]
 mod reload;

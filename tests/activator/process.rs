@@ -51,7 +51,18 @@ impl Process {
     }
 
     pub(super) fn start_with_stderr(&mut self, stderr: Stdio) {
-        let mut command = Command::new(program());
+        self.spawn(Command::new(program()), stderr);
+    }
+
+    /// Starts the activator from a shell that has run `prelude`.
+    #[cfg(target_os = "linux")]
+    pub(super) fn start_after(&mut self, prelude: &str) {
+        let mut command = Command::new("sh");
+        command.args(["-c", &format!("{prelude}; exec \"$0\" \"$@\"")]).arg(program());
+        self.spawn(command, fs::File::create(self.file("log")).unwrap().into());
+    }
+
+    fn spawn(&mut self, mut command: Command, stderr: Stdio) {
         command.args(["activator", "run", "--config"]).arg(self.file("activator.toml"));
         self.child = Some(command.current_dir(self.state()).stderr(stderr).spawn().unwrap());
     }

@@ -1,0 +1,53 @@
+//! Warnings about the log itself, about references in `env` and `args`, and about a feed's mistaken answers.
+
+use super::daemon::shell;
+use super::process::{FINISH_ALL, Process};
+use super::site::Site;
+use crate::support::until;
+use std::fs;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_log_disk_is_named_on_stderr_and_raises_a_warning() {
+    let site = Site::new(&["Orders"]).await;
+    let rest = shell("Orders", "exit 0", "") + "[log]\nfile = \"full.log\"\nrotation = \"never\"\n";
+    let mut activator = Process::configured(&site.embedded.emulator.connection_string("Sales"), &rest);
+    std::os::unix::fs::symlink("/dev/full", activator.file("full.log")).unwrap();
+    activator.start();
+
+    activator.page("/metrics", |page| page.contains("daemon_warning{id=\"log-unwritable\"} 1")).await;
+    until("the cause", || activator.log().contains("No space left on device")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn references_in_env_are_resolved_and_hide_no_variable() {
+    let site = Site::new(&["Orders"]).await;
+    let keys = "env = { A = '${file:secret}:${env:TOKEN}', B = 'x${y}${env:NOT_SET}' }";
+    let app = shell("Orders", "echo $A $B $TOKEN > new; mv new seen # ${env:TOKEN}", keys);
+    let mut activator = Process::configured(&site.embedded.emulator.connection_string("Sales"), &app);
+    activator.replace("secret", "hunter-1\n");
+    activator.start_after("export TOKEN=hunter-2");
+    site.send("Orders", 1).await;
+
+    until("the handler", || activator.file("seen").exists()).await;
+    activator.terminate().await;
+    assert_eq!(
+        fs::read_to_string(activator.file("seen")).unwrap(),
+        "hunter-1:hunter-2 x${y}${env:NOT_SET} hunter-2\n"
+    );
+    let log = activator.log();
+    assert!(log.contains("env.B: environment variable 'NOT_SET' is not set"), "{log}");
+    assert!(log.contains("reference in args") && !log.contains("hunter-"), "{log}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_feed_warns_once_of_lines_that_look_like_answers_and_fails_no_message() {
+    let site = Site::new(&["Orders"]).await;
+    site.send("Orders", 3).await;
+    let app = shell("Orders", &FINISH_ALL.replace("echo", "echo '{ done: true }'; echo"), "kind = \"feed\"");
+    let mut activator = Process::started(&site.embedded.emulator.connection_string("Sales"), &app);
+
+    until("three lines", || activator.log().matches("Orders: { done: true }").count() == 3).await;
+    activator.terminate().await;
+    assert_eq!(site.waiting("Orders").await, 0);
+    assert_eq!(activator.log().matches("looks like an answer").count(), 1, "{}", activator.log());
+}
