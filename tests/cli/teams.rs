@@ -17,6 +17,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("consumer", "jobs list --json"),
     ("consumer", "jobs list --queue dbo.red --error secret --json"),
     ("consumer", "jobs list --state finished --json"),
+    ("consumer", "jobs list --state dead --json"),
     ("consumer", "jobs show 1 --json"),
     ("consumer", "jobs show retries-1 --json"),
     ("consumer", "jobs show 77 --json"),
@@ -31,6 +32,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("consumer", "dlq add dbo.red --failing"),
     ("sender monitor", "schedule list --json"),
     ("sender", "schedule add added red_web red red-secret --delay 1h"),
+    ("sender", "jobs add red red-secret --delay 1h"),
     ("sender", "schedule pause yearly"),
     ("sender", "schedule resume yearly"),
     ("sender", "schedule run --id lib-1"),
@@ -47,6 +49,8 @@ const COMMANDS: &[(&str, &str)] = &[
 /// These name the other team's messages, and must fail for every role.
 const FOREIGN: &[&str] = &[
     "jobs list --queue dbo.blue",
+    "jobs add blue planted",
+    "schedule add planted --queue blue --delay 1h",
     "retries --queue dbo.blue",
     "jobs show 2",
     "jobs show requeued-4",
