@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::census::{Census, Endpoint, Place};
 use super::consumers::{OUTPUT_OF_FEED, WORKER};
 use super::ledger::{Ledger, Sent};
-use super::scenario::{ConsumerKind, Fault, MessageId, Poison, ProducerKind, Scenario, Tables};
+use super::scenario::{Action, ConsumerKind, Fault, MessageId, Poison, ProducerKind, Scenario, Tables};
 
 /// How many messages or endpoints a violation names.
 const MOST_NAMED: usize = 12;
@@ -109,9 +109,16 @@ impl Audit<'_> {
         for sighting in self.census.sightings.iter().filter(|each| !matches!(each.place, Place::Written(_))) {
             places.entry(sighting.id).or_default().push(&sighting.place);
         }
-        let repeated =
-            places.into_iter().filter(|(id, places)| places.len() > 1 && !self.ledger.in_doubt.contains(id));
+        let repeated = places.into_iter().filter(|(id, places)| {
+            places.len() > 1 && !self.ledger.in_doubt.contains(id) && !self.is_kept_rejection(*id, places)
+        });
         repeated.map(|(id, places)| format!("{id} in {places:?}")).collect()
+    }
+
+    /// `end_with_error` commits the handler's work. It also keeps one dead letter if its error may reach no sender.
+    fn is_kept_rejection(&self, id: MessageId, places: &[&Place]) -> bool {
+        matches!(id, MessageId::Order(number) if self.scenario.orders[number].action == Action::EndWithError)
+            && matches!(places, [Place::DeadLetters, Place::Stored(_)])
     }
 
     fn sent_despite_rollback(&self) -> Vec<MessageId> {
