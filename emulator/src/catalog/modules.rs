@@ -2,12 +2,22 @@
 
 use super::{View, ViewColumn, always, bit, name, off, on, optional, required, visible};
 use crate::catalog::Same::Null;
-use crate::engine::{DatabaseId, ModuleDef, Object, ObjectKind, Op, Permission, Securable, Tx};
+use crate::engine::{DatabaseId, ModuleDef, Object, ObjectId, ObjectKind, Op, Permission, Securable, Tx};
 use crate::value::{Length, SqlType, Value};
 
 pub(super) const VIEWS: &[View] = &[
-    View { schema: "sys", name: "sql_modules", columns: MODULES, rows: modules },
-    View { schema: "sys", name: "all_sql_modules", columns: MODULES, rows: modules },
+    View {
+        schema: "sys",
+        name: "sql_modules",
+        columns: MODULES,
+        rows: |tx, database| modules(tx, database, None),
+    },
+    View {
+        schema: "sys",
+        name: "all_sql_modules",
+        columns: MODULES,
+        rows: |tx, database| modules(tx, database, None),
+    },
     View { schema: "sys", name: "syscomments", columns: COMMENTS, rows: comments },
 ];
 
@@ -26,8 +36,8 @@ const MODULES: &[ViewColumn] = &[
     off("is_inlineable"),
 ];
 
-fn modules(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
-    Ok(seen(tx, database, |object, module, text| {
+pub(super) fn modules(tx: &Tx<'_>, database: DatabaseId, id: Option<ObjectId>) -> Op<Vec<Vec<Value>>> {
+    Ok(seen(tx, database, id, |object, module, text| {
         vec![
             object.id.0.into(),
             text,
@@ -53,20 +63,21 @@ const COMMENTS: &[ViewColumn] = &[
 
 /// One row for each module text, truncated to fit the column. The rest of the text is in `sys.sql_modules`.
 fn comments(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
-    Ok(seen(tx, database, |object, module, text| {
+    Ok(seen(tx, database, None, |object, module, text| {
         let shown: String = module.text.chars().take(4000).collect();
         vec![object.id.0.into(), if text.is_null() { text } else { name(&shown) }]
     }))
 }
 
-/// The modules of a database. Their text is visible with VIEW DEFINITION permission.
+/// The modules of a database, or the one with this id. Their text is visible with VIEW DEFINITION permission.
 fn seen(
     tx: &Tx<'_>,
     database: DatabaseId,
+    id: Option<ObjectId>,
     row: impl Fn(&Object, &ModuleDef, Value) -> Vec<Value>,
 ) -> Vec<Vec<Value>> {
     let Some(state) = tx.state().database(database) else { return Vec::new() };
-    let rows = state.objects.iter().filter_map(|object| {
+    let rows = state.objects.only(id).filter_map(|object| {
         let module = match &object.kind {
             ObjectKind::Procedure(module) => module,
             ObjectKind::Trigger(trigger) => &trigger.module,

@@ -1,7 +1,9 @@
 //! Views that find the rows of one object by its id without building all other rows. The activator reads these for each
 //! of its queues, and the trigger of a watch for each write.
 
-use super::{View, columns, constraints, indexes, monitoring, notifications, objects, partitions, triggers};
+use super::{
+    View, columns, constraints, indexes, modules, monitoring, notifications, objects, partitions, triggers,
+};
 use crate::engine::{DatabaseId, ObjectId, Op, Tx};
 use crate::value::Value;
 
@@ -21,6 +23,7 @@ const SEEKS: &[(&str, &str, RowsWithId)] = &[
     ("objects", "object_id", objects::objects_with_id),
     ("partitions", "object_id", partitions::partitions),
     ("service_queues", "object_id", objects::service_queues),
+    ("sql_modules", "object_id", modules::modules),
     ("tables", "object_id", objects::tables),
     ("triggers", "object_id", triggers::triggers),
 ];
@@ -49,7 +52,7 @@ mod tests {
 
     #[test]
     fn the_views_of_tables_and_triggers_seek_by_object_id() {
-        for name in ["columns", "index_columns", "indexes", "objects", "tables", "triggers"] {
+        for name in ["columns", "index_columns", "indexes", "objects", "sql_modules", "tables", "triggers"] {
             let view = find(Some("sys"), name).unwrap();
             assert_eq!(
                 view.seek_column().map(|column| view.columns[column].name),

@@ -20,7 +20,7 @@ pub struct Text {
 impl Text {
     /// Unicode text in the default collation.
     pub fn unicode(text: &str) -> Text {
-        Text::from_units(text.encode_utf16().collect(), true)
+        Text { units: units_of(text), unicode: true, collation: Collation::DEFAULT }
     }
 
     /// Code-page text in the default collation; a character that code page 1252 lacks becomes a similar character or
@@ -53,7 +53,7 @@ impl Text {
     /// Code-page text from bytes of code page 1252.
     pub fn from_code_page_bytes(bytes: &[u8]) -> Text {
         let (text, _) = encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes);
-        Text::from_units(text.encode_utf16().collect(), false)
+        Text { units: units_of(&text), unicode: false, collation: Collation::DEFAULT }
     }
 
     /// The same text in another collation.
@@ -103,6 +103,11 @@ impl std::fmt::Display for Text {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.to_utf8())
     }
+}
+
+/// ASCII needs no decoding, and only one allocation.
+fn units_of(text: &str) -> Arc<[u16]> {
+    if text.is_ascii() { text.bytes().map(u16::from).collect() } else { text.encode_utf16().collect() }
 }
 
 fn in_code_page(c: char) -> bool {

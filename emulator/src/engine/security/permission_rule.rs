@@ -37,16 +37,16 @@ pub(in crate::engine) fn has_permission(
             }
             let wanted = implied_by(state, permission, securable);
             let grants = Grants { state, identities: &identities };
-            !grants.any(&denied_by(permission, &wanted), true)
-                && (grants.any(&wanted, false)
-                    || fixed_role_allows(&identities, permission, securable)
-                    || (permission == Permission::ViewDefinition
-                        && has_server_permission(
-                            state,
-                            principal,
-                            Permission::ViewAnyDefinition,
-                            Securable::Server,
-                        )))
+            let is_allowed = fixed_role_allows(&identities, permission, securable)
+                || grants.any(&wanted, false)
+                || (permission == Permission::ViewDefinition
+                    && has_server_permission(
+                        state,
+                        principal,
+                        Permission::ViewAnyDefinition,
+                        Securable::Server,
+                    ));
+            is_allowed && !grants.any(&denied_by(permission, &wanted), true)
         }
     }
 }

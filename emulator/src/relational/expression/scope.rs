@@ -4,6 +4,7 @@
 //! Scopes and frames nest in the same way: a subquery sees its own columns first, then those of the enclosing query.
 
 use std::cell::Cell;
+use std::sync::Arc;
 
 use super::Collating;
 use crate::engine::{Database, TableColumn};
@@ -55,13 +56,13 @@ impl ScopeColumn {
     }
 }
 
-/// The name of a source in FROM.
+/// The name of a source in FROM. Each of the source's columns has a clone.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Qualifier {
     /// Alias or table name; empty for a source without one.
-    pub(crate) name: String,
+    pub(crate) name: Arc<str>,
     /// Schema, when a table was named with it and has no alias.
-    pub(crate) schema: Option<String>,
+    pub(crate) schema: Option<Arc<str>>,
     /// Whether the source is `inserted` or `deleted` of an AFTER trigger.
     pub(crate) is_trigger_table: bool,
 }
@@ -69,7 +70,7 @@ pub(crate) struct Qualifier {
 impl Qualifier {
     /// A source known by an alias.
     pub(crate) fn alias(name: &str) -> Qualifier {
-        Qualifier { name: name.to_owned(), ..Qualifier::default() }
+        Qualifier { name: name.into(), ..Qualifier::default() }
     }
 
     /// Whether a name written before a column means this source.

@@ -266,7 +266,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
             return false;
         };
         let called = match by {
-            TargetMatch::Alias => &qualifier.name,
+            TargetMatch::Alias => &*qualifier.name,
             TargetMatch::Name => name.name().as_str(),
         };
         eq_ignore_case(wanted.name().as_str(), called)

@@ -63,7 +63,7 @@ impl FromBinder<'_, '_, '_> {
         let definition = view_definition(module)?;
         let inside = CommonTables::of_view(&definition.with, self.ctx.tx.owner(key), self.ctes)?;
         let table = CommonTable {
-            name: Ident::new(qualifier.name.clone()),
+            name: Ident::new(&*qualifier.name),
             columns: definition.columns,
             query: definition.query,
         };
@@ -94,8 +94,7 @@ impl FromBinder<'_, '_, '_> {
         qualifier: &Qualifier,
         target: Option<usize>,
     ) -> Op<BoundSource> {
-        let alias =
-            TableAlias { name: Some(Ident::new(qualifier.name.clone())), columns: table.columns.clone() };
+        let alias = TableAlias { name: Some(Ident::new(&*qualifier.name)), columns: table.columns.clone() };
         let Some(offset) = target else {
             return derived(bind_common_table(table, inside, self.ctx)?, &alias);
         };

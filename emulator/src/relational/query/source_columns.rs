@@ -100,8 +100,8 @@ pub(super) fn qualifier_of(name: &ObjectName, alias: Option<&Ident>) -> Qualifie
     match alias {
         Some(alias) => Qualifier::alias(alias.as_str()),
         None => Qualifier {
-            name: name.name().as_str().to_owned(),
-            schema: name.schema().map(|schema| schema.as_str().to_owned()),
+            name: name.name().as_str().into(),
+            schema: name.schema().map(|schema| schema.as_str().into()),
             is_trigger_table: false,
         },
     }
