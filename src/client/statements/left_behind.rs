@@ -67,10 +67,14 @@ pub(crate) fn may_alter_session(batch: &str) -> bool {
 
 /// Whether a batch starts with BEGIN TRANSACTION and has no COMMIT, so that its author expects the rollback.
 pub(crate) fn is_dry_run(batch: &str) -> bool {
-    let batch = batch.to_ascii_uppercase();
-    let words: Vec<&str> =
-        batch.split(|c: char| !(c.is_alphanumeric() || c == '_')).filter(|word| !word.is_empty()).collect();
-    matches!(words[..], ["BEGIN", "TRAN" | "TRANSACTION", ..]) && !words.contains(&"COMMIT")
+    let mut words = batch
+        .split(|c: char| !(c.is_alphanumeric() || c == '_'))
+        .filter(|word| !word.is_empty())
+        .map(str::to_ascii_uppercase);
+
+    words.next().is_some_and(|word| word == "BEGIN")
+        && words.next().is_some_and(|word| word == "TRAN" || word == "TRANSACTION")
+        && words.all(|word| word != "COMMIT")
 }
 
 /// Whether a statement may send a message, itself or through a procedure. Sends from triggers are not detected.
