@@ -390,7 +390,8 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET ROWCOUNT 0;
-    IF @queue IS NOT NULL OR @from IS NULL EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.send', @queue, @from OUTPUT, @to OUTPUT;
+    IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
+        EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.send', @queue, @from OUTPUT, @to OUTPUT;
     DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
     DECLARE @from_queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id)),
         @problem nvarchar(2048);

@@ -614,7 +614,8 @@ BEGIN
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     IF ISNULL(DATALENGTH(@name), 0) NOT BETWEEN 2 AND 400 THROW 50000, N'ssbroker.unschedule: @name must have 1 to 200 characters.', 3;
     DECLARE @to nvarchar(4000);
-    IF @queue IS NOT NULL OR @from IS NULL EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.unschedule', @queue, @from OUTPUT, @to OUTPUT;
+    IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
+        EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.unschedule', @queue, @from OUTPUT, @to OUTPUT;
     DECLARE @is_denied bit = 0, @from_queue nvarchar(600) = [ssbroker_internal].[queue_of](@from),
         @hash binary(32) = [ssbroker_internal].[hash_of_name](@from, @name);
     EXECUTE AS CALLER;
@@ -987,7 +988,8 @@ BEGIN
     SET ROWCOUNT 0;
     -- The caller's level returns when the procedure ends.
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    IF @queue IS NOT NULL OR @from IS NULL EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.schedule', @queue, @from OUTPUT, @to OUTPUT;
+    IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
+        EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.schedule', @queue, @from OUTPUT, @to OUTPUT;
     DECLARE @is_denied bit = 0, @from_queue nvarchar(600) = [ssbroker_internal].[queue_of](@from), @problem nvarchar(2048),
         @zone nvarchar(128) = N'UTC', @due datetime2(3);
     EXECUTE AS CALLER;
