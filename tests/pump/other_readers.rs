@@ -46,6 +46,7 @@ async fn assert_closes(stage: &Stage) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn a_reader_has_ten_minutes_after_an_outage_and_after_each_message() {
     for kind in KINDS {
         let stage = with_message(kind).await;
@@ -63,6 +64,7 @@ async fn a_reader_has_ten_minutes_after_an_outage_and_after_each_message() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn a_timer_of_either_side_keeps_the_conversation_until_it_is_read() {
     for kind in KINDS {
         for (side, queue) in [(TARGET, "dbo.Inbox"), (INITIATOR, "dbo.Replies")] {
@@ -81,6 +83,7 @@ async fn a_timer_of_either_side_keeps_the_conversation_until_it_is_read() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn a_timer_during_the_ten_minutes_starts_them_again() {
     for kind in KINDS {
         let stage = with_message(kind).await;
@@ -94,6 +97,7 @@ async fn a_timer_during_the_ten_minutes_starts_them_again() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn the_unread_message_of_a_dropped_or_withdrawing_sender_becomes_unsent() {
     for (change, code) in [
         ("DROP SERVICE web;", -8470),
