@@ -17,7 +17,7 @@ use crate::activator::text::errors;
 use crate::printable::shell_word;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 /// How many times a changed but invalid file is read before its errors are reported, and the delay between reads.
 const ATTEMPTS: u32 = 5;
@@ -35,9 +35,13 @@ enum Cause {
     Changed,
 }
 
+/// Asks the reading thread for the configuration, or all of its errors.
+type ReadRequest = oneshot::Sender<Result<Loaded, Vec<String>>>;
+
 /// The task that reloads the file.
 pub(crate) struct Reloader {
     file: ConfigFile,
+    reader: mpsc::UnboundedSender<ReadRequest>,
     /// The last accepted configuration.
     current: Arc<Config>,
     events: EventSender,
@@ -48,7 +52,7 @@ pub(crate) struct Reloader {
 
 impl Reloader {
     pub(crate) fn new(file: ConfigFile, current: Arc<Config>, events: EventSender, board: Board) -> Self {
-        Self { file, current, events, board, reported: Vec::new() }
+        Self { reader: spawn_reader(file.clone()), file, current, events, board, reported: Vec::new() }
     }
 
     /// Watches the file and answers requests until dropped.
@@ -145,14 +149,15 @@ impl Reloader {
     }
 
     async fn read_once(&self) -> Result<Loaded, Vec<String>> {
+        let (request, answer) = oneshot::channel();
+        if self.reader.send(request).is_ok()
+            && let Ok(read) = answer.await
+        {
+            return read;
+        }
+
         let file = self.file.clone();
-        let read = move || {
-            let loaded = file.load().map_err(|error| reasons(&error))?;
-            startable(&loaded.config).map_err(|error| vec![errors::chain(&error)])?;
-            Ok(loaded)
-        };
-        // Reading from a network drive may block.
-        blocking(read).await
+        blocking(move || load(&file)).await
     }
 
     async fn apply(&mut self, loaded: Loaded) -> Reloaded {
@@ -182,6 +187,29 @@ impl Reloader {
             Err(_stopped) => false,
         }
     }
+}
+
+/// Starts the thread that reads the file, which may block on a network drive. It is always the same thread, because the
+/// allocator keeps the memory of a large parse for each thread that has run one.
+fn spawn_reader(file: ConfigFile) -> mpsc::UnboundedSender<ReadRequest> {
+    let (reader, mut requests) = mpsc::unbounded_channel::<ReadRequest>();
+    let runtime = tokio::runtime::Handle::current();
+    let serve = move || {
+        // A program's own resolver may use the runtime.
+        let _context = runtime.enter();
+        while let Some(request) = requests.blocking_recv() {
+            drop(request.send(load(&file)));
+        }
+    };
+    // Without this thread, each read uses one of the runtime's.
+    drop(std::thread::Builder::new().name("reload".to_owned()).spawn(serve));
+    reader
+}
+
+fn load(file: &ConfigFile) -> Result<Loaded, Vec<String>> {
+    let loaded = file.load().map_err(|error| reasons(&error))?;
+    startable(&loaded.config).map_err(|error| vec![errors::chain(&error)])?;
+    Ok(loaded)
 }
 
 async fn changed(watch: Option<&mut FileWatch>) {
