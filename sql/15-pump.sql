@@ -981,14 +981,15 @@ BEGIN
     DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
     IF @is_used = 0 AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'CO')
         EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
-    IF @is_used = 1 AND @since IS NULL RETURN;
+    IF @is_used = 1 AND @since IS NULL AND @known_count IS NOT NULL RETURN;
 
     SET @since = CASE WHEN @is_used = 1 THEN NULL WHEN @count = @known_count THEN ISNULL(@since, @now) ELSE @now END;
     IF @since <= DATEADD(minute, -10, @now) RETURN;
     SET @is_used = 1;
     -- A timer leaves no trace once its message is read, so a quiet dialog is checked every minute.
     IF @is_separate = 1
-        UPDATE s SET quiet_since = @since, quiet_count = @count, check_at = DATEADD(minute, 1, @now)
+        UPDATE s SET quiet_since = @since, quiet_count = @count, check_at = CASE WHEN @since IS NULL THEN check_at
+            WHEN @since < DATEADD(minute, -9, @now) THEN DATEADD(minute, 10, @since) ELSE DATEADD(minute, 1, @now) END
         FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
     ELSE
         UPDATE d SET quiet_since = @since, quiet_count = @count, target_handle = @target
@@ -1225,15 +1226,17 @@ BEGIN
         AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = x.conversation_handle);
 END;
 GO
--- Like close_dialog, for a separate dialog. Its target gets ten minutes to end it before the pump checks whether it is quiet.
--- @is_closed says that nothing is left of it.
+-- Like close_dialog, for a separate dialog. @is_closed says that nothing is left of it.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueidentifier, @is_closed bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
         @target uniqueidentifier, @requeue bit = 0, @awaits_quiet bit = 1,
         @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    SELECT @conversation = conversation_id, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
+    -- The pump checks after a minute whether the dialog is quiet. If it is not, the target has a backlog, and its queue is spared until
+    -- the dialog is ten minutes old.
+    SELECT @conversation = conversation_id, @is_awaited = is_awaited,
+        @is_idle = IIF(begun < DATEADD(minute, IIF(quiet_count IS NULL OR quiet_since IS NOT NULL, -1, -10), SYSUTCDATETIME()), 1, 0)
     FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
     -- In the usual case the target has ended the dialog, and nobody has to look for its side.
     IF ISNULL(@state, '') <> 'DI' EXEC [ssbroker_internal].[find_target] @handle, @conversation, @target OUTPUT;
@@ -1245,7 +1248,7 @@ BEGIN
     ELSE IF @is_over = 1 AND @target IS NOT NULL
         SELECT @requeue = 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state = 'ER';
     SET @is_closed = 0;
-    IF @is_over = 0 AND @is_idle = 0 RETURN;
+    IF @is_over = 0 AND (@is_idle = 0 OR @target IS NULL) RETURN;
     BEGIN TRANSACTION;
     SAVE TRANSACTION before_ending;
     BEGIN TRY

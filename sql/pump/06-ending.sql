@@ -199,14 +199,15 @@ BEGIN
     DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
     IF @is_used = 0 AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'CO')
         EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
-    IF @is_used = 1 AND @since IS NULL RETURN;
+    IF @is_used = 1 AND @since IS NULL AND @known_count IS NOT NULL RETURN;
 
     SET @since = CASE WHEN @is_used = 1 THEN NULL WHEN @count = @known_count THEN ISNULL(@since, @now) ELSE @now END;
     IF @since <= DATEADD(minute, -10, @now) RETURN;
     SET @is_used = 1;
     -- A timer leaves no trace once its message is read, so a quiet dialog is checked every minute.
     IF @is_separate = 1
-        UPDATE s SET quiet_since = @since, quiet_count = @count, check_at = DATEADD(minute, 1, @now)
+        UPDATE s SET quiet_since = @since, quiet_count = @count, check_at = CASE WHEN @since IS NULL THEN check_at
+            WHEN @since < DATEADD(minute, -9, @now) THEN DATEADD(minute, 10, @since) ELSE DATEADD(minute, 1, @now) END
         FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
     ELSE
         UPDATE d SET quiet_since = @since, quiet_count = @count, target_handle = @target

@@ -130,15 +130,17 @@ BEGIN
         AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = x.conversation_handle);
 END;
 GO
--- Like close_dialog, for a separate dialog. Its target gets ten minutes to end it before the pump checks whether it is quiet.
--- @is_closed says that nothing is left of it.
+-- Like close_dialog, for a separate dialog. @is_closed says that nothing is left of it.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueidentifier, @is_closed bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
         @target uniqueidentifier, @requeue bit = 0, @awaits_quiet bit = 1,
         @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    SELECT @conversation = conversation_id, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
+    -- The pump checks after a minute whether the dialog is quiet. If it is not, the target has a backlog, and its queue is spared until
+    -- the dialog is ten minutes old.
+    SELECT @conversation = conversation_id, @is_awaited = is_awaited,
+        @is_idle = IIF(begun < DATEADD(minute, IIF(quiet_count IS NULL OR quiet_since IS NOT NULL, -1, -10), SYSUTCDATETIME()), 1, 0)
     FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
     -- In the usual case the target has ended the dialog, and nobody has to look for its side.
     IF ISNULL(@state, '') <> 'DI' EXEC [ssbroker_internal].[find_target] @handle, @conversation, @target OUTPUT;
@@ -150,7 +152,7 @@ BEGIN
     ELSE IF @is_over = 1 AND @target IS NOT NULL
         SELECT @requeue = 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state = 'ER';
     SET @is_closed = 0;
-    IF @is_over = 0 AND @is_idle = 0 RETURN;
+    IF @is_over = 0 AND (@is_idle = 0 OR @target IS NULL) RETURN;
     BEGIN TRANSACTION;
     SAVE TRANSACTION before_ending;
     BEGIN TRY
