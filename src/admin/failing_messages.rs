@@ -136,6 +136,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    #[ignore = "slow, portable"]
     async fn after_a_hundred_bad_messages_one_command_lets_all_good_ones_through_within_three_minutes() {
         for (replicas, delay) in [(1, 0), (3, 0), (1, 5), (3, 5)] {
             let blocked =

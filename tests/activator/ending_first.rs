@@ -222,21 +222,25 @@ async fn serves_every_initiator(consumer: Consumer) {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_feed_serves_every_initiator() {
     serves_every_initiator(Consumer::Feed).await;
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_feed_of_jobs_serves_every_initiator() {
     serves_every_initiator(Consumer::FeedJobs).await;
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn an_endpoint_serves_every_initiator() {
     serves_every_initiator(Consumer::Http).await;
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn an_endpoint_for_jobs_serves_every_initiator() {
     serves_every_initiator(Consumer::HttpJobs).await;
 }
@@ -247,6 +251,7 @@ async fn receive_serves_every_initiator() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_member_of_the_consumer_role_spares_shared_dialogs_and_ends_the_others() {
     for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
         let mut peers = Peers::new(consumer).await;
@@ -268,6 +273,7 @@ async fn a_member_of_the_consumer_role_spares_shared_dialogs_and_ends_the_others
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_login_that_cannot_see_the_dialogs_of_the_pump_ends_and_warns_once() {
     for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
         let mut peers = Peers::new(consumer).await;
@@ -283,6 +289,7 @@ async fn a_login_that_cannot_see_the_dialogs_of_the_pump_ends_and_warns_once() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_last_message_with_a_body_is_handled_and_a_dead_letter_ends_nothing() {
     for consumer in [Consumer::Feed, Consumer::FeedJobs, Consumer::Http, Consumer::HttpJobs] {
         let peers = Peers::new(consumer).await;
@@ -385,6 +392,7 @@ async fn a_login_that_may_not_end_handles_the_message_and_says_so() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn the_separate_dialogs_of_the_pump_and_of_a_sender_are_ended() {
     for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
         let peers = Peers::new(consumer).await;

@@ -156,6 +156,7 @@ async fn c072_what_a_handler_leaves_behind_neither_holds_its_slot_nor_lives_on()
 
 /// C073
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn c073_a_flood_of_output_neither_blocks_the_handler_nor_fills_the_disk() {
     let place = Place::new();
     let script = "head -c 50000000 /dev/zero | tr '\\0' x; head -c 50000000 /dev/urandom >&2; \

@@ -146,6 +146,7 @@ async fn a_locked_table_hides_only_its_own_numbers_and_resolves_no_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, portable"]
 async fn doctor_and_the_activator_count_the_same_dead_letters_behind_those_of_another_queue() {
     let stage = Stage::on(InDatabase::create(Embedded::start().await, "Sales").await).await;
     for (queue, count) in [("Mails", 1_200), ("Payments", 3)] {
@@ -177,6 +178,7 @@ async fn doctor_and_the_activator_count_the_same_dead_letters_behind_those_of_an
 
 /// One activator feeds a handler, and launches another one that receives with a login of its own.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, portable"]
 async fn the_consumer_role_does_not_hide_the_dead_letters_of_a_launched_handler() {
     let stage = Stage::on(InDatabase::create(Embedded::start().await, "Sales").await).await;
     let connection = stage.login("ea").await;

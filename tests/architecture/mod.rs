@@ -261,6 +261,7 @@ const ABSENCES: &[Absence] = &[
 ];
 
 #[test]
+#[ignore = "slow, portable"]
 fn nothing_names_what_it_must_not_know() {
     let mut faults = Vec::new();
     for absence in ABSENCES {

@@ -97,6 +97,7 @@ fn the_library_returns_to_a_savepoint_only_through_one_fragment() {
 
 /// These words are not reserved, so the statement before them must end with a semicolon.
 #[test]
+#[ignore = "slow, portable"]
 fn no_block_starts_with_receive_or_get_without_a_semicolon() {
     for phrase in [" RECEIVE ", " GET CONVERSATION GROUP "] {
         check_each(phrase, |_, before, _| before.ends_with("BEGIN") || before.ends_with("BEGIN TRY"));

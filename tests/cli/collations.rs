@@ -12,6 +12,7 @@ const TESTS: &[&str] = &[
 ];
 
 #[test]
+#[ignore = "slow, portable"]
 fn the_product_works_in_a_case_sensitive_database() {
     rerun::with_collation(TESTS, "Latin1_General_CS_AS");
 }

@@ -88,6 +88,7 @@ fn an_empty_folder_gets_generated_messages() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_demo_that_keeps_running_has_jobs_in_every_state_and_prints_the_address_of_the_console_last() {
     let tree = tempfile::tempdir().unwrap();
     let mut demo = tokio::process::Command::from(command(&["--keep"]));

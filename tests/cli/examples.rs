@@ -187,6 +187,7 @@ async fn every_example_runs_with_the_rights_of_its_role() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn the_examples_for_administrators_run() {
     let server = AtServer::start(SHOP).await;
     server.batch(NOTIFICATIONS).await;

@@ -30,6 +30,7 @@ async fn until_waiting(server: &AtServer, sessions: i32) {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn every_command_exits_3_on_an_untrusted_certificate_and_names_its_own_options() {
     let server = AtServer::start(SHOP).await;
     let address = server.emulator().address().to_string().replace(':', ",");

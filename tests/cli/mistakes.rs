@@ -34,6 +34,7 @@ async fn fix_of(server: &AtServer, id: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn every_form_of_send_fails_with_a_wrong_contract_and_names_the_right_one() {
     let server = start().await;
     // Otherwise --lines warns that the unknown reader may end its dialog.
@@ -63,6 +64,7 @@ async fn a_dialog_that_fails_for_another_cause_reports_its_error_message() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn every_form_of_send_warns_of_an_unknown_target_and_names_the_nearest() {
     let server = start().await;
     for form in FORMS.iter().rev() {
@@ -89,6 +91,7 @@ async fn every_form_of_send_warns_of_a_disabled_queue() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_target_that_is_elsewhere_or_hidden_is_not_called_unknown() {
     let server = start().await;
     server
@@ -119,6 +122,7 @@ async fn a_target_that_is_elsewhere_or_hidden_is_not_called_unknown() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn an_error_names_the_kind_of_a_missing_object_and_the_database() {
     let server = start().await;
     for (line, kind, database) in [

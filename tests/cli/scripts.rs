@@ -27,6 +27,7 @@ async fn objects(broker: &Broker) -> Vec<String> {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn every_script_runs_twice_and_the_tear_down_leaves_nothing() {
     let embedded = Embedded::start().await;
     let broker = Broker::connect(&embedded.connection_string()).await.unwrap();

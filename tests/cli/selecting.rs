@@ -100,6 +100,7 @@ async fn find_matches_the_name_of_a_schedule() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn the_recipe_for_erasing_previews_and_spares_a_longer_address() {
     let server = start_with_teams(&["red"]).await;
     add_jobs(
@@ -235,6 +236,7 @@ async fn the_procedure_reaches_only_the_callers_queue() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn priorities_survive_several_cancellations() {
     let server = start_with_teams(&["red"]).await;
     expect(&server, CONSUMER, "jobs cancel --containing other --yes", 0).await;
@@ -257,6 +259,7 @@ async fn priorities_survive_several_cancellations() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_purge_lists_until_it_is_confirmed_and_deletes_only_its_selection() {
     let server = start_with_teams(&["red", "blue"]).await;
     for (group, text) in [("dlq", "dead"), ("jobs", "finished"), ("unsent", "unsent")] {

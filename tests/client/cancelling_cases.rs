@@ -197,6 +197,7 @@ async fn c124_five_thousand_receives_given_up_at_once_settle_and_lose_nothing() 
 /// Case C124 for requests, which are cancelled by closing their connection. None keeps running on the server for its 30
 /// s.
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn c124_requests_given_up_at_once_are_gone_from_the_server_too() {
     let objects = Objects::create(crate::support::start().await).await;
     let wait = format!("WAITFOR (RECEIVE * FROM [{}]), TIMEOUT 30000", objects.target_queue);

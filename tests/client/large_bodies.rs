@@ -107,6 +107,7 @@ async fn ask(options: BrokerOptions) -> Result<String, Error> {
 /// Case C131: no value, name or string may depend on where the response is split into packets, or on when the packets
 /// arrive.
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn c131_an_answer_may_be_cut_into_packets_anywhere() {
     let embedded = Embedded::start().await;
     let connection = embedded.connection_string();

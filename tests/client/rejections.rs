@@ -59,6 +59,7 @@ async fn until_done(shop: &Shop, expected: &[&str]) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn on_a_separate_dialog_the_work_commits_the_error_is_sent_and_the_body_is_kept() {
     for (runs_jobs, replies) in [(false, false), (false, true), (true, false), (true, true)] {
         let shop = shop_with(&[]).await;

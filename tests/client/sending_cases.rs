@@ -56,6 +56,7 @@ async fn c007_an_xml_value_travels_with_a_byte_order_mark_and_is_read_without() 
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn c008_bodies_of_every_size_arrive_byte_for_byte() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));

@@ -167,6 +167,7 @@ async fn the_examples_together_store_every_order_without_tables() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_examples_together_store_every_order_with_all_tables() {
     let (_emulator, broker) = run_application(&Table::ALL).await;
     assert_eq!(count(&broker, "ssbroker.dead_letters").await, 0);

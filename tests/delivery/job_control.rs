@@ -125,7 +125,13 @@ async fn play(seed: u64, control: Control, server: Embedded) -> Vec<String> {
 
 #[test]
 fn limits_pauses_cancellations_and_history_hold_across_replicas() {
-    simulate(0..4, &CONTROLS, play);
+    simulate(0..1, &CONTROLS, play);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_exceed_no_limit() {
+    simulate(1..4, &CONTROLS, play);
 }
 
 #[test]

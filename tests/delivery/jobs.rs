@@ -268,7 +268,13 @@ pub(super) fn simulate<H: Copy + std::fmt::Debug>(
 
 #[test]
 fn jobs_take_effect_once_and_wait_for_no_other_job() {
-    simulate(0..8, &HAZARDS, play);
+    simulate(0..1, &HAZARDS, play);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_lose_repeat_or_delay_no_job() {
+    simulate(1..8, &HAZARDS, play);
 }
 
 #[test]

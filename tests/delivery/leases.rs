@@ -331,16 +331,19 @@ fn a_silent_connection_restarts_no_job() {
 }
 
 #[test]
+#[ignore = "slow, portable"]
 fn a_take_that_waits_for_a_lock_restarts_no_job() {
     simulate(0..2, &[Hazard::Lock], play);
 }
 
 #[test]
+#[ignore = "slow, portable"]
 fn slow_handlers_with_connections_hold_up_no_other_job() {
     simulate(0..2, &[Hazard::SlowHandlers], play);
 }
 
 #[test]
+#[ignore = "slow, portable"]
 fn a_kill_during_a_shutdown_costs_no_attempt() {
     simulate(0..2, &[Hazard::Kill], play);
 }

@@ -52,7 +52,9 @@ use scenario::{FIRST_REMOTE_SEED, Mode, Scenario};
 use seeds::Selection;
 
 /// How many of the seeds on virtual time `cargo test` plays.
-const QUICK: u64 = 30;
+const QUICK: u64 = 4;
+/// How many of them the gate plays.
+const IN_GATE: u64 = 30;
 
 #[test]
 fn the_simulation_loses_no_accepted_message() {
@@ -60,9 +62,15 @@ fn the_simulation_loses_no_accepted_message() {
 }
 
 #[test]
+#[ignore = "slow, portable"]
+fn more_seeds_lose_no_accepted_message() {
+    simulate(Mode::Virtual, QUICK..IN_GATE, runtime::run);
+}
+
+#[test]
 #[ignore = "slow"]
 fn further_seeds_lose_no_accepted_message() {
-    simulate(Mode::Virtual, QUICK..seeds::default_count(Mode::Virtual), runtime::run);
+    simulate(Mode::Virtual, IN_GATE..seeds::default_count(Mode::Virtual), runtime::run);
 }
 
 #[test]
@@ -71,9 +79,15 @@ fn a_target_on_another_server_loses_no_accepted_message() {
 }
 
 #[test]
+#[ignore = "slow, portable"]
+fn more_seeds_with_another_server_lose_no_accepted_message() {
+    simulate(Mode::Virtual, FIRST_REMOTE_SEED + QUICK..FIRST_REMOTE_SEED + IN_GATE, runtime::run);
+}
+
+#[test]
 #[ignore = "slow"]
 fn further_seeds_with_another_server_lose_no_accepted_message() {
-    simulate(Mode::Virtual, FIRST_REMOTE_SEED + QUICK..FIRST_REMOTE_SEED + 100, runtime::run);
+    simulate(Mode::Virtual, FIRST_REMOTE_SEED + IN_GATE..FIRST_REMOTE_SEED + 100, runtime::run);
 }
 
 #[test]

@@ -288,7 +288,13 @@ fn simulate(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn a_badly_behaved_procedure_costs_no_other_work() {
-    simulate(0..16);
+    simulate(0..2);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_of_badly_behaved_procedures_cost_no_other_work() {
+    simulate(2..16);
 }
 
 #[test]

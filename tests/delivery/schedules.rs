@@ -279,7 +279,17 @@ async fn play(
 
 #[test]
 fn a_call_gives_at_most_one_message_and_runs_never_overlap() {
-    let (selection, start) = (Selection::from_environment(0..2), std::time::Instant::now());
+    simulate(0..1);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_repeat_no_call_and_overlap_no_run() {
+    simulate(1..2);
+}
+
+fn simulate(seeds: std::ops::Range<u64>) {
+    let (selection, start) = (Selection::from_environment(seeds), std::time::Instant::now());
     let mut played = 0;
     while let Some(seed) = selection.seed(played, start.elapsed()) {
         let change = CHANGES[seed as usize % CHANGES.len()];

@@ -154,6 +154,7 @@ async fn an_event_notification_is_created_again_with_all_its_events() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_denied_view_definition_is_named_as_the_cause_of_a_stopped_pump() {
     let stage = Stage::start().await;
     stage.sql("CREATE ROLE locked_down; ALTER ROLE locked_down ADD MEMBER ssbroker_pump;").await;

@@ -94,6 +94,7 @@ async fn each_pair_of_services_has_one_warning_with_its_latest_error_for_its_tea
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_end_of_the_dialog_of_send_lines_is_reported_and_leaves_the_rule_alone() {
     let stage = with_mail().await;
     for how in ["", "WITH CLEANUP", "WITH ERROR = 1 DESCRIPTION = N'no'"] {

@@ -15,6 +15,7 @@ fn crates(selection: &str) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "slow, portable"]
 fn the_demo_and_the_clients_tests_use_the_crates_of_the_whole_suite() {
     let suite = crates("--edges normal,dev --workspace");
     let demo = crates("--edges normal");

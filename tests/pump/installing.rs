@@ -70,6 +70,7 @@ async fn a_repair_that_has_stopped_before_the_permissions_goes_on() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_restores_the_procedure_of_a_watch() {
     for mode in ["trigger", "tracking"] {
         let stage = Stage::start().await;

@@ -19,6 +19,7 @@ async fn stage_with_faults() -> (Stage, Faults) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_healthy_pump_writes_nothing_to_the_error_log() {
     let stage = Stage::start().await;
     stage.sql("CREATE TABLE dbo.Orders (id int PRIMARY KEY, n int); INSERT INTO dbo.Orders VALUES (1, NULL), (2, 0);").await;
@@ -54,6 +55,7 @@ async fn the_pump_repeats_a_scan_whose_rows_have_moved() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_pump_backs_off_from_a_dialog_that_it_cannot_close() {
     let (stage, faults) = stage_with_faults().await;
     stage.sql(&send("unread", KEY)).await;

@@ -27,6 +27,7 @@ async fn state(login: &Broker, queue: &str) -> Vec<(i64, Option<String>)> {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_unread_error_is_kept_whole_for_seven_days() {
     for (kind, text) in
         [("shared", "<Code>1</Code> &lt; \"5%\"\r\nö😀".to_owned()), ("separate", "<".repeat(3000))]
@@ -85,6 +86,7 @@ async fn the_error_of_a_watchs_consumer_is_stored() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn only_the_two_sides_see_the_text_of_an_error() {
     let stage = Stage::empty_on_any_server().await;
     let (pay, news) = (team(&stage, "pay").await, team(&stage, "news").await);

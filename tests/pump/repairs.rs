@@ -27,6 +27,7 @@ async fn user(stage: &Stage, name: &str, grants: &str) -> Broker {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn every_dropped_index_is_found_and_comes_back_as_the_scripts_define_it() {
     let stage = Stage::start().await;
     let definitions = format!(
@@ -168,6 +169,7 @@ async fn a_login_hears_only_of_the_queues_from_which_it_may_receive() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn neither_cancelled_jobs_nor_another_teams_dead_letters_are_reported() {
     let stage = Stage::start().await;
     let monitor = user(&stage, "monitor", "ALTER ROLE ssbroker_monitor ADD MEMBER monitor;").await;

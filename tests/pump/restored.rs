@@ -31,6 +31,7 @@ async fn wait(seconds: u64) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn running_senders_use_no_earlier_conversation_and_lose_no_message() {
     let stage = Stage::start().await;
     let pools = [PoolOptions::default(), PoolOptions::default().shared("p")];
@@ -60,6 +61,7 @@ async fn running_senders_use_no_earlier_conversation_and_lose_no_message() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_key_keeps_its_order_and_a_watch_becomes_stale() {
     let mut stage = Stage::start().await;
     stage.sql("CREATE TABLE dbo.Items (id int PRIMARY KEY);").await;
@@ -228,6 +230,7 @@ async fn a_copy_with_something_in_every_place_delivers_only_a_new_job() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_script_for_a_copy_changes_nothing_in_another_database_or_after_an_error() {
     let stage = full_copy().await;
     let before = stored(&stage).await;

@@ -57,6 +57,7 @@ fn delayed(from: &str, to: &str) -> String {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_sender_sends_only_from_its_own_service() {
     let stage = watched().await;
     let sender = Broker::connect(&stage.login("shop").await).await.unwrap();
@@ -86,6 +87,7 @@ async fn a_sender_sends_only_from_its_own_service() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn nobody_sends_from_or_to_the_services_of_the_pump_and_of_watches() {
     let stage = watched().await;
     for reserved in ["//ssbroker/pump", "//ssbroker/watch/Salaries"] {
@@ -104,6 +106,7 @@ async fn nobody_sends_from_or_to_the_services_of_the_pump_and_of_watches() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_consumer_handles_its_own_events_and_cannot_write_those_of_another_watch() {
     let stage = watched().await;
     let consumer = Broker::connect(&stage.login("consumer").await).await.unwrap();
@@ -141,6 +144,7 @@ async fn a_consumer_handles_its_own_events_and_cannot_write_those_of_another_wat
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_monitor_sees_the_state_and_no_message() {
     let stage = watched().await;
     let connection = stage.login("monitoring").await;
@@ -175,6 +179,7 @@ async fn a_monitor_sees_the_state_and_no_message() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_code_of_a_tables_owner_runs_without_db_owner() {
     for mode in ["trigger", "tracking"] {
         let stage = Stage::start().await;
@@ -211,6 +216,7 @@ async fn the_code_of_a_tables_owner_runs_without_db_owner() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_pump_is_not_installed_where_another_user_could_run_code_in_it() {
     let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
     let app = Broker::connect(&stage.login("app").await).await.unwrap();

@@ -24,6 +24,7 @@ async fn usable_attempts(login: &Broker) -> usize {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_team_sees_its_own_attempts_and_those_of_older_replicas() {
     let usual = PoisonPolicy::default;
     for (policy, sees_service) in [(usual(), true), (usual(), false), (usual().with_ledger(), false)] {
@@ -53,6 +54,7 @@ async fn a_team_sees_its_own_attempts_and_those_of_older_replicas() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_team_counts_the_attempts_of_a_requeued_letter_whose_service_has_moved() {
     for policy in [PoisonPolicy::default(), PoisonPolicy::default().with_ledger()] {
         let stage = Stage::empty_on_any_server().await;
@@ -77,6 +79,7 @@ async fn a_team_counts_the_attempts_of_a_requeued_letter_whose_service_has_moved
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_new_client_service_sends_only_to_its_target_and_an_existing_one_keeps_its_owner() {
     let stage = Stage::empty_on_any_server().await;
     run_script(&stage.broker, &stage.script_of_init(TempDir::new().unwrap().path(), "pay", &[]).await).await;

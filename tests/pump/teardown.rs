@@ -21,6 +21,7 @@ async fn tear_down(stage: &Stage) -> Result<(), String> {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn it_names_every_caller_and_no_comment() {
     let stage = Stage::start().await;
     let long = format!("PRINT 1; {} EXEC ssbroker.wake_pump", "PRINT 2; ".repeat(1000));
@@ -61,6 +62,7 @@ async fn it_names_every_caller_and_no_comment() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn it_stops_at_a_watch_that_is_no_longer_listed() {
     for (mode, named) in [("trigger", "[ssbroker_watch_Stock]"), ("tracking", "[ssbroker_watch].[Stock]")] {
         let stage = Stage::start().await;
@@ -85,6 +87,7 @@ async fn an_error_in_its_last_steps_undoes_all_others() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn it_stops_at_pending_messages_and_replies_and_ends_its_dialogs_behind_the_delivered_ones() {
     for dialogs in ["shared", "separate"] {
         let stage = Stage::start().await;

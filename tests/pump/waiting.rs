@@ -58,6 +58,7 @@ async fn messages_without_a_key_spread_over_up_to_16_dialogs() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn outbox_drain_and_doctor_count_the_log() {
     let stage = Stage::start().await;
     stage.sql(&send("next week", ", @after_seconds = 604800")).await;

@@ -60,6 +60,7 @@ async fn every_release_ends_like_a_new_installation_and_has_lost_no_table() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_library_installs_what_the_printed_script_does() {
     let fresh = catalog(&Stage::start().await).await;
     for scripts in [&[][..], &FIRST] {
@@ -123,6 +124,7 @@ async fn assert_each_comes_back(condition: &str, at_least: usize) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_dropped_object_of_each_kind_is_named_and_comes_back_with_its_permissions() {
     let names =
         "name IN (N'wake_pump', N'job_counts', N'is_own_queue', N'change_lease', N'retries', N'outgoing')";

@@ -118,21 +118,25 @@ async fn run_beside_locks<'a>(server: &InDatabase, script: &'a str) -> Vec<&'a s
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_from_version_3_ends_with_the_objects_of_a_new_installation() {
     assert_upgrade_equals_installation(&jobs_and_servers::SCRIPTS).await;
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_from_version_4_ends_with_the_objects_of_a_new_installation() {
     assert_upgrade_equals_installation(&schedules_and_history::SCRIPTS).await;
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_from_version_5_ends_with_the_objects_of_a_new_installation() {
     assert_upgrade_equals_installation(&separate_dialogs::SCRIPTS).await;
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_from_version_6_ends_with_the_objects_of_a_new_installation() {
     assert_upgrade_equals_installation(&recorded_targets::SCRIPTS).await;
 }
@@ -160,6 +164,7 @@ async fn assert_upgrade_equals_installation(scripts: &[&str]) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn no_step_of_an_upgrade_keeps_waiting_for_a_table() {
     let releases: [&[&str]; 4] =
         [&FIRST, &pump_and_watches::SCRIPTS, &subscribers_and_console::SCRIPTS, &jobs_and_servers::SCRIPTS];
@@ -175,6 +180,7 @@ async fn no_step_of_an_upgrade_keeps_waiting_for_a_table() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn no_step_of_an_upgrade_from_version_6_keeps_waiting_for_a_table() {
     let (stage, server) = restore_on_server(&recorded_targets::SCRIPTS).await;
     let script = stage.succeed(&["setup", "upgrade"]).await;
@@ -248,6 +254,7 @@ async fn ensure_tables_changes_nothing_beside_an_open_transaction_and_says_why()
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_that_has_timed_out_says_why_and_continues_at_that_step() {
     let (stage, server) = restore_on_server(&jobs_and_servers::SCRIPTS).await;
     for step in ["TRIGGER [ssbroker].[delayed_messages_wake_pump]", "ADD postponements", "DROP_EXISTING"] {
@@ -262,6 +269,7 @@ async fn an_upgrade_that_has_timed_out_says_why_and_continues_at_that_step() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_watches_of_each_release_change_their_capture_mode_in_place() {
     let releases: [&[&str]; 3] =
         [&pump_and_watches::SCRIPTS, &subscribers_and_console::SCRIPTS, &jobs_and_servers::SCRIPTS];

@@ -57,6 +57,7 @@ async fn a_job_and_its_reply_arrive_after_every_script_and_every_fix() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_script_that_would_break_the_pair_stops_and_says_why() {
     let servers = mail::start().await;
     let names = format!("--from {CLIENT} --from-queue mail_replies --to {SERVICE} --to-queue mail_queue");

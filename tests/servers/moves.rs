@@ -74,6 +74,7 @@ async fn assert_no_problem(servers: &Servers) {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn the_manual_moves_a_service_to_a_third_server() {
     let (mut servers, senders) = used_pair().await;
     // The old server becomes unreachable, so the messages of this round wait.
@@ -114,6 +115,7 @@ async fn the_manual_moves_a_service_to_a_third_server() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn after_new_broker_a_preview_changes_nothing_and_each_pending_message_is_resent_once() {
     let (mut servers, senders) = used_pair().await;
     renew_broker(&mut servers).await;
@@ -136,6 +138,7 @@ async fn after_new_broker_a_preview_changes_nothing_and_each_pending_message_is_
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn doctor_names_the_command_and_the_script_retires_idle_dialogs() {
     let (mut servers, senders) = used_pair().await;
     renew_broker(&mut servers).await;
@@ -163,6 +166,7 @@ async fn doctor_names_the_command_and_the_script_retires_idle_dialogs() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn no_reply_is_deleted_and_a_message_for_one_broker_instance_goes_to_no_other() {
     let mut servers = mail::start().await;
     let (sender, target) = (servers.databases[WEST].clone(), servers.databases[EAST].clone());

@@ -55,6 +55,7 @@ async fn no_message_waits_while_the_certificates_are_renewed_in_time() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn messages_that_wait_for_expired_certificates_arrive_after_the_renewal() {
     let mut servers = Servers::connected().await;
     servers.order("first").await;

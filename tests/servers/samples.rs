@@ -20,6 +20,7 @@ fn a_secured_dialog_carries_an_order_and_its_reply() {
 }
 
 #[test]
+#[ignore = "slow, portable"]
 fn dialogs_spread_over_two_servers_and_survive_a_gateway() {
     let output = output_of("several-routes.sh", &[]);
     let counts: Vec<u32> =

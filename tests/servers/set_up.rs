@@ -27,6 +27,7 @@ fn needs(step: &Step, other: &Step) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn doctor_names_each_step_that_is_left_out_and_the_message_arrives_after_it() {
     let steps = steps_under("Two servers");
     assert_eq!(steps.len(), FINDINGS.len());

@@ -41,6 +41,7 @@ fn no_shipped_text_needs_a_compatibility_level() {
 /// The topics come from the help, so that a new one is covered too.
 #[cfg(unix)]
 #[test]
+#[ignore = "slow, portable"]
 fn microsofts_parser_accepts_every_printed_script() {
     let print = |words: &str| {
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"));

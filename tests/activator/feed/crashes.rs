@@ -11,6 +11,7 @@ fn has_backed_off(records: &[Record]) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow, portable"]
 async fn a_handler_that_dies_of_a_message_is_replaced_without_backoff() {
     for (dies, keys) in
         [("raise ValueError()", ""), ("sys.exit(0)", ""), ("time.sleep(600)", "timeout = \"2s\"")]

@@ -94,6 +94,7 @@ async fn a_long_error_leaves_room_for_its_stack_trace() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow, portable"]
 async fn an_invalid_answer_ends_the_handler() {
     for (what, told) in [
         ("say(id=i, don=True)", "not valid in the feed protocol"),

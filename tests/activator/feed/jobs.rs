@@ -22,6 +22,7 @@ async fn stage_with(texts: &[&str]) -> Stage {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow, portable"]
 async fn a_job_that_hangs_waits_or_crashes_holds_up_no_other_of_its_conversation() {
     for trouble in ["time.sleep(600)", "say(id=i, retry='1h')", "say(id=i, fail='a bug')", "os._exit(1)"] {
         let stage = stage_with(&["bad", "one", "two"]).await;
@@ -81,6 +82,7 @@ async fn a_restart_replaces_a_handler_that_hangs_and_counts_no_attempt() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow, portable"]
 async fn a_process_that_keeps_failing_is_replaced_in_both_modes() {
     for jobs in [true, false] {
         let stage = stage_with(&["bad"; 3]).await;

@@ -13,6 +13,7 @@ use crate::activator::daemon::parse;
 const SCHEDULE: &str = r#"feed.retry_schedule = ["1ms", "2d", "1ms"]"#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow, portable"]
 async fn a_failing_message_follows_the_schedule_and_holds_up_no_later_one() {
     let follows = async |jobs: bool, (table, name): (Table, &str), failure: &str| {
         let stage = Stage::new().await;

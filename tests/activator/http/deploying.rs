@@ -111,6 +111,7 @@ async fn a_script_without_alter_database_runs_in_a_transaction_and_has_no_object
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_minimal_installation_delivers_without_a_pump_and_without_a_warning() {
     let endpoint = Endpoint::start(|_| Answer::status(204));
     let program = crate::activator::daemon::program();

@@ -152,7 +152,8 @@ async fn send_large_body(user: &Newcomer) -> String {
 }
 
 #[tokio::test]
-async fn python() {
+#[ignore = "slow, portable"]
+async fn the_edited_python_starter() {
     if is_installed("python3") {
         tokio::join!(
             Edit::python("orders-handler.py", "text, message").check_handler("KÖLN"),
@@ -162,7 +163,8 @@ async fn python() {
 }
 
 #[tokio::test]
-async fn node() {
+#[ignore = "slow, portable"]
+async fn the_edited_node_starter() {
     if is_installed("node") {
         tokio::join!(
             Edit::node("orders-handler.mjs", "text, message").check_handler("KÖLN"),
@@ -172,7 +174,7 @@ async fn node() {
 }
 
 #[tokio::test]
-async fn shell() {
+async fn the_edited_shell_starter() {
     let edit = Edit {
         language: "shell",
         file: "orders-handler.sh",

@@ -150,6 +150,7 @@ async fn the_granted_permissions_suffice_to_reply_and_to_dead_letter() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn four_commands_lead_to_a_message_at_a_feed_or_launch_handler() {
     let feed = r#"-- sh -c 'read -r hello; read -r line; echo "$line" > got'"#.to_owned();
     let program = crate::activator::daemon::program();
@@ -231,6 +232,7 @@ async fn invalid_arguments_write_nothing_and_existing_files_are_kept() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn a_running_activator_gets_further_applications_for_several_watches() {
     let (user, endpoint) = (Newcomer::new().await, Endpoint::start(|_| Answer::status(200)));
     let (activator, _) = user.follow("--language shell --login ea").await;

@@ -78,6 +78,7 @@ async fn edited_handler(language: &str, (file, head): (&str, &str), work: &str) 
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn the_python_handler_takes_a_print_an_exception_and_a_large_body() {
     let work = r#"    import os; print("working"); os.system("echo a child; cat")
     if text == "bad": raise KeyError("no such customer")
@@ -89,6 +90,7 @@ async fn the_python_handler_takes_a_print_an_exception_and_a_large_body() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn the_node_handler_takes_a_print_an_exception_and_a_large_body() {
     let work = "console.log('working'); process.stdout.write('more'); setInterval(() => {}, 1000);
         if (text === 'bad') throw new Error('no such customer');
@@ -99,6 +101,7 @@ async fn the_node_handler_takes_a_print_an_exception_and_a_large_body() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn the_shell_handler_takes_a_print_an_exception_and_a_large_body() {
     let work = r#"echo working; cat
         [ "$1" != bad ] || sh -c 'echo "no such customer" >&2; exit 3'
@@ -131,6 +134,7 @@ async fn receiver(language: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn python_handles_the_first_message() {
     if is_installed("python3") {
         feed_handler("python", "KÖLN").await;
@@ -139,6 +143,7 @@ async fn python_handles_the_first_message() {
 }
 
 #[tokio::test]
+#[ignore = "slow, portable"]
 async fn node_handles_the_first_message() {
     if is_installed("node") {
         feed_handler("node", "KÖLN").await;

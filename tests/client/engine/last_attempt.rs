@@ -38,6 +38,7 @@ async fn outlast(shop: &Objects, replicas: usize, policy: Option<PoisonPolicy>, 
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_outage_of_five_seconds_makes_no_dead_letter_with_any_number_of_replicas() {
     let two_attempts = PoisonPolicy::new(2, PoisonAction::Park);
     for replicas in [1, 5] {

@@ -94,6 +94,7 @@ async fn fate_with_delay(replicas: usize, failing: Failing, outage: Duration) ->
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn three_attempts_five_seconds_apart_outlast_an_outage_of_eight_seconds_with_any_number_of_replicas() {
     for failing in [Failing::Error, Failing::CountedInAdvance, Failing::Rollback] {
         for replicas in [1, 3, 10] {
@@ -104,6 +105,7 @@ async fn three_attempts_five_seconds_apart_outlast_an_outage_of_eight_seconds_wi
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn replicas_that_try_a_bad_message_early_do_not_keep_it_from_becoming_a_dead_letter() {
     for failing in [Failing::Error, Failing::CountedInAdvance, Failing::Rollback] {
         for replicas in [1, 3, 10] {

@@ -41,6 +41,7 @@ async fn goes_on_after(sql: &'static str, readers: usize, defers: bool) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn up_to_four_readers_go_on_after_a_procedure_has_failed_for_a_while() {
     for readers in [1, 4] {
         goes_on_after(THROW, readers, false).await;

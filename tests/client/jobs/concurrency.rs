@@ -13,6 +13,7 @@ use super::{
 };
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn jobs_that_fail_wait_or_hang_hold_up_no_other() {
     for (trouble, count) in [("fails", 200), ("waits", 32), ("hangs", 4)] {
         let shop = shop_on_any_server().await;

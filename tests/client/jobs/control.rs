@@ -51,6 +51,7 @@ async fn a_paused_consumer_polls_beside_a_backlog_and_is_not_drained() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn three_replicas_reach_their_rate_and_do_not_exceed_it() {
     for (rate, jobs, expected, peak) in
         [("50/s", 300, 5.88, 56), ("10/s", 41, 3.9, 12), ("30/m", 11, 20.0, 1)]

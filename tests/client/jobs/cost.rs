@@ -42,6 +42,7 @@ async fn empty_jobs_share_their_requests() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_job_with_one_statement_takes_two_requests() {
     let (requests, ..) = measure(store, (16, 1_000)).await;
     assert!(requests <= 2.1, "{requests}");

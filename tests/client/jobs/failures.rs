@@ -18,6 +18,7 @@ async fn fail(delivery: Delivery, calls: Calls) -> HandlerResult {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_delay_doubles_up_to_15_minutes_and_a_day_of_failures_makes_a_dead_letter() {
     let (shop, calls) = (shop().await, Calls::default());
     shop.send_jobs("job", 1).await;
@@ -166,6 +167,7 @@ async fn outage(jobs: usize, length: Duration) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_outage_slows_the_retries_down() {
     outage(1_500, seconds(60)).await;
 }

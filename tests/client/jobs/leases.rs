@@ -21,6 +21,7 @@ fn taking(time: u64, calls: &Calls) -> impl Handler + use<> {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_heartbeat_keeps_a_long_job_even_while_its_queue_is_disabled() {
     let (shop, calls) = (shop().await, Calls::default());
     shop.send_jobs("long", 1).await;

@@ -21,6 +21,7 @@ async fn postpone(delivery: Delivery, calls: Calls) -> HandlerResult {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_job_that_postpones_itself_1_000_times_and_then_fails_runs_again_within_two_seconds() {
     for policy in [None, Some(PoisonPolicy::new(2, PoisonAction::Park))] {
         let (shop, calls) = (shop().await, Calls::default());
@@ -120,6 +121,7 @@ async fn a_job_that_has_failed_for_a_day_still_gets_ten_attempts() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn twenty_attempts_outlast_an_outage() {
     let shop = shop_on_any_server().await;
     shop.send_jobs("job", 100).await;

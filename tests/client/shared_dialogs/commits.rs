@@ -40,6 +40,7 @@ async fn a_transaction_with_an_insert_and_fifty_keys_takes_four_requests() {
 
 /// The frozen replica begins the dialogs, so this covers every request of a first commit.
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_replica_that_freezes_at_any_request_of_a_commit_delays_nobody() {
     for from_handler in [false, true] {
         for requests in 1.. {

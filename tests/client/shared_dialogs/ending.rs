@@ -85,6 +85,7 @@ async fn a_batch_of_many_conversations_ends_only_those_that_nobody_shares() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn one_shared_dialog_is_found_wherever_it_stands_in_a_batch() {
     // The owner's batches look up all their dialogs at once. They have 1, 8 and then up to 64 conversations.
     for (tables, uses_pump) in [(&TABLES[..0], false), (&TABLES[..], false), (&TABLES[..], true)] {

@@ -361,7 +361,13 @@ fn simulate(
 
 #[test]
 fn the_trouble_of_one_message_does_not_spread() {
-    simulate(0..15, play, describe);
+    simulate(0..3, play, describe);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_spread_no_trouble() {
+    simulate(3..15, play, describe);
 }
 
 #[test]

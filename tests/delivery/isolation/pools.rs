@@ -301,7 +301,13 @@ fn describe(seed: u64) -> String {
 
 #[test]
 fn the_default_senders_keep_the_bounds_of_the_manual() {
-    simulate(0..8, play, describe);
+    simulate(0..1, play, describe);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_keep_the_bounds() {
+    simulate(1..8, play, describe);
 }
 
 #[test]

@@ -198,7 +198,6 @@ fn simulate(seeds: Range<u64>) {
 }
 
 #[test]
-#[ignore = "slow"]
 fn every_error_reply_timer_and_endpoint_is_accounted_for() {
     simulate(0..1);
 }

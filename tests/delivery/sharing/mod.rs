@@ -269,7 +269,13 @@ fn simulate(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn the_users_of_a_shared_dialog_do_not_harm_each_other() {
-    simulate(0..12);
+    simulate(0..2);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_harm_no_user_of_a_shared_dialog() {
+    simulate(2..12);
 }
 
 #[test]

@@ -164,7 +164,13 @@ async fn play(seed: u64, server: Embedded) {
 
 #[test]
 fn separate_dialogs_lose_no_message_and_keep_the_order_of_keys() {
-    simulate(0..2);
+    simulate(0..1);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_lose_no_message_on_separate_dialogs() {
+    simulate(1..2);
 }
 
 #[test]

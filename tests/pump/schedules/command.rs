@@ -28,6 +28,7 @@ impl Stage {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_schedule_is_added_run_paused_and_removed() {
     let stage = Stage::on_any_server().await;
     let add = "add report web orders go --cron 0__2__29__2__* --time-zone Europe/Berlin";
@@ -93,6 +94,7 @@ async fn delayed_messages_without_a_name_are_listed_sent_and_removed() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn add_remarks_on_values_that_may_be_mistakes_and_on_no_others() {
     let stage = Stage::on_any_server().await;
     stage.sql("CREATE ROUTE far WITH SERVICE_NAME = 'far', ADDRESS = 'LOCAL';").await;

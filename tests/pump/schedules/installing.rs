@@ -63,6 +63,7 @@ async fn a_sender_sees_and_changes_only_the_schedules_of_its_own_services() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_and_ensure_tables_add_schedules_to_an_older_pump() {
     for by_command in [true, false] {
         let stage = Stage::empty_on_any_server().await;
@@ -89,6 +90,7 @@ async fn an_upgrade_and_ensure_tables_add_schedules_to_an_older_pump() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn installing_again_keeps_a_schedule_and_the_teardown_does_not_delete_it() {
     const TEARDOWN: &str = include_str!("../../../sql/99-teardown.sql");
     let stage = Stage::on_any_server().await;
@@ -102,6 +104,7 @@ async fn installing_again_keeps_a_schedule_and_the_teardown_does_not_delete_it()
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_schedules_of_version_4_keep_running_after_the_upgrade() {
     let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
     run_script(&stage.broker, include_str!("../../released/schedules_and_history/written/sql/tables.sql"))

@@ -135,6 +135,7 @@ fn extended_expression(random: &mut Rng) -> (String, String) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn places_in_the_month_and_wrapping_ranges_agree_with_a_cron_crate_around_leap_days() {
     let stage = Stage::on_any_server().await;
     let mut random = Rng::with_seed(2);
@@ -151,6 +152,7 @@ async fn places_in_the_month_and_wrapping_ranges_agree_with_a_cron_crate_around_
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn next_run_agrees_with_a_cron_crate_in_both_hemispheres() {
     let (stage, mut random) = (Stage::on_any_server().await, Rng::with_seed(1));
     for _ in 0..size(200, 100_000) {
@@ -232,6 +234,7 @@ async fn abbreviations_and_sundays_have_their_meaning_and_anything_invalid_is_nu
 
 /// If this fails after an update of jiff, a zone has changed its rules. Take its line from the newest CLDR.
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn every_iana_name_has_the_offsets_of_its_windows_name() {
     let stage = Stage::on_any_server().await;
     let lines: Vec<_> = NAMES

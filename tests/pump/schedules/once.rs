@@ -8,6 +8,7 @@ use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase};
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_reminder_is_moved_and_cancelled_in_the_callers_transaction() {
     let stage = Stage::start().await;
     for name in ["moved", "cancelled", "kept", "KEPT"] {

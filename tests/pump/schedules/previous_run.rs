@@ -43,6 +43,7 @@ async fn the_commands_say_where_a_run_waits() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_rejected_run_is_an_error_until_a_corrected_one_is_sent() {
     const OBJECTS: &str = r#"CREATE XML SCHEMA COLLECTION days AS
         N'<schema xmlns="http://www.w3.org/2001/XMLSchema"><element name="days" type="int"/></schema>';

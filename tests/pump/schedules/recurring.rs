@@ -14,6 +14,7 @@ use crate::pump::dialogs::end_all;
 use crate::pump::stage::Stage;
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn runs_do_not_pile_up_and_doctor_reports_those_that_are_skipped() {
     let stage = Stage::at_full_minute().await;
     stage.sql(&schedule("sync", "go", MINUTELY)).await;
@@ -33,6 +34,7 @@ async fn runs_do_not_pile_up_and_doctor_reports_those_that_are_skipped() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn missed_runs_give_one_run_and_a_pause_gives_none() {
     let stage = Stage::at_full_minute().await;
     stage
@@ -166,6 +168,7 @@ async fn only_resume_ends_the_pause_of_a_recurring_schedule() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_consumer_that_has_ended_the_conversation_still_runs_until_it_commits() {
     for row_versions in ["OFF", "ON"] {
         let mut stage = Stage::on_any_server().await;
@@ -188,6 +191,7 @@ async fn as_the_test_says(_: Delivery, verdicts: Arc<Mutex<mpsc::UnboundedReceiv
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_run_that_is_handled_or_waits_for_a_retry_counts_and_a_dead_letter_does_not() {
     for runs_jobs in [true, false] {
         let stage = Stage::start().await;

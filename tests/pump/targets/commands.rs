@@ -39,6 +39,7 @@ async fn a_request_without_a_reply_names_the_procedure_on_its_queue() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_exempts_a_target_that_has_consumed_two_messages_of_an_open_dialog() {
     for (consumed, rule) in [(1, "separate by procedure"), (2, "shared by upgrade")] {
         let stage = without_pump().await;
@@ -140,6 +141,7 @@ async fn lines_share_a_dialog_to_an_unknown_target_with_a_warning() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_records_and_lists_the_services_that_were_shared() {
     let stage = without_pump().await;
     run_script(&stage.broker, include_str!("../../released/separate_dialogs/written/sql/tables.sql")).await;
@@ -158,6 +160,7 @@ async fn an_upgrade_records_and_lists_the_services_that_were_shared() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_library_and_watch_add_also_name_the_services_that_their_upgrade_records() {
     for uses_library in [false, true] {
         let stage = without_pump().await;
@@ -322,6 +325,7 @@ async fn lines_fail_if_the_pump_has_closed_their_failed_dialogs_before_the_input
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn init_does_not_share_a_service_that_has_another_reader() {
     for (queue, rule) in
         [("mail_queue", "separate by procedure"), ("mail_queue", "separate by end"), ("Orders", "unknown")]

@@ -33,6 +33,7 @@ async fn without_the_pump_a_burst_arrives_or_a_warning_names_the_target() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_restricted_sender_learns_and_its_replicas_follow() {
     let stage = without_pump().await;
     stage.install().await;
@@ -77,6 +78,7 @@ async fn a_worker_for_the_replies_does_not_hide_an_end() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_running_sender_follows_each_change_within_a_minute() {
     for way in ["alone", "concurrent", "transaction", "beside a key"] {
         let stage = with_record().await;

@@ -213,6 +213,7 @@ async fn assert_all_arrive(stage: &Stage, ways: &[Way], outside_reader: Option<&
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_procedure_that_ends_each_conversation_gets_every_message_by_default() {
     assert_procedures_get_all(&TARGETS[..1]).await;
 }
@@ -235,6 +236,7 @@ async fn assert_procedures_get_all(targets: &[&str]) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_outside_reader_that_ends_each_conversation_loses_nothing() {
     assert_outside_reader_gets_all(TARGETS[0]).await;
 }

@@ -15,6 +15,7 @@ async fn with_backlog(count: usize) -> Stage {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn any_foreign_end_is_learned_and_reported_until_the_user_has_chosen() {
     for (side, how) in [
         (TARGET_SIDE, ""),
@@ -52,6 +53,7 @@ async fn an_end_after_one_message_is_learned_but_is_no_loss() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn own_commands_restores_and_idle_dialogs_teach_nothing() {
     for event in [
         "end --to web --yes",
@@ -80,6 +82,7 @@ async fn own_commands_restores_and_idle_dialogs_teach_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_key_waits_for_the_commit_of_its_predecessor_also_after_a_change_of_mode() {
     let receive = "DECLARE @h uniqueidentifier; RECEIVE TOP (1) @h = conversation_handle FROM dbo.Orders";
     for end in ["", "; END CONVERSATION @h", "; END CONVERSATION @h WITH CLEANUP"] {

@@ -43,6 +43,7 @@ async fn the_printed_scripts_change_nothing_run_twice_and_pass_microsofts_parser
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn remove_counts_the_unread_events_and_leaves_nothing() {
     for mode in MODES {
         let stage = Stage::start().await;

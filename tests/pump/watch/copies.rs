@@ -30,6 +30,7 @@ async fn reject(stage: &Stage, queue: &str, count: usize) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_queue_that_returns_is_stale_until_the_suggested_command_reloads_it() {
     for mode in MODES {
         let stage = database(&format!("{ORDERS} {ROWS}")).await;
@@ -60,6 +61,7 @@ async fn a_queue_that_returns_is_stale_until_the_suggested_command_reloads_it() 
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn backfill_reloads_a_restored_queue_and_no_reload_keeps_the_unread_changes() {
     let stage = database(&format!("{ORDERS} {ROWS}")).await;
     let add = "watch add dbo.Orders --capture tracking";
@@ -82,6 +84,7 @@ async fn backfill_reloads_a_restored_queue_and_no_reload_keeps_the_unread_change
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn deleting_a_dead_event_makes_the_watch_stale_unless_a_reload_has_replaced_it() {
     let stage = database(ORDERS).await;
     stage.watch("dbo.Orders", "trigger", &[]).await;
@@ -126,6 +129,7 @@ async fn deleting_a_dead_event_makes_the_watch_stale_unless_a_reload_has_replace
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_mode_and_the_key_change_in_place_and_remove_names_what_it_drops() {
     let stage = database(&format!("{ORDERS} {ROWS}")).await;
     stage.watch("dbo.Orders", "trigger", &[]).await;

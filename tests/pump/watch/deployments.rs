@@ -17,6 +17,7 @@ pub(super) async fn command(stage: &Stage, line: &str) -> (String, String) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn replicas_deploy_at_once_and_an_unchanged_deployment_takes_no_lock() {
     for mode in MODES {
         let stage = database(&format!("{ORDERS} {ROWS}")).await;
@@ -40,6 +41,7 @@ async fn replicas_deploy_at_once_and_an_unchanged_deployment_takes_no_lock() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_dry_run_counts_what_it_would_send_and_no_reload_sends_nothing() {
     let stage = database(&format!(
         "{ORDERS} {ROWS} ALTER TABLE dbo.Orders ADD code varchar(9) COLLATE Latin1_General_CI_AS;"
@@ -63,6 +65,7 @@ async fn a_dry_run_counts_what_it_would_send_and_no_reload_sends_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_printed_script_runs_where_ssbroker_is_new_and_replaces_nothing_newer() {
     let (development, production) = (database(ORDERS).await, database(ORDERS).await);
     development.watch("dbo.Orders", "trigger", &[]).await;
@@ -104,6 +107,7 @@ async fn a_pump_of_version_1_makes_a_watch_with_subscribers_stale() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_watch_without_a_queue_keeps_no_event() {
     const SEARCH: &str = "ssbroker_watch.Orders_search";
     for mode in MODES {
@@ -130,6 +134,7 @@ async fn a_watch_without_a_queue_keeps_no_event() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_monitor_sees_unread_events_and_dead_letters_and_a_consumer_is_shown_what_it_cannot_see() {
     let stage = database(ORDERS).await;
     stage.watch("dbo.Orders", "trigger", &[]).await;

@@ -31,6 +31,7 @@ async fn a_trigger_reports_each_committed_change_with_old_and_new_values() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_merge_and_a_changed_key_are_reported_row_by_row() {
     for mode in MODES {
         let stage = Stage::on_any_server().await;

@@ -59,6 +59,7 @@ async fn a_healthy_watch_has_no_findings_and_shows_its_backlog() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_disabled_trigger_changed_columns_and_a_dropped_table_are_reported() {
     let stage = database(ORDERS).await;
     stage.watch("dbo.Orders", "trigger", &[]).await;
@@ -75,6 +76,7 @@ async fn a_disabled_trigger_changed_columns_and_a_dropped_table_are_reported() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn lost_change_tracking_is_reported_and_reloads_the_table() {
     let mut stage = database(ORDERS).await;
     stage.watch("dbo.Orders", "tracking", &[]).await;

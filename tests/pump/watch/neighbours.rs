@@ -12,6 +12,7 @@ const STAMP: &str = "CREATE TRIGGER dbo.stamp ON dbo.Orders AFTER UPDATE AS
     DECLARE @id int = (SELECT MIN(id) FROM inserted); UPDATE dbo.Orders SET n += 1 WHERE id = @id;";
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn reversed_events_make_the_watch_stale_unless_it_leaves_the_column_out() {
     for (effect, options, is_stale) in [
         ("UPDATE dbo.Orders SET n = NULL", &[][..], true),
@@ -159,6 +160,7 @@ async fn the_trigger_sets_how_null_concatenates_and_the_note_names_both_errors_o
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_key_that_is_taken_again_before_its_delete_is_logged_makes_a_partial_watch_stale() {
     for (table, statements, events, is_stale) in [
         ("Lines", "insert,delete", &["c 1=5", "d 1"][..], true),

@@ -32,6 +32,7 @@ async fn seq_keeps_rising_after_the_sequence_was_dropped() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_lost_shared_table_leaves_the_watch_stale_until_it_is_reloaded() {
     let stage = database(ORDERS).await;
     stage.watch("dbo.Orders", "trigger", &[]).await;
@@ -48,6 +49,7 @@ async fn a_lost_shared_table_leaves_the_watch_stale_until_it_is_reloaded() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_scripts_keep_every_denial() {
     let stage = database(ORDERS).await;
     stage.watch("dbo.Orders", "trigger", &[]).await;
@@ -73,6 +75,7 @@ async fn the_scripts_keep_every_denial() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_lost_table_of_one_watch_fails_the_check_and_comes_back() {
     for (mode, table) in [("trigger", "position"), ("tracking", "position"), ("tracking", "changes")] {
         let stage = database(ORDERS).await;

@@ -28,6 +28,7 @@ async fn let_the_pump_count() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_backfill_that_misses_rows_is_announced_and_fails_the_check_until_they_are_sent() {
     for mode in MODES {
         let stage = shop().await;
@@ -66,6 +67,7 @@ async fn change_tracking_fails_the_check_while_rows_are_hidden_and_after_it_has_
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn hidden_rows_are_accepted_until_a_reload_or_until_they_become_visible() {
     for mode in MODES {
         let stage = shop().await;

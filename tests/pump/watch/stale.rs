@@ -13,6 +13,7 @@ async fn watched(mode: &str) -> Stage {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn missed_changes_are_reported_with_their_cause_and_reload_the_table() {
     let stage = watched("trigger").await;
     let other = "CREATE TABLE dbo.Other (id int NOT NULL PRIMARY KEY, n int NULL); INSERT INTO dbo.Other VALUES (1, 0);";
@@ -112,6 +113,7 @@ async fn a_trigger_that_changes_the_table_before_the_watchs_trigger_makes_it_sta
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_watch_whose_definition_was_deleted_is_reported_and_can_be_added_or_removed() {
     for mode in MODES {
         let stage = watched(mode).await;
@@ -132,6 +134,7 @@ async fn a_watch_whose_definition_was_deleted_is_reported_and_can_be_added_or_re
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_command_that_meets_a_lock_changes_nothing() {
     for mode in MODES {
         let stage = database(&format!("{ORDERS} CREATE TABLE dbo.Other (id int PRIMARY KEY);")).await;

@@ -24,6 +24,7 @@ async fn a_writer_needs_no_permission_and_notices_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_open_transaction_holds_up_neither_other_writers_nor_their_events() {
     for mode in MODES {
         let stage = Stage::on_any_server().await;

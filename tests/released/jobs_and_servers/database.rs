@@ -66,6 +66,7 @@ async fn stored_jobs_and_delayed_messages_run_without_an_upgrade() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn stored_jobs_and_delayed_messages_run_after_an_upgrade() {
     let stage = released().await;
     assert!(stage.succeed(&UPGRADE).await.contains("the table of work items"));
@@ -74,12 +75,14 @@ async fn stored_jobs_and_delayed_messages_run_after_an_upgrade() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_worker_keeps_running_during_an_upgrade() {
     let stage = released().await;
     assert_each_runs_once_at_its_time(&stage, stage.succeed(&UPGRADE)).await;
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_keeps_unread_events_and_the_scripts_of_that_commit_do_not_undo_it() {
     let stage = restore(&SCRIPTS).await;
     let insert =

@@ -16,6 +16,7 @@ fn every_command_and_option_exists() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, portable"]
 async fn the_commands_exit_with_the_same_codes() {
     RELEASE.check_commands(&restore().await).await;
 }

@@ -69,6 +69,7 @@ async fn rows_of_a_stale_update(stage: &Stage) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn unread_held_and_scheduled_messages_arrive_once_and_in_order_after_an_interrupted_upgrade() {
     let (stage, faults) = released().await;
     stage.sql("CREATE USER old WITHOUT LOGIN; GRANT RECEIVE ON ssbroker_watch.Orders TO old; GRANT EXECUTE ON SCHEMA::ssbroker TO old;").await;
@@ -130,6 +131,7 @@ async fn unread_held_and_scheduled_messages_arrive_once_and_in_order_after_an_in
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn writers_keep_running_during_an_upgrade() {
     let (stage, _) = released().await;
     write(&stage, 0).await;
@@ -145,6 +147,7 @@ async fn writers_keep_running_during_an_upgrade() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_scripts_of_that_commit_work_on_todays_objects_and_are_upgraded_again() {
     let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
     stage.sql(OBJECTS).await;

@@ -44,6 +44,7 @@ async fn recorded_and_unknown_targets_work_without_an_upgrade() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_keeps_them_and_the_scripts_of_that_commit_do_not_undo_it() {
     let stage = released().await;
     stage.succeed(&UPGRADE).await;

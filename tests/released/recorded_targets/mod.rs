@@ -25,6 +25,7 @@ fn every_command_and_option_exists() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, portable"]
 async fn the_commands_exit_with_the_same_codes() {
     RELEASE.check_commands(&Restored::start(SCRIPTS).await).await;
 }
@@ -42,6 +43,7 @@ fn a_saved_snapshot_yields_every_finding_it_did_then() {
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, portable"]
 async fn the_activator_continues_from_the_state_folder() {
     state_folder::check_journal(RELEASE);
     state_folder::check_activator(RELEASE, Restored::start(SCRIPTS).await).await;

@@ -25,6 +25,7 @@ fn every_command_and_option_exists() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, portable"]
 async fn the_commands_exit_with_the_same_codes() {
     RELEASE.check_commands(&Restored::start(SCRIPTS).await).await;
 }

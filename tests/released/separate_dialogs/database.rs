@@ -44,6 +44,7 @@ async fn separate_dialogs_held_keys_and_settings_work_without_an_upgrade() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_upgrade_keeps_them_and_the_scripts_of_that_commit_do_not_undo_it() {
     let stage = released().await;
     stage.succeed(&UPGRADE).await;

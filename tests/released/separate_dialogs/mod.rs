@@ -42,6 +42,7 @@ fn a_saved_snapshot_yields_every_finding_it_did_then() {
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, portable"]
 async fn the_activator_continues_from_the_state_folder() {
     state_folder::check_journal(RELEASE);
     state_folder::check_activator(RELEASE, Restored::start(SCRIPTS).await).await;

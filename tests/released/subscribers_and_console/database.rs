@@ -91,6 +91,7 @@ async fn set_queues(stage: &Stage, status: &str) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn unread_and_held_messages_and_work_items_arrive_once_and_in_order() {
     let stage = released().await;
     write(&stage, 0).await;
@@ -118,6 +119,7 @@ async fn unread_and_held_messages_and_work_items_arrive_once_and_in_order() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn writers_keep_running_during_an_upgrade() {
     let stage = released().await;
     write(&stage, 0).await;
@@ -148,6 +150,7 @@ async fn a_backfill_that_waits_at_its_fence_ends_after_an_upgrade() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn the_scripts_of_that_commit_work_on_todays_objects_and_are_upgraded_again() {
     let stage = released().await;
     stage.succeed(&UPGRADE).await;

@@ -22,9 +22,9 @@ use migrations::Migration;
 use world::World;
 
 const SEEDS: u64 = 200;
-/// The seeds of the default tests. They start with each kind of migration in each mode.
-const QUICK: u64 = 60;
-const _: () = assert!(2 * Migration::ALL.len() as u64 <= QUICK);
+/// The seeds of the gate. They start with each kind of migration in each mode. The default tests run one block.
+const IN_GATE: u64 = 60;
+const _: () = assert!(2 * Migration::ALL.len() as u64 <= IN_GATE);
 /// This many consecutive seeds share an emulator for each mode, because installing the scripts takes time.
 const BLOCK: u64 = 20;
 /// Virtual time starts on 1 January 2030.
@@ -134,19 +134,26 @@ fn run(capture: Capture, parity: u64, seeds: Range<u64>) {
 
 #[test]
 fn a_trigger_watch_survives_migrations() {
-    run(Capture::Trigger, 0, 0..QUICK);
+    run(Capture::Trigger, 0, 0..BLOCK);
 }
 
 #[test]
 fn a_tracking_watch_survives_migrations() {
-    run(Capture::Tracking, 1, 0..QUICK);
+    run(Capture::Tracking, 1, 0..BLOCK);
+}
+
+#[test]
+#[ignore = "slow, portable"]
+fn more_seeds_leave_no_wrong_copy_behind_a_healthy_watch() {
+    run(Capture::Trigger, 0, BLOCK..IN_GATE);
+    run(Capture::Tracking, 1, BLOCK..IN_GATE);
 }
 
 #[test]
 #[ignore = "slow"]
 fn further_seeds_leave_no_wrong_copy_behind_a_healthy_watch() {
-    run(Capture::Trigger, 0, QUICK..SEEDS);
-    run(Capture::Tracking, 1, QUICK..SEEDS);
+    run(Capture::Trigger, 0, IN_GATE..SEEDS);
+    run(Capture::Tracking, 1, IN_GATE..SEEDS);
 }
 
 /// Shows that the simulation detects the damage from a late event. In some seeds such a copy is wrong before any requeue.

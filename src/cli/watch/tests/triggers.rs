@@ -142,6 +142,7 @@ fn run(capture: Capture, seeds: Range<u64>) -> Vec<Place> {
 }
 
 #[test]
+#[ignore = "slow, portable"]
 fn a_trigger_watch_is_stale_whenever_another_trigger_makes_its_copy_wrong() {
     let harmful = run(Capture::Trigger, 0..ROUND);
     assert!(PLACES.iter().all(|place| harmful.contains(place)), "only {harmful:?} have reversed events");

@@ -48,6 +48,7 @@ fn no_look_counts_or_reads_a_queue() {
 }
 
 #[test]
+#[ignore = "slow, portable"]
 fn every_text_passes_microsofts_parser() {
     let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/tsql-check");
     if !Command::new(&tool).arg("--installed").status().is_ok_and(|status| status.success()) {

@@ -79,6 +79,7 @@ async fn assert_stored(shop: &Shop, mode: Mode, numbers: impl Iterator<Item = us
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_deferred_statement_needs_no_request_of_its_own() {
     for (mode, body, most) in [
         (Mode::Ordered, "-", 1_050),
@@ -100,6 +101,7 @@ async fn a_deferred_statement_needs_no_request_of_its_own() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_failure_costs_only_its_own_message_and_leaves_the_queue_enabled() {
     let failures = [
         ("later:INSERT INTO dbo.Done (body) VALUES (NULL)", "NULL"),
