@@ -3,7 +3,7 @@
 //!
 //! `cargo bench --bench launching` takes about eight minutes, needs Linux, and fails if a goal is missed. Memory and processor
 //! time are those of the activator's own process. The goal for memory assumes an optimised build, whose code is far smaller.
-#![allow(clippy::print_stdout, reason = "printing the numbers is what this program is for")]
+#![allow(clippy::print_stdout, clippy::print_stderr, reason = "it prints its progress and its numbers")]
 
 use std::error::Error;
 use std::fmt::Write as _;
