@@ -7,7 +7,7 @@ use super::{Backend, Embedded};
 /// Checks that the tests with these full names pass in databases with this collation.
 pub(crate) fn with_collation(tests: &[&str], collation: &str) {
     let output = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "--test-threads=1"])
+        .args(["--exact", "--include-ignored", "--test-threads=1"])
         .args(tests)
         .env("SSBROKER_TEST_COLLATION", collation)
         .env_remove("SSBROKER_TEST_SERVER")
