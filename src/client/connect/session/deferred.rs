@@ -2,6 +2,7 @@
 
 use tokio_util::sync::CancellationToken;
 
+use super::user_sql::RowCounts;
 use super::{Response, Session};
 use crate::client::error::{Error, ErrorKind};
 use crate::client::statements::{Statement, deferred};
@@ -39,7 +40,7 @@ impl Session {
         let may_commit = commit.is_some() && self.is_clean();
         let request = deferred::run_deferred(statements, commit);
         let usual_cancellation = self.cancellation.replace(cancellation);
-        let response = self.execute_watched(&request, before.unwrap_or_default()).await;
+        let response = self.execute_watched(&request, before.unwrap_or_default(), RowCounts::Ignored).await;
         self.cancellation = usual_cancellation;
         let has_commit = self.end_watch();
 

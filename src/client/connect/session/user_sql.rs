@@ -12,7 +12,7 @@ use futures_util::future::BoxFuture;
 use tokio::io::AsyncWriteExt;
 use tokio_util::sync::CancellationToken;
 
-use super::direct::{ATTENTION, Descriptor};
+use super::direct::{ATTENTION, Descriptor, Request};
 use super::handshake::packets::{packets, read_message};
 use super::response_watch::ResponseWatch;
 use super::stream::Stream;
@@ -24,6 +24,13 @@ use crate::client::values::Results;
 
 /// How long the server may take to cancel a request.
 pub(crate) const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Whether the caller reads the row counts of a response. Only the driver collects them.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum RowCounts {
+    Needed,
+    Ignored,
+}
 
 impl Session {
     /// Runs a user's statement outside a transaction. If it succeeds, its work is committed.
@@ -88,7 +95,7 @@ impl Session {
             return self.choose_isolation(level).await.map(|()| Results::default());
         }
         let before = self.transaction();
-        let response = self.execute_watched(statement, before.unwrap_or_default()).await;
+        let response = self.execute_watched(statement, before.unwrap_or_default(), RowCounts::Needed).await;
         let has_commit = self.end_watch();
         let results = response.and_then(Response::into_results);
         if self.has_transaction(before) {
@@ -153,20 +160,33 @@ impl Session {
         &'a mut self,
         statement: &'a Statement<'a>,
         transaction: Descriptor,
+        row_counts: RowCounts,
     ) -> BoxFuture<'a, Result<Response>> {
         Box::pin(async move {
             let cancellation = self.cancellation.clone();
             if cancellation.as_ref().is_some_and(CancellationToken::is_cancelled) {
                 return Err(cancelled());
             }
-            let timeout = self.start_at(self.user_isolation).await?;
+            self.use_isolation(self.user_isolation).await?;
+            let timeout = self.start()?;
+            if row_counts == RowCounts::Needed {
+                self.hand_back().await?;
+            }
+
             self.stream.set_watch(Some(ResponseWatch::new(transaction)));
-            let mut request = Box::pin(driver_requests::execute(&mut self.driver, statement));
+            let driver = &mut *self.driver;
+            let mut request: BoxFuture<'_, Result<Response>> = match (&mut self.direct, row_counts) {
+                (Some(direct), RowCounts::Ignored) => {
+                    Box::pin(direct.run(Request::Statement(statement), driver, &self.arrival))
+                }
+                _ => Box::pin(driver_requests::execute(driver, statement)),
+            };
             let response = within(timeout, &mut request);
             let outcome = match &cancellation {
                 Some(token) => token.run_until_cancelled(response).await.unwrap_or_else(|| Err(cancelled())),
                 None => response.await,
             };
+
             let is_running =
                 matches!(outcome.as_ref().map_err(Error::kind), Err(ErrorKind::Timeout | ErrorKind::Closed));
             if !is_running || cancellation.is_none() {

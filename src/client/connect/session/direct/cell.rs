@@ -1,4 +1,4 @@
-//! The types that the columns of RECEIVE have, and their values (MS-TDS 2.2.5.4, 2.2.5.5).
+//! The types that the columns of RECEIVE and of stored jobs have, and their values (MS-TDS 2.2.5.4, 2.2.5.5).
 //!
 //! No I/O. `None` means an unknown type, and the driver then parses the whole response.
 
@@ -21,6 +21,7 @@ enum Kind {
     Integer,
     Uuid,
     DateTime,
+    DateTime2 { scale: u8 },
     Unicode,
     Binary,
 }
@@ -46,11 +47,12 @@ impl Cell {
             0x26 => (Kind::Integer, Length::InOneByte),
             0x24 => (Kind::Uuid, Length::InOneByte),
             0x6F => (Kind::DateTime, Length::InOneByte),
+            0x2A => (Kind::DateTime2 { scale: payload.u8()? }, Length::InOneByte),
             0xA5 => (Kind::Binary, sized(payload.u16()?)),
             0xE7 | 0xEF => (Kind::Unicode, sized(payload.u16()?)),
             _ => return None,
         };
-        if matches!(length, Length::InOneByte) {
+        if matches!(length, Length::InOneByte) && !matches!(kind, Kind::DateTime2 { .. }) {
             let _width = payload.u8()?;
         }
         if kind == Kind::Unicode {
@@ -81,6 +83,7 @@ impl Cell {
             Kind::Integer => SqlValue::I32(self.integer()?.try_into().ok()?),
             Kind::Uuid => SqlValue::Uuid(self.uuid()?),
             Kind::DateTime => SqlValue::DateTime(self.moment()??),
+            Kind::DateTime2 { scale } => SqlValue::DateTime(datetime2(&self.bytes, scale)?),
             Kind::Unicode => SqlValue::Text(self.text(String::new())?),
             Kind::Binary => SqlValue::Bytes(self.bytes.clone()),
         })
@@ -140,6 +143,20 @@ impl Cell {
             }
         }
     }
+}
+
+/// Decodes the time of day, which has `scale` decimal places, and then the date.
+fn datetime2(bytes: &[u8], scale: u8) -> Option<SqlDateTime> {
+    let (time, &[low, middle, high]) = bytes.split_last_chunk()?;
+    if !matches!((scale, time.len()), (0..=2, 3) | (3..=4, 4) | (5..=7, 5)) {
+        return None;
+    }
+    let ticks = time.iter().rev().fold(0, |ticks, byte| ticks << 8 | u64::from(*byte));
+    Some(SqlDateTime {
+        days: i32::from_le_bytes([low, middle, high, 0]),
+        nanoseconds: ticks * 10_u64.pow(9 - u32::from(scale)),
+        offset_minutes: None,
+    })
 }
 
 /// Decodes UTF-16 bytes. ASCII text reuses the allocation of `spent`.

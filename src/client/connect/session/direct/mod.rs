@@ -1,5 +1,5 @@
-//! Writes the library's own SEND and RECEIVE requests and reads their responses, bypassing the driver. The driver
-//! copies bytes one at a time, and takes several times as long per message.
+//! Writes the requests that send, receive, lease jobs or run deferred statements, and reads their responses, bypassing
+//! the driver. The driver copies bytes one at a time, and takes several times as long per message.
 //!
 //! The driver remains the reference for the protocol. A request has exactly the content that the driver would send. A
 //! response is parsed here only if it consists of rows of a few plain types. Any other response, such as one with an

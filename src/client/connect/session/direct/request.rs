@@ -17,6 +17,7 @@ const PROCEDURE: &str = "sp_executesql";
 const NULL: u8 = 0x1F;
 const UUID: u8 = 0x24;
 const INTEGER: u8 = 0x26;
+const BIT: u8 = 0x68;
 const VARBINARY: u8 = 0xA5;
 const NVARCHAR: u8 = 0xE7;
 /// A value with more bytes than this is sent as a `(max)` type.
@@ -97,12 +98,15 @@ impl Writer<'_> {
             Argument::NoBytes => self.put(&[NULL]),
             Argument::Bytes(bytes) => self.put_binary(bytes)?,
             Argument::Value(SqlValue::Bytes(bytes)) => self.put_binary(bytes)?,
-            Argument::Text(text) => {
-                let is_short = 2 * text.len() <= SHORT.into();
-                self.put_string(NVARCHAR, is_short, 2 * units(text), |writer| writer.put_text(text))?;
-            }
+            Argument::Text(text) => self.put_unicode(text)?,
+            Argument::Value(SqlValue::Text(text)) => self.put_unicode(text)?,
+            Argument::Value(SqlValue::Bool(flag)) => self.put(&[BIT, 1, 1, u8::from(*flag)]),
             Argument::Value(SqlValue::I32(number)) => {
                 self.put(&[INTEGER, 4, 4]);
+                self.put(&number.to_le_bytes());
+            }
+            Argument::Value(SqlValue::I64(number)) => {
+                self.put(&[INTEGER, 8, 8]);
                 self.put(&number.to_le_bytes());
             }
             Argument::Value(SqlValue::Uuid(id)) => {
@@ -112,6 +116,11 @@ impl Writer<'_> {
             Argument::Value(_) => return None,
         }
         Some(())
+    }
+
+    fn put_unicode(&mut self, text: &str) -> Option<()> {
+        let is_short = 2 * text.len() <= SHORT.into();
+        self.put_string(NVARCHAR, is_short, 2 * units(text), |writer| writer.put_text(text))
     }
 
     fn put_binary(&mut self, bytes: &[u8]) -> Option<()> {

@@ -4,7 +4,7 @@
 use super::super::Session;
 use super::super::testing::ScriptedServer;
 use super::answer::{self, NOTHING, telling};
-use super::{ANSWER, LONGEST_ANSWER, packets};
+use super::{ANSWER, LONGEST_ANSWER, Request, packets};
 use crate::client::statements::{Argument, RECEIVE_COLUMNS, Statement};
 use crate::client::values::{Message, SqlValue};
 
@@ -71,8 +71,12 @@ async fn requests_are_those_of_the_driver_in_packets_of_the_agreed_size() {
             .bind("@b", "b", Argument::Bytes(&bytes))
             .bind("@t", "t", Argument::Text(&text))
             .bind("@n", "n", Argument::NoBytes)
+            .bind("@o", "o", Argument::Value(SqlValue::from(text.as_str())))
+            .bind("@f", "f", Argument::Value(SqlValue::Bool(length % 2 == 0)))
+            .bind("@l", "l", Argument::Value(SqlValue::I64(-5 << 40)))
             .bind_int("@i", -5)
             .bind_handle("@h", uuid::Uuid::new_v4().into());
+        assert!(Request::Statement(&statement).write([0; 8], 601, &mut Vec::new()).is_some());
         session.execute(&statement).await.unwrap();
         let call = server.last_request();
         session.execute_directly(&statement).await.unwrap();
@@ -111,6 +115,23 @@ async fn other_rows_are_those_of_the_driver() {
     server.answer_next(&tokens);
     let read = answer::read(&in_packets(&tokens, 100), [0; 8], Vec::new()).unwrap().into_response();
     assert_eq!(read.results, session.batch("").await.unwrap());
+}
+
+#[tokio::test]
+async fn a_datetime2_of_any_scale_is_that_of_the_driver() {
+    let server = ScriptedServer::start().await;
+    let mut session = server.session().await;
+    for (scale, length) in (0..).zip([3, 3, 3, 4, 4, 5, 5, 5]) {
+        let last_tick = (86_400 * 10_u64.pow(scale) - 1).to_le_bytes();
+        let column = [0x81, 1, 0, 0, 0, 0, 0, 1, 0, 0x2A, scale as u8, 0];
+        let row = [&[0xD1, length as u8 + 3][..], &last_tick[..length], &[0xB8, 0x46, 0x0B]].concat();
+        let row_with_null = [0xD1, 0];
+        let tokens = [&column[..], &row, &row_with_null, &NOTHING].concat();
+
+        server.answer_next(&tokens);
+        let read = answer::read(&in_packets(&tokens, 5), [0; 8], Vec::new()).unwrap().into_response();
+        assert_eq!(read.results, session.batch("").await.unwrap(), "{scale}");
+    }
 }
 
 #[test]
