@@ -290,18 +290,18 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     GRANT EXECUTE ON [ssbroker_internal].[read_rule] TO [public];
 GO
 -- Tells a consumer to store a dead letter if it ends this conversation with an error. The sender on one of the pump's separate
--- dialogs keeps no copy. The conversation of a requeued dead letter has ended, so a second error would reach nobody.
+-- dialogs keeps no copy. The error reaches nobody if the conversation has failed, or if either side has ended it.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[keeps_rejected] @handle uniqueidentifier, @keeps bit OUTPUT
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier;
     SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO');
+    WHERE conversation_handle = @handle AND state IN ('SO', 'SI', 'CO');
     SET @keeps = 1;
     IF @conversation IS NULL RETURN;
     SELECT @initiator = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
-    -- The initiator's side vanishes with its service. The table is scanned only without it.
+    -- The initiator's side vanishes if it ends WITH CLEANUP. The table is scanned only without it.
     IF @initiator IS NULL
         SELECT @initiator = conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_id = @conversation;
     SELECT @keeps = COUNT(*) FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator;

@@ -171,3 +171,70 @@ async fn on_error_gets_the_errors_of_a_service_with_its_own_handler_and_nothing_
     assert_eq!(shop.texts(DONE).await, ["card <declined>", "reply", "reply"]);
     assert_eq!(shop.count("sys.conversation_endpoints WHERE state <> 'CD'").await, 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_message_is_kept_if_its_sender_can_no_longer_get_the_error() {
+    let shop = shop_with(&[]).await;
+    for has_procedure in [true, false] {
+        if !has_procedure {
+            shop.run("DROP PROCEDURE ssbroker_internal.keeps_rejected").await;
+        }
+        for (runs_jobs, ending) in [(false, ""), (true, ""), (false, "WITH ERROR = 1 DESCRIPTION = N'gone'")]
+        {
+            shop.run(&format!(
+                "DELETE FROM ssbroker.dead_letters; DECLARE @h uniqueidentifier;
+                BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;
+                SEND ON CONVERSATION @h ('bad'); END CONVERSATION @h {ending};"
+            ))
+            .await;
+
+            work(&shop.admin, runs_jobs, store_and_reject).await;
+            assert_eq!(shop.texts(LETTERS).await, [LETTER], "{has_procedure}, {runs_jobs}, {ending}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_batch_keeps_the_message_that_it_rejects_on_a_separate_dialog() {
+    let shop = shop_with(&[]).await;
+    let mut receiver = shop.admin.receive("dbo.Orders").open().await.unwrap();
+    for way in ["borrowed", "taken", "more"] {
+        send(&shop, &[if way == "more" { "good" } else { "bad" }]).await;
+        let mut batch = receiver.next().await.unwrap();
+        let conversation = match way {
+            "borrowed" => batch.messages()[0].conversation,
+            "taken" => batch.take_messages()[0].conversation,
+            _ => {
+                send(&shop, &["bad"]).await;
+                batch.receive_more().await.unwrap()[0].conversation
+            }
+        };
+        batch.end_with_error(conversation, 0, "an invalid code").await.unwrap_err();
+        batch.end_with_error(conversation, 422, "no such address").await.unwrap();
+        batch.commit().await.unwrap();
+    }
+    assert_eq!(shop.texts(LETTERS).await, [LETTER; 3]);
+
+    // The owner of this dialog gets the error, and knows its message.
+    let dialog = shop.admin.dialog("web", "orders").begin().await.unwrap();
+    dialog.send("DEFAULT", "bad").await.unwrap();
+    let mut batch = receiver.next().await.unwrap();
+    let conversation = batch.messages()[0].conversation;
+    batch.end_with_error(conversation, 422, "no such address").await.unwrap();
+    batch.commit().await.unwrap();
+    assert_eq!(shop.count("ssbroker.dead_letters").await, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_worker_that_gets_the_error_of_a_dropped_sender_before_the_pump_handles_the_message() {
+    for runs_jobs in [false, true] {
+        let shop = shop_with(&[]).await;
+        shop.run("ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (STATUS = OFF)").await;
+        send(&shop, &["good"]).await;
+        shop.run("DROP SERVICE web").await;
+        until_number(&shop.admin, "SELECT COUNT(*) FROM dbo.Orders", |count| count == 2).await;
+
+        work(&shop.admin, runs_jobs, store_and_reject).await;
+        assert_eq!(shop.texts(DONE).await, ["good"]);
+    }
+}

@@ -10,6 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::after_commit::Afterwards;
 use super::received::{Earlier, Received};
+use super::rejection::{self, sole_messages};
 use super::shorten::receive_again;
 use super::task::lost;
 use super::transaction::{Transaction, gone};
@@ -88,6 +89,8 @@ pub struct Batch {
     pub(super) spec: Box<ReceiveSpec>,
     queue: String,
     messages: Vec<Message>,
+    /// Copies of the messages that the caller owns, and that may still need a dead letter.
+    pub(super) rejectable: Vec<Message>,
     earlier: Earlier,
     orders: mpsc::Sender<Order>,
     transaction: Transaction,
@@ -103,10 +106,18 @@ impl Batch {
         let (transaction, afterwards) = (Transaction::new(&orders), Afterwards::default());
         let queue = spec.queue.quoted();
         let spec = Box::new(spec);
-        (
-            Self { spec, queue, messages, earlier, orders, transaction, afterwards, early_commit: None },
-            receiver,
-        )
+        let batch = Self {
+            spec,
+            queue,
+            messages,
+            rejectable: Vec::new(),
+            earlier,
+            orders,
+            transaction,
+            afterwards,
+            early_commit: None,
+        };
+        (batch, receiver)
     }
 
     /// The messages, in the order in which the server returned them.
@@ -139,6 +150,12 @@ impl Batch {
     /// ```
     #[must_use]
     pub fn take_messages(&mut self) -> Vec<Message> {
+        self.rejectable.extend(sole_messages(&self.messages).cloned());
+        self.take_without_copies()
+    }
+
+    /// Like [`take_messages`](Self::take_messages), for a caller that never calls `end_with_error`.
+    pub(crate) fn take_without_copies(&mut self) -> Vec<Message> {
         std::mem::take(&mut self.messages)
     }
 
@@ -262,20 +279,27 @@ impl Batch {
     /// Ends our side with an error that the peer receives. `code` is positive. The server deletes the unread
     /// messages of the conversation and those in the transmission queue.
     ///
+    /// If this batch has the conversation's only message, and the pump manages the dialog or the peer has already ended
+    /// it, that message is also kept as a dead letter. The login must be able to store one.
+    ///
     /// # Errors
-    /// Server errors. Cancelling is safe.
-    #[allow(clippy::disallowed_methods, reason = "users ask for the unguarded end here")]
+    /// Server errors, after which you should return the batch to the queue. Cancelling is safe.
     pub async fn end_with_error(
         &mut self,
         conversation: ConversationHandle,
         code: i32,
         description: impl Into<String>,
     ) -> Result<()> {
-        let description = description.into();
+        let description: String = description.into();
+        let letter = sole_messages(&self.messages)
+            .chain(&self.rejectable)
+            .find(|message| message.conversation == conversation)
+            .map(|message| rejection::dead_letter(message, &self.queue, code, &description));
+
         self.on_session(move |session| {
-            Box::pin(async move {
-                conversation::end_with_error(session, Scope::Joined, conversation, code, &description).await
-            })
+            Box::pin(
+                async move { rejection::reject(session, conversation, code, &description, letter).await },
+            )
         })
         .await
     }
@@ -397,7 +421,7 @@ impl Batch {
 
     /// Like [`commit_and_next`](Batch::commit_and_next), with other limits or another selection.
     pub(crate) async fn commit_and_take(mut self, next: NextBatch) -> Result<Option<Batch>> {
-        let request = CommitRequest::Unsent(self.take_messages());
+        let request = CommitRequest::Unsent(self.take_without_copies());
         self.commit_by(|answer| Order::CommitAndNext { next, request, answer }).await
     }
 
@@ -505,7 +529,7 @@ impl Batch {
     }
 
     pub(super) fn into_received(mut self) -> Received {
-        Received { messages: self.take_messages(), earlier: self.earlier, withheld: None }
+        Received { messages: self.take_without_copies(), earlier: self.earlier, withheld: None }
     }
 
     /// Runs `work` in the transaction.

@@ -13,6 +13,7 @@ mod more;
 mod overdue;
 mod received;
 mod receiver;
+mod rejection;
 mod shorten;
 mod stream;
 mod task;

@@ -2,6 +2,7 @@
 
 use super::batch::Batch;
 use super::received::Received;
+use super::rejection::sole_messages;
 use crate::client::error::{Error, Result};
 use crate::client::statements::{self, Bodies};
 use crate::client::telemetry;
@@ -29,6 +30,7 @@ impl Batch {
             })
             .await?;
         self.afterwards.keep();
+        self.rejectable.extend(sole_messages(&received.messages).cloned());
         if !received.is_empty() {
             telemetry::received(self.queue(), received.messages.len());
         }

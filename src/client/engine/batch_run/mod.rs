@@ -134,7 +134,7 @@ impl Engine {
         let Some((mut batch, claim)) = self.claim(batch).await? else {
             return Ok((Prefetch::Skipped, Duration::ZERO));
         };
-        let messages = batch.take_messages();
+        let messages = batch.take_without_copies();
         let effects = Effects::new(consumer.deferred_statements());
         let mut run = BatchRun {
             engine: self,

@@ -4,12 +4,12 @@ SET NOCOUNT ON;
 DECLARE @keeps bit = 0, @conversation uniqueidentifier, @far_broker nvarchar(128), @far_procedure nvarchar(300);
 SELECT @conversation = conversation_id, @far_broker = UPPER(far_broker_instance)
 FROM sys.conversation_endpoints WITH (NOLOCK)
-WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO');
+WHERE conversation_handle = @handle AND state IN ('SO', 'SI', 'CO');
 
 -- The procedure is missing before schema version 7.
 IF HAS_PERMS_BY_NAME(N'ssbroker_internal.keeps_rejected', N'OBJECT', N'EXECUTE') = 1
     EXEC [ssbroker_internal].[keeps_rejected] @handle, @keeps OUTPUT;
--- The conversation of a requeued dead letter has ended, so a second error would reach no sender.
+-- The error reaches no sender if the conversation has failed or either side has ended it, as for a requeued dead letter.
 ELSE IF @conversation IS NULL
     SET @keeps = 1;
 ELSE
