@@ -66,3 +66,30 @@ async fn every_use_reports_an_invalid_name() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn create_accepts_and_keeps_the_changes_of_a_user_unless_jobs_would_be_rejected() {
+    let shop = Shop::start(&[]).await;
+    let mail = shop.admin.job_queue("mail");
+    mail.create().await.unwrap();
+    shop.run("CREATE CONTRACT urgent ([DEFAULT] SENT BY ANY)").await;
+
+    for change in [
+        "ALTER SERVICE [//mail/service] (ADD CONTRACT urgent)",
+        "ALTER SERVICE [//mail/client] (ADD CONTRACT urgent)",
+        "ALTER QUEUE dbo.mail_queue WITH RETENTION = ON",
+        "ALTER QUEUE dbo.mail_queue WITH STATUS = OFF, RETENTION = ON",
+    ] {
+        shop.run(change).await;
+        mail.create().await.expect(change);
+    }
+    assert_eq!(
+        shop.count("sys.service_queues WHERE is_retention_enabled = 1 AND is_receive_enabled = 0").await,
+        1
+    );
+
+    shop.run("ALTER SERVICE [//mail/service] (DROP CONTRACT [DEFAULT])").await;
+    let error = mail.create().await.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::ObjectDiffers);
+    assert!(!error.to_string().contains("urgent"), "{error}");
+}

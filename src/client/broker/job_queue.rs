@@ -44,9 +44,12 @@ impl JobQueue {
     /// Creates the two queues and two services where they are missing. Every replica may call it at every start, before
     /// or after the script of `ssbroker init`. A worker also needs the tables of [`Broker::install`].
     ///
+    /// Existing objects are never altered. They may have further contracts and other settings. A disabled queue causes
+    /// only a warning in the log, because its messages wait until it is enabled.
+    ///
     /// # Errors
-    /// As [`Broker::ensure_objects`]. [`ObjectDiffers`](crate::ErrorKind::ObjectDiffers) if the broker or a queue is
-    /// disabled, a queue has retention, or a service has another queue or other contracts. Nothing is altered then.
+    /// As [`Broker::ensure_objects`]. [`ObjectDiffers`](crate::ErrorKind::ObjectDiffers) if the broker is disabled, a
+    /// service has another queue, or the target service does not accept the contract `DEFAULT`.
     ///
     /// # Cancellation
     /// As [`Broker::ensure_objects`].
@@ -55,7 +58,7 @@ impl JobQueue {
         let queue = QueueName::in_schema(JobNames::SCHEMA, names.queue)?;
         let reply_queue = QueueName::in_schema(JobNames::SCHEMA, names.reply_queue)?;
 
-        let topology = Topology::new()
+        let topology = Topology::allowing_changes()
             .queue(queue.clone(), QueueSettings::default())
             .queue(reply_queue.clone(), QueueSettings::default())
             .service(&*names.service, queue, ["DEFAULT"])

@@ -89,6 +89,13 @@ impl Comparison<'_> {
             let object = format!("queue {name}");
             match self.find_queue(name) {
                 None => self.lacks(object, None, setup_objects::create_queue(name, settings)),
+                Some(found) if self.topology.allows_changes => {
+                    if !found.is_receive_enabled {
+                        let warning =
+                            format!("{object} is disabled, so its messages wait; run `ssbroker doctor`");
+                        self.verification.warnings.push(warning);
+                    }
+                }
                 Some(found) => {
                     let problems = queue_problems(settings, found);
                     if !problems.is_empty() {
@@ -134,7 +141,11 @@ impl Comparison<'_> {
         let declared: BTreeSet<&str> = service.contracts.iter().map(|name| name.as_str()).collect();
         let found: BTreeSet<&str> = found.contracts.iter().map(String::as_str).collect();
         let lacking: Vec<&str> = declared.difference(&found).copied().collect();
-        let surplus: Vec<&str> = found.difference(&declared).copied().collect();
+        let surplus: Vec<&str> = if self.topology.allows_changes {
+            Vec::new()
+        } else {
+            found.difference(&declared).copied().collect()
+        };
         if !(surplus.is_empty() && lacking.is_empty()) {
             self.differs(
                 format!("service {}", service.name),

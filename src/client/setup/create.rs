@@ -30,7 +30,7 @@ async fn create_objects(session: &mut Session, topology: &Topology) -> Result<Ve
     }
     let mut after = verify_objects(session, topology).await?;
     after.created = before.missing.into_iter().map(|finding| finding.object).collect();
-    Ok(after)
+    Ok(after.logged())
 }
 
 /// Begins a transaction and takes the application lock, which is released when the transaction ends.

@@ -46,6 +46,8 @@ pub struct Topology {
     pub(super) services: Vec<ServiceDeclaration>,
     pub(super) events: Vec<EventDeclaration>,
     pub(super) routes: Vec<(String, RouteSettings)>,
+    /// Whether existing queues may have other settings, and existing services further contracts.
+    pub(super) allows_changes: bool,
     fault: Option<Error>,
 }
 
@@ -67,6 +69,11 @@ impl Topology {
     /// Creates an empty topology.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// A declaration whose objects the user may have adapted, as long as messages still go to the declared queues.
+    pub(crate) fn allowing_changes() -> Self {
+        Self { allows_changes: true, ..Self::default() }
     }
 
     /// Declares a message type and its validation.
