@@ -52,13 +52,17 @@ async fn a_caller_who_ignores_a_failed_rollback_cannot_commit() {
         let mut batch = receiver.next().await.unwrap();
         let first = batch.messages()[0].clone();
 
-        embedded.emulator.faults().plan(rollback_to_savepoint().always(), Fault::error(SAVEPOINT_NOT_FOUND));
+        let fault = embedded
+            .emulator
+            .faults()
+            .plan(rollback_to_savepoint().always(), Fault::error(SAVEPOINT_NOT_FOUND));
         let error = match step {
             "keep none" => batch.keep_first(first.group, 0).await.unwrap_err(),
             "keep one" => batch.keep_first(first.group, 1).await.unwrap_err(),
             "undo" => batch.undo().await.unwrap_err(),
             _ => batch.end_if_finished(first.conversation).await.unwrap_err(),
         };
+        assert!(fault.struck() > 0, "{step}");
         assert_eq!(error.server_number(), Some(SAVEPOINT_NOT_FOUND.unsigned_abs()), "{step}: {error}");
         assert_eq!(batch.commit().await.unwrap_err().kind(), ErrorKind::TransactionDoomed, "{step}");
 
@@ -112,9 +116,11 @@ async fn bad_messages_become_dead_letters_and_spare_the_queue_even_if_every_save
     }
     let (shop, embedded) = emulated_shop(DEAD_LETTERS).await;
     shop.backlog(8).await;
-    embedded.emulator.faults().plan(rollback_to_savepoint().always(), Fault::error(SAVEPOINT_NOT_FOUND));
+    let fault =
+        embedded.emulator.faults().plan(rollback_to_savepoint().always(), Fault::error(SAVEPOINT_NOT_FOUND));
 
     drain(shop.broker.worker(shop.queue(), handle)).await;
+    assert!(fault.struck() > 0);
     assert_eq!(shop.stored().await, [numbers(0..3), numbers(5..8)].concat());
     assert_eq!((shop.rows("dead_letters").await, shop.is_on().await), (2, true));
 }
@@ -122,14 +128,37 @@ async fn bad_messages_become_dead_letters_and_spare_the_queue_even_if_every_save
 /// These handlers run no SQL, so the batches have several messages and would have to be shortened.
 #[tokio::test(start_paused = true)]
 async fn a_worker_with_large_batches_goes_on_even_if_every_savepoint_is_lost() {
-    async fn handle(delivery: Delivery) -> HandlerResult {
-        if text_of(&delivery) == "10" { Err("a bad order".into()) } else { Ok(()) }
-    }
     let (shop, embedded) = emulated_shop(DEAD_LETTERS).await;
     shop.backlog(40).await;
-    embedded.emulator.faults().plan(rollback_to_savepoint().always(), Fault::error(SAVEPOINT_NOT_FOUND));
+    let fault =
+        embedded.emulator.faults().plan(rollback_to_savepoint().always(), Fault::error(SAVEPOINT_NOT_FOUND));
 
-    drain(shop.broker.worker(shop.queue(), handle)).await;
+    // A full rollback repeats the messages before the bad one, so only the first call for each is recorded.
+    let handled = Arc::new(Mutex::new(Vec::new()));
+    let recorded = Arc::clone(&handled);
+    let handler = move |delivery: Delivery| {
+        let recorded = Arc::clone(&recorded);
+        async move {
+            let text = text_of(&delivery);
+            if text == "10" {
+                return HandlerResult::Err("a bad order".into());
+            }
+            let mut recorded = recorded.lock().unwrap();
+            if !recorded.contains(&text) {
+                recorded.push(text);
+            }
+            Ok(())
+        }
+    };
+    drain(shop.broker.worker(shop.queue(), handler)).await;
+
+    assert!(fault.struck() > 0);
+    assert_eq!(*handled.lock().unwrap(), [numbers(0..10), numbers(11..40)].concat());
+    assert_eq!(
+        shop.count("SELECT COUNT(*) AS n FROM ssbroker.dead_letters WHERE message_sequence_number = 10")
+            .await,
+        1
+    );
     assert_eq!(
         (shop.waiting().await.len(), shop.rows("dead_letters").await, shop.is_on().await),
         (0, 1, true)
@@ -147,7 +176,10 @@ async fn a_failed_take_of_jobs_without_its_savepoint_loses_no_message() {
 
     let handler = |delivery: Delivery| async move { store(&delivery).await };
     drain(shop.broker.worker(shop.queue(), handler).jobs(1)).await;
-    assert_eq!((fault.struck(), shop.stored().await.len()), (1, 10));
+
+    let mut stored = shop.stored().await;
+    stored.sort();
+    assert_eq!((fault.struck(), stored), (1, numbers(0..10)));
 }
 
 /// A sender receives from its own queue to learn why a dialog has ended, and returns the replies that it finds.
