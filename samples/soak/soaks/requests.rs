@@ -30,6 +30,8 @@ const OBJECTS: &str = "
     CREATE TABLE used (id nvarchar(60) NOT NULL, taker nvarchar(10) NOT NULL);
     CREATE TABLE finishing (is_so int NOT NULL);";
 const WAITERS: &str = include_str!("../../../sql/09-waiters.sql");
+const ASKED: &str = "SELECT COUNT(*) AS n FROM asked";
+const USED_BY_WAITERS: &str = "SELECT COUNT(*) AS n FROM used WHERE taker = N'waiter'";
 /// How long anything may take before the soak fails.
 const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -48,11 +50,11 @@ pub(crate) async fn run(budget: Budget, start: Start<'_>) -> Answer {
     while budget.has_left(kills) {
         let life = Duration::from_millis(10 + random.u64(..400));
         // Every second run is timed from its first request, so that on a slow machine not all kills land during
-        // startup.
+        // startup. The first run also lasts until a waiter has used a reply.
         let asks = kills % 2 == 0;
         live(start(&connection_string)?, async {
             if asks {
-                asked_more(&broker).await?;
+                until_more(&broker, if kills == 0 { USED_BY_WAITERS } else { ASKED }).await?;
             }
             tokio::time::sleep(life).await;
             Ok(())
@@ -94,7 +96,14 @@ async fn ask_for_ever(requester: Requester) -> Result<(), ssbroker::client::Erro
         let id = format!("{}-{number}", uuid::Uuid::new_v4());
         let timeout = if number % 4 == 3 { Duration::from_millis(3) } else { PATIENCE };
         let request = requester.request("//kills/answerer", "//kills/ask", Body::utf8(id));
-        use_reply(request.contract("//kills/contract").timeout(timeout).post().await?).await?;
+        match request.contract("//kills/contract").timeout(timeout).post().await {
+            Ok(pending) => use_reply(pending).await?,
+            // The short timeout also limits the send. If the request arrives all the same, its reply must still be used.
+            Err(error)
+                if timeout < PATIENCE
+                    && matches!(error.kind(), ErrorKind::Timeout | ErrorKind::CommitUnknown) => {}
+            Err(error) => return Err(error),
+        }
     }
 }
 
@@ -133,17 +142,16 @@ impl Handler for Answering {
     }
 }
 
-/// Waits until a new request has arrived.
-async fn asked_more(broker: &Broker) -> Result<(), Box<dyn Error>> {
-    const ASKED: &str = "SELECT COUNT(*) AS n FROM asked";
-    let before = count(broker, ASKED).await?;
+/// Waits until the count of this query has grown.
+async fn until_more(broker: &Broker, query: &str) -> Result<(), Box<dyn Error>> {
+    let before = count(broker, query).await?;
     let more = async {
-        while count(broker, ASKED).await? == before {
+        while count(broker, query).await? == before {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         Ok(())
     };
-    tokio::time::timeout(PATIENCE, more).await.map_err(|_| "the requester asks nothing")?
+    tokio::time::timeout(PATIENCE, more).await.map_err(|_| "the requester makes no progress")?
 }
 
 /// Lets the requester run until `end` completes, then kills it.
@@ -175,7 +183,7 @@ async fn settled(broker: &Broker) -> Result<(), Box<dyn Error>> {
 async fn report(broker: &Broker, kills: u64) -> Answer {
     let asked = ids(broker, "SELECT id FROM asked").await?;
     let used = ids(broker, "SELECT id FROM used").await?;
-    let by_waiters = count(broker, "SELECT COUNT(*) AS n FROM used WHERE taker = N'waiter'").await?;
+    let by_waiters = count(broker, USED_BY_WAITERS).await?;
     let late = count(broker, "SELECT COUNT(*) AS n FROM used WHERE taker = N'recovery'").await?;
     let distinct: BTreeSet<&String> = used.iter().collect();
     let lost = asked.iter().filter(|id| !distinct.contains(id)).count();
