@@ -13,8 +13,9 @@ use std::process::Stdio;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use ssbroker::Delivery;
 use ssbroker::client::{
-    Body, Broker, MessageTypeName, OutgoingMessage, PoisonAction, PoisonPolicy, QueueName, handler_fn,
+    Body, Broker, MessageTypeName, OutgoingMessage, PoisonAction, PoisonPolicy, QueueName,
 };
 use ssbroker_emulator::Emulator;
 use tempfile::TempDir;
@@ -113,20 +114,20 @@ impl Stage {
 
     async fn measure_worker(self) -> Outcome<Cost> {
         let answer = MessageTypeName::new("//b/answer")?;
-        let handler = handler_fn(move |delivery| {
+        let handler = move |delivery: Delivery| {
             let answer = answer.clone();
-            Box::pin(async move {
+            async move {
                 let body = delivery.message().body.clone();
                 delivery.reply(&answer, body).await?;
                 Ok(())
-            })
-        });
+            }
+        };
         let stop = CancellationToken::new();
         let policy = PoisonPolicy::new(3, PoisonAction::EndConversation);
         let worker = self.broker.worker(QueueName::new("bt")?, handler).poison(policy);
         let stopped = stop.clone();
         let (before, begun) = (self.requests(), Instant::now());
-        let running = tokio::spawn(async move { worker.run(stopped.cancelled()).await });
+        let running = tokio::spawn(async move { worker.run_until(stopped.cancelled()).await });
         let looks = self.answered().await?;
         let cost = self.cost(before, begun, looks);
         stop.cancel();

@@ -7,9 +7,7 @@
 use std::error::Error;
 use std::sync::atomic::Ordering;
 
-use ssbroker::client::{
-    Body, Destination, DialogPool, MessageTypeName, OutgoingMessage, PoolOptions, QueueName, Topology,
-};
+use ssbroker::client::{Body, DialogPool, MessageTypeName, PoolOptions, QueueName, Topology};
 use ssbroker::testing::TestBroker;
 use ssbroker_emulator::Emulator;
 
@@ -108,7 +106,7 @@ async fn recycling() -> Outcome<bool> {
     let left: i32 = left.first_row().ok_or("no count")?.get(0)?;
     Ok(report("P3 BEGIN DIALOG per 10,000 messages, 10 wide, recycled at 1,000", spent.dialogs as f64, 20.0)
         & report("P3 endpoints left open once both sides ended", f64::from(left), 0.0)
-        & report("P3 dialogs leaked, by the pool's own count", pool.leaked() as f64, 0.0))
+        & report("P3 dialogs leaked, by the pool's own count", pool.stats().leaked as f64, 0.0))
 }
 
 /// The emulator's counters.
@@ -146,11 +144,11 @@ async fn start() -> Outcome<TestBroker> {
 }
 
 async fn send_all(pool: &DialogPool) -> Outcome {
-    let destination = Destination::new("//b/i", "//b/t")?.contract("//b/c")?;
-    let message = OutgoingMessage::new(MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; 1_024]));
+    let sender = pool.sender("//b/i", "//b/t").contract("//b/c");
+    let message = (MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; 1_024]));
     let messages = vec![message; EACH];
     for _ in 0..MESSAGES / EACH {
-        for outcome in pool.send(&destination, &messages).await? {
+        for outcome in sender.send_all(messages.clone()).await? {
             outcome.into_result()?;
         }
     }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use ssbroker::client::{Broker, Table};
+use ssbroker::client::Broker;
 use ssbroker_emulator::Emulator;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -103,8 +103,7 @@ async fn create_database(emulator: &Emulator, name: &str, queues: u64) -> Result
         write!(objects, "CREATE QUEUE q{queue}; CREATE SERVICE [//q{queue}] ON QUEUE q{queue} ([DEFAULT]);")?;
     }
     broker.batch(&objects).await?;
-    broker.ensure_tables(&Table::ALL).await?.into_result()?;
-    broker.ensure_tables(&[Table::SendProcedure]).await?.into_result()?;
+    broker.install().await?.into_result()?;
     Ok(())
 }
 

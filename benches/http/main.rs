@@ -17,7 +17,8 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
-use ssbroker::client::{Body, Broker, OutgoingMessage, Table, handler_fn};
+use ssbroker::Delivery;
+use ssbroker::client::{Body, Broker, OutgoingMessage, Table};
 use ssbroker_emulator::Emulator;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
@@ -62,12 +63,12 @@ async fn main() -> Result<ExitCode> {
     let requests_each = (requests() - before) as f64 / MESSAGES as f64;
 
     println!("sending {SAMPLES} single messages to each consumer");
-    let handler = handler_fn(move |_| {
+    let handler = move |_: Delivery| {
         let _ = arrived.send(Instant::now());
-        Box::pin(async { Ok(()) })
-    });
+        async { Ok(()) }
+    };
     let worker = broker.worker("work", handler);
-    tokio::spawn(async move { worker.run(std::future::pending::<()>()).await });
+    tokio::spawn(async move { worker.run_forever().await });
     let [http, worker] = latencies(&broker, &mut arrivals).await?;
     let memory = peak_memory(&activator);
 

@@ -10,9 +10,7 @@ use std::time::{Duration, Instant};
 
 use cpu_time::ProcessTime;
 use ssbroker::Delivery;
-use ssbroker::client::{
-    Body, Broker, Destination, Error, MessageTypeName, OutgoingMessage, PoolOptions, QueueName,
-};
+use ssbroker::client::{Body, Broker, Error, MessageTypeName, PoolOptions, QueueName};
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -67,14 +65,14 @@ async fn set_up(to: &str) -> Outcome {
 async fn send(to: &str, count: usize, each: usize, abreast: usize) -> Outcome {
     let broker = Broker::connect(to).await?;
     let pool = broker.dialog_pool(PoolOptions::default().width(abreast))?;
-    let destination = Destination::new("//b/i", "//b/t")?.contract("//b/c")?;
-    let message = OutgoingMessage::new(MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; BODY]));
+    let sender = pool.sender("//b/i", "//b/t").contract("//b/c");
+    let message = (MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; BODY]));
     let (meter, mut senders) = (Meter::start(), JoinSet::new());
     for _ in 0..abreast {
-        let (pool, destination, messages) = (pool.clone(), destination.clone(), vec![message.clone(); each]);
+        let (sender, messages) = (sender.clone(), vec![message.clone(); each]);
         senders.spawn(async move {
             for _ in 0..count / each / abreast {
-                for outcome in pool.send(&destination, &messages).await? {
+                for outcome in sender.send_all(messages.clone()).await? {
                     outcome.into_result()?;
                 }
             }
@@ -124,13 +122,12 @@ async fn drain(from: &str, count: usize) -> Outcome {
 async fn cycle(to: &str, count: usize) -> Outcome {
     let broker = Broker::connect(to).await?;
     let pool = broker.dialog_pool(PoolOptions::default().width(1))?;
-    let destination = Destination::new("//b/i", "//b/t")?.contract("//b/c")?;
-    let messages =
-        vec![OutgoingMessage::new(MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; BODY])); EACH];
+    let sender = pool.sender("//b/i", "//b/t").contract("//b/c");
+    let messages = vec![(MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; BODY])); EACH];
     let mut receiver = broker.receive(QueueName::new("bt")?).max_messages(EACH as u32).open().await?;
     let (meter, mut received) = (Meter::start(), 0);
     while received < count {
-        for outcome in pool.send(&destination, &messages).await? {
+        for outcome in sender.send_all(messages.clone()).await? {
             outcome.into_result()?;
         }
         let batch = receiver.next().await?;

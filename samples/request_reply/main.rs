@@ -28,17 +28,17 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     // One requester for the whole program; any number of callers share its reply queue.
     let requester = broker.requester("//quote/client", DiscardReplies).remember_as("quotes").open().await?;
-    let (teapot, cup) = tokio::join!(ask(&requester, "teapot").send(), ask(&requester, "cup").send());
+    let (teapot, cup) = tokio::join!(ask(&requester, "teapot"), ask(&requester, "cup"));
     for reply in [teapot?, cup?] {
         println!("price: {}", reply.json::<Value>()?["price"]);
         reply.settle().await?;
     }
 
-    let refused = ask(&requester, "unicorn").send().await.expect_err("nobody sells unicorns");
+    let refused = ask(&requester, "unicorn").await.expect_err("nobody sells unicorns");
     println!("refused: {refused}");
 
     // This reply is late: it goes to the recovery handler, which discards it.
-    let late = ask(&requester, "palace").timeout(Duration::from_millis(20)).send().await;
+    let late = ask(&requester, "palace").timeout(Duration::from_millis(20)).await;
     println!("late: {}", late.expect_err("a palace takes a second"));
 
     // Simulate an exit with a request still open. A requester with the same name then finds and finishes it.

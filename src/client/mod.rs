@@ -101,9 +101,6 @@ pub mod sending {
 /// Receiving and handling messages: receivers, handler traits, workers for long-running work, and their handles.
 pub mod workers {
     pub use super::conversation::Ending;
-    /// The earlier name of `DeliveryRef`.
-    #[doc(hidden)]
-    pub use super::engine::DeliveryRef as Delivery;
     pub use super::engine::{WorkerHealth, WorkerStats};
     pub use super::receive::{BatchStream, Connectivity, Receive};
     #[doc(hidden)]
@@ -111,10 +108,16 @@ pub mod workers {
     pub use super::values::{ConversationGroup, ErrorBody};
     /// The earlier form of a closure as a handler.
     #[doc(hidden)]
+    #[allow(deprecated, reason = "released programs use this path")]
     pub use super::work::{HandlerFn, Handling, handler_fn};
     pub use super::work::{
         LongHandler, LongWorker, UnknownType, WhenBrokerChanges, WhenUnavailable, WorkItem, WorkerHandle,
     };
+
+    /// The earlier name of `DeliveryRef`.
+    #[deprecated(since = "0.6.0", note = "use `ssbroker::DeliveryRef`")]
+    #[doc(hidden)]
+    pub type Delivery<'a> = super::engine::DeliveryRef<'a>;
 }
 
 /// Failure handling: attempts, retries and dead letters.
@@ -176,6 +179,7 @@ pub use self::{
 pub use work::{with_json, with_json_and_state};
 
 // Documented in the subject modules above.
+#[allow(deprecated, reason = "released programs use this path")]
 #[doc(hidden)]
 pub use self::{
     connection::{Backoff, BrokerInstance, DEFAULT_PORT, Encryption, Limits, ServerError, TokenProvider},

@@ -88,7 +88,7 @@ impl TestBroker {
         let master = Broker::connect(&emulator.connection_string("master")).await?;
         master.batch(&format!("CREATE DATABASE {DATABASE}")).await?;
         let broker = Broker::connect(&emulator.connection_string(DATABASE)).await?;
-        broker.ensure_tables(&Table::ALL).await?.into_result()?;
+        broker.ensure_tables(&Table::WITHOUT_PUMP).await?.into_result()?;
         broker.ensure_tables(&[Table::SendProcedure]).await?.into_result()?;
         broker.ensure_objects(topology).await?.into_result()?;
         broker.batch(conversation::OBJECTS).await?;

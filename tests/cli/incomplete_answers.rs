@@ -3,6 +3,7 @@
 use super::at_server::{AtServer, Ended, without_server};
 use super::messages::SHOP;
 use super::stored::start_with_tables;
+use crate::support::TABLES_WITHOUT_PUMP;
 
 #[tokio::test]
 async fn a_missing_table_is_reported_with_a_command_that_creates_it() {
@@ -30,7 +31,7 @@ async fn a_missing_table_is_reported_with_a_command_that_creates_it() {
         let ended = server.run_with(&["setup", "run", "-"], script.as_bytes()).await;
         assert_eq!(ended.code, Some(0), "{ended:?}");
     }
-    let tables = [&ssbroker::client::Table::ALL[..], &[ssbroker::client::Table::Leases]].concat();
+    let tables = [&TABLES_WITHOUT_PUMP[..], &[ssbroker::client::Table::Leases]].concat();
     assert!(server.owner.verify_tables(&tables).await.unwrap().is_complete());
 }
 

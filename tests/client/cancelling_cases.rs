@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fastrand::Rng;
-use ssbroker::client::{Body, BrokerOptions, ErrorKind, SqlValue, StopReason, handler_fn};
+use ssbroker::Delivery;
+use ssbroker::client::{Body, BrokerOptions, ErrorKind, SqlValue, StopReason};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 use tracing_subscriber::layer::{Context, SubscriberExt};
@@ -135,7 +136,7 @@ async fn c123_a_request_that_cannot_be_written_ends_at_its_time_limit_or_when_it
 async fn c123_a_worker_of_fifty_readers_shuts_down_in_a_black_hole() {
     let (link, objects) = behind_a_link().await;
     let before = objects.broker.requests_sent();
-    let handler = handler_fn(|_delivery| Box::pin(async { Ok(()) }));
+    let handler = |_delivery: Delivery| async { Ok(()) };
     let worker = objects.broker.worker(objects.queue(), handler).readers(50);
     let handle = worker.handle();
     let running = tokio::spawn(worker.run_forever());
@@ -159,14 +160,14 @@ async fn c123_a_commit_in_a_black_hole_does_not_hold_up_a_shutdown() {
     let (begun, has_begun) = oneshot::channel();
     let (begun, go_on) = (std::sync::Mutex::new(Some(begun)), Arc::new(Notify::new()));
     let may_end = Arc::clone(&go_on);
-    let handler = handler_fn(move |_delivery| {
+    let handler = move |_delivery: Delivery| {
         let (begun, may_end) = (begun.lock().unwrap().take(), Arc::clone(&may_end));
-        Box::pin(async move {
+        async move {
             begun.into_iter().for_each(|begun| begun.send(()).unwrap());
             may_end.notified().await;
             Ok(())
-        })
-    });
+        }
+    };
     let worker = objects.broker.worker(objects.queue(), handler).shutdown_budget(Duration::from_millis(100));
     let handle = worker.handle();
     let running = tokio::spawn(worker.run_forever());

@@ -19,7 +19,7 @@ fn impatient() -> PoolOptions {
 
 impl Stage {
     async fn send_through(&self, pool: &DialogPool, count: usize) {
-        let outcomes = pool.send(&self.objects.destination(), &self.objects.messages(count)).await.unwrap();
+        let outcomes = self.objects.send_through(pool, &self.objects.messages(count)).await.unwrap();
         outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
     }
 
@@ -86,7 +86,7 @@ async fn without_the_unsent_table_close_leaves_rejected_messages_in_the_transmis
         let error = pool.close().await.unwrap_err();
         assert!(error.to_string().contains("100 messages of failed dialogs stay"), "{error}");
     }
-    assert_eq!((stage.number(PENDING).await, pool.leaked(), pool.stats().failed), (100, 1, 1));
+    assert_eq!((stage.number(PENDING).await, pool.stats().leaked, pool.stats().failed), (100, 1, 1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -119,7 +119,7 @@ async fn close_leaves_a_dialog_with_unread_replies_open() {
     pool.close().await.unwrap();
     stage.fail_all(8489).await;
     pool.close().await.unwrap();
-    assert_eq!((stage.replies().await, pool.stats().failed, pool.leaked()), (3, 1, 0));
+    assert_eq!((stage.replies().await, pool.stats().failed, pool.stats().leaked), (3, 1, 0));
     stage.objects.take(&stage.objects.initiator_queue).await;
     pool.close().await.unwrap();
     assert_eq!(stage.number(OPEN_DIALOGS).await, 0);
@@ -208,7 +208,7 @@ async fn on_error_leaves_a_dialog_open_until_its_replies_are_read() {
         batch.commit().await.unwrap();
     }
     assert_eq!(repairs, [Repair::LeftOpen, Repair::LeftOpen, Repair::Done { resent: 5, unsent: 0 }]);
-    assert_eq!((stage.objects.waiting().await.len(), pool.leaked(), pool.stats().failed), (5, 0, 1));
+    assert_eq!((stage.objects.waiting().await.len(), pool.stats().leaked, pool.stats().failed), (5, 0, 1));
 }
 
 #[tokio::test(start_paused = true)]

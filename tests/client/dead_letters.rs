@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{DeadLetter, DeadLetterCause, PoisonAction, PoisonPolicy, RetrySchedule, handler_fn};
+use ssbroker::Delivery;
+use ssbroker::client::{DeadLetter, DeadLetterCause, PoisonAction, PoisonPolicy, RetrySchedule};
 
 use super::objects::Objects;
 use super::work::{drain, objects};
@@ -13,7 +14,7 @@ impl Objects {
         for text in texts {
             let _dialog = self.begin_with(&[text]).await;
         }
-        let handler = handler_fn(|_delivery| Box::pin(async { Err("no use for it".into()) }));
+        let handler = |_delivery: Delivery| async { Err("no use for it".into()) };
         let policy = PoisonPolicy::new(1, PoisonAction::Park);
         drain(self.broker.worker(self.queue(), handler).poison(policy)).await;
         self.broker.dead_letters().list(Some(&self.queue()), 0, 100).await.unwrap()

@@ -4,9 +4,13 @@ use std::time::{Duration, SystemTime};
 
 use ssbroker::client::{Destination, DialogPool, ErrorKind, MessageTypeName, PoolOptions, Table};
 
+use super::objects::pairs;
 use super::shared_dialogs::Shop;
 use super::stage::Stage;
 use crate::support::Backend;
+
+/// The message is stored, but the server counts its delay in whole milliseconds.
+pub(super) const DUE_AT_ONCE: Duration = Duration::from_nanos(1);
 
 const KEPT: &str = "SELECT COUNT(*) FROM ssbroker.delayed_messages";
 
@@ -14,11 +18,9 @@ const KEPT: &str = "SELECT COUNT(*) FROM ssbroker.delayed_messages";
 async fn a_delayed_message_is_sent_when_its_time_has_come_and_not_before() {
     let stage = Stage::with_manual_clock().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    let destination = stage.objects.destination();
-    pool.send_after(&destination, Duration::from_secs(60), &[stage.objects.message("late")]).await.unwrap();
-    pool.send_after(&destination, Duration::from_millis(1_500), &[stage.objects.message("soon")])
-        .await
-        .unwrap();
+    let sender = stage.objects.sender(&pool);
+    sender.delay(Duration::from_secs(60)).send(&*stage.objects.request, "late").await.unwrap();
+    sender.delay(Duration::from_millis(1_500)).send(&*stage.objects.request, "soon").await.unwrap();
     let first = pool.send_due().await.unwrap();
     assert_eq!((first.sent, first.next), (0, Some(Duration::from_millis(1_500))));
     let clock = stage.backend.manual_clock().unwrap();
@@ -32,6 +34,7 @@ async fn a_delayed_message_is_sent_when_its_time_has_come_and_not_before() {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it tests `send_at`")]
 async fn a_moment_is_compared_with_the_servers_clock_and_one_in_the_past_is_now() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
@@ -49,10 +52,10 @@ async fn messages_of_several_keys_and_destinations_keep_the_order_of_their_times
     let stage = Stage::with_manual_clock().await;
     let pool = stage.pool(PoolOptions::default().width(3));
     for number in 0..12u64 {
-        let destination = stage.objects.destination().key(format!("k{}", number % 3));
+        let sender = stage.objects.sender(&pool).key(format!("k{}", number % 3));
         let delay = Duration::from_secs(100 - number);
         let text = format!("k{}:{}", number % 3, 100 - number);
-        pool.send_after(&destination, delay, &[stage.objects.message(&text)]).await.unwrap();
+        sender.delay(delay).send(&*stage.objects.request, text).await.unwrap();
     }
     stage.backend.manual_clock().unwrap().advance(Duration::from_secs(200));
     let mut sent = 0;
@@ -71,10 +74,8 @@ async fn messages_of_several_keys_and_destinations_keep_the_order_of_their_times
 async fn pumps_that_are_cut_off_anywhere_send_each_message_once() {
     let stage = Stage::start().await;
     let keeper = stage.pool(PoolOptions::default().width(1));
-    keeper
-        .send_after(&stage.objects.destination(), Duration::ZERO, &stage.objects.messages(300))
-        .await
-        .unwrap();
+    let sender = stage.objects.sender(&keeper).delay(DUE_AT_ONCE);
+    sender.send_all(pairs(&stage.objects.messages(300))).await.unwrap();
     let mut micros = 0;
     while stage.number(KEPT).await > 0 {
         let pool = stage.pool(PoolOptions::default().width(1));
@@ -99,9 +100,8 @@ async fn the_pump_sends_until_it_is_stopped() {
         let pool = pool.clone();
         tokio::spawn(async move { pool.run_delayed(async { drop(stopped.await) }).await })
     };
-    pool.send_after(&stage.objects.destination(), Duration::from_millis(30), &stage.objects.messages(1))
-        .await
-        .unwrap();
+    let sender = stage.objects.sender(&pool).delay(Duration::from_millis(30));
+    sender.send(&*stage.objects.request, "0").await.unwrap();
     let received = stage.objects.take(&stage.objects.target_queue).await;
     assert_eq!(received.len(), 1);
     drop(stop);
@@ -109,6 +109,7 @@ async fn the_pump_sends_until_it_is_stopped() {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "only `send_after` stores a message that cannot be sent")]
 async fn a_refused_delayed_message_goes_to_the_unsent_table_and_does_not_hold_up_the_others() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
@@ -122,6 +123,7 @@ async fn a_refused_delayed_message_goes_to_the_unsent_table_and_does_not_hold_up
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "only `send_after` stores a message that cannot be sent")]
 async fn a_destination_that_cannot_be_sent_to_does_not_hold_up_the_others() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
@@ -161,10 +163,8 @@ async fn a_destination_that_cannot_be_sent_to_does_not_hold_up_the_others() {
 async fn a_dialog_that_is_over_is_replaced_by_the_pump() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
-    pool.send_after(&stage.objects.destination(), Duration::ZERO, &[stage.objects.message("1")])
-        .await
-        .unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
+    stage.objects.sender(&pool).delay(DUE_AT_ONCE).send(&*stage.objects.request, "1").await.unwrap();
     stage.fail_all(8489).await;
     assert_eq!(pool.send_due().await.unwrap().sent, 1);
     assert_eq!(stage.objects.waiting().await, ["0", "1"]);
@@ -175,8 +175,7 @@ async fn without_the_table_the_error_names_it() {
     let stage = Stage::start().await;
     stage.run("DROP TABLE ssbroker.delayed_messages").await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    let sent =
-        pool.send_after(&stage.objects.destination(), Duration::ZERO, &stage.objects.messages(1)).await;
+    let sent = stage.objects.sender(&pool).delay(DUE_AT_ONCE).send(&*stage.objects.request, "0").await;
     let error = sent.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ObjectMissing);
     assert!(error.to_string().contains("ssbroker.delayed_messages"), "{error}");
@@ -187,8 +186,8 @@ async fn without_the_table_the_error_names_it() {
 async fn a_pool_that_requires_encryption_stores_only_messages_that_it_sends_itself() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().encryption(true));
-    let (destination, messages) = (stage.objects.destination(), stage.objects.messages(1));
-    let store = async || pool.send_after(&destination, Duration::from_secs(3_600), &messages).await;
+    let sender = stage.objects.sender(&pool).delay(Duration::from_secs(3_600));
+    let store = async || sender.send(&*stage.objects.request, "0").await;
     assert_eq!(store().await.unwrap_err().kind(), ErrorKind::Config);
 
     pool.send_due().await.unwrap();

@@ -3,10 +3,9 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{
-    Body, Broker, ConversationState, Destination, ErrorKind, MessageKind, PoolOptions, server_codes,
-};
+use ssbroker::client::{Body, Broker, ConversationState, ErrorKind, MessageKind, PoolOptions, server_codes};
 
+use super::objects::pairs;
 use super::stage::Stage;
 use crate::support::Embedded;
 
@@ -60,7 +59,7 @@ async fn c002_a_broker_that_is_off_keeps_the_message_and_require_enabled_refuses
     };
     set("DISABLE_BROKER").await;
     let strict = stage.pool(PoolOptions::default().require_enabled(true));
-    let error = strict.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap_err();
+    let error = stage.objects.send_through(&strict, &stage.objects.messages(1)).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::BrokerDisabled, "{error}");
     let dialog = send_to(&stage, &stage.objects.target).await;
     let status = stage.objects.broker.delivery_status(dialog.handle()).await.unwrap();
@@ -69,9 +68,7 @@ async fn c002_a_broker_that_is_off_keeps_the_message_and_require_enabled_refuses
     let status = stage.objects.broker.delivery_status(dialog.handle()).await.unwrap();
     assert_eq!(status.is_delivered(), Some(true), "{status:?}");
     assert_eq!(stage.objects.waiting().await.len(), 1);
-    assert!(
-        strict.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap()[0].is_sent()
-    );
+    assert!(stage.objects.send_through(&strict, &stage.objects.messages(1)).await.unwrap()[0].is_sent());
 }
 
 #[tokio::test(start_paused = true)]
@@ -90,10 +87,9 @@ async fn c003_a_target_in_another_letter_case_is_another_service_while_queues_fo
 async fn c009_a_contract_the_target_does_not_offer_comes_back_as_an_error_and_is_not_resent() {
     let stage = Stage::start().await;
     stage.run(&format!("CREATE SERVICE [//bare] ON QUEUE [{}]", stage.objects.target_queue)).await;
-    let bare = Destination::new(&*stage.objects.initiator, "//bare").unwrap();
-    let bare = bare.contract(&*stage.objects.contract).unwrap();
     let pool = stage.pool(PoolOptions::default().width(1));
-    assert!(pool.send(&bare, &[stage.objects.message("m")]).await.unwrap()[0].is_sent());
+    let sender = pool.sender(&*stage.objects.initiator, "//bare").contract(&*stage.objects.contract);
+    assert!(sender.send_all(pairs(&[stage.objects.message("m")])).await.unwrap()[0].is_sent());
     let dialog = stage.number("SELECT COUNT(*) FROM sys.conversation_endpoints WHERE state = 'ER'").await;
     assert_eq!(dialog, 1);
     let handle = {
@@ -152,13 +148,14 @@ async fn an_ended_or_unknown_conversation_has_no_state() {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers `drain`")]
 async fn drain_waits_until_everything_is_delivered_and_says_how_much_is_not() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(2));
     pool.drain(Duration::ZERO).await.unwrap();
     stage.target_takes_messages(false).await;
     for _ in 0..2 {
-        pool.send(&stage.objects.destination(), &stage.objects.messages(3)).await.unwrap();
+        stage.objects.send_through(&pool, &stage.objects.messages(3)).await.unwrap();
     }
     let error = pool.drain(Duration::from_millis(30)).await.unwrap_err();
     assert!(error.kind() == ErrorKind::Transient && error.to_string().contains("6 messages"), "{error}");

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use ssbroker::client::{Body, BrokerOptions, ErrorKind, StopReason, handler_fn};
+use ssbroker::Delivery;
+use ssbroker::client::{Body, BrokerOptions, ErrorKind, StopReason};
 use tokio::sync::Barrier;
 
 use super::connections::{broker, number, waiting_receivers};
@@ -80,15 +81,15 @@ async fn c121_waiting_readers_take_nothing_from_the_pool_and_handlers_may_use_it
     }
     let (all, done) = (Arc::new(Barrier::new(READERS)), Arc::new(AtomicUsize::new(0)));
     let (broker, counted) = (objects.broker.clone(), Arc::clone(&done));
-    let handler = handler_fn(move |_delivery| {
+    let handler = move |_delivery: Delivery| {
         let (all, broker, counted) = (Arc::clone(&all), broker.clone(), Arc::clone(&counted));
-        Box::pin(async move {
+        async move {
             all.wait().await;
             let nth = counted.fetch_add(1, Ordering::Relaxed) as i32;
             assert_eq!(number(&broker, nth).await, nth);
             Ok(())
-        })
-    });
+        }
+    };
     let worker = objects.broker.worker(objects.queue(), handler).readers(READERS);
     let handle = worker.handle();
     let running = tokio::spawn(worker.run_forever());

@@ -5,14 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use ssbroker::Delivery;
 use ssbroker::client::{
     Body, Broker, Connectivity, Destination, Error, ErrorKind, MessageTypeName, OutgoingMessage, PoolOptions,
-    SendOnce, Sender, StopReason, Table, handler_fn,
+    SendOnce, Sender, StopReason, Table,
 };
 use ssbroker_emulator::error::SqlError;
 use ssbroker_emulator::{Fault, Trigger};
 use uuid::Uuid;
 
+use super::objects::pairs;
 use super::soaks::stage::{CONTRACT, REQUEST, Stage, target_queue};
 use crate::support::{Embedded, until};
 
@@ -39,6 +41,7 @@ async fn fill_pool(broker: &Broker) {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn a_sender_moves_to_the_new_primary_without_an_error() {
     let stage = Stage::set_on(Embedded::start().await).await.unwrap();
     stage.broker.ensure_tables(&[Table::SharedPool, Table::Sending]).await.unwrap().into_result().unwrap();
@@ -50,7 +53,8 @@ async fn a_sender_moves_to_the_new_primary_without_an_error() {
         for count in [1, 1, 5, 250] {
             fill_pool(&stage.broker).await;
             stage.server.emulator.faults().fail_over_leaving_secondary();
-            let outcomes = pool.send(&destination, &messages(count)).await.unwrap();
+            let outcomes =
+                pool.sender(FROM, TO).contract(CONTRACT).send_all(pairs(&messages(count))).await.unwrap();
             assert!(outcomes.iter().all(|outcome| outcome.is_sent()), "{:?}", outcomes[0]);
             sent += count as i32;
         }
@@ -146,13 +150,13 @@ async fn a_failover_error_in_a_handler_costs_the_message_no_attempt() {
     faults.plan(Trigger::statement().containing("INSERT INTO dbo.handled").times(2), Fault::error(3906));
     let highest_attempt = Arc::new(AtomicU32::new(0));
     let seen = Arc::clone(&highest_attempt);
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         seen.fetch_max(delivery.attempt(), Ordering::Relaxed);
-        Box::pin(async move {
+        async move {
             delivery.execute("INSERT INTO dbo.handled VALUES (N'once')", &[]).await?;
             Ok(())
-        })
-    });
+        }
+    };
     stage.begin(&["x".to_owned()], false).await.unwrap();
     let worker = stage.broker.worker(target_queue().unwrap(), handler);
     let (handle, at_commit) = (worker.handle(), faults.plan(Trigger::commit(), Fault::error(40197)));

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use ssbroker::Delivery;
 use ssbroker::client::{
     Backoff, Body, Broker, DeadLetterCause, ErrorKind, HandlerError, MessageKind, MessageTypeName,
-    OutgoingMessage, PoisonAction, PoisonPolicy, QueueName, RetrySchedule, handler_fn,
+    OutgoingMessage, PoisonAction, PoisonPolicy, QueueName, RetrySchedule,
 };
 use tokio::io::{AsyncBufReadExt, BufReader};
 
@@ -20,7 +21,7 @@ async fn a_failing_message_is_parked_after_three_attempts_and_its_neighbours_are
     let _dialog = objects.begin_with(&["a", "fail", "b"]).await;
     let (echo, _) = objects.echo();
     let worker = objects.broker.worker(objects.queue(), echo).drain_then_exit(IDLE);
-    worker.run(std::future::pending()).await.unwrap();
+    worker.run_forever().await.unwrap();
     assert_eq!(objects.replies(2).await, ["a", "b"]);
     let parked = "SELECT attempts AS n FROM ssbroker.dead_letters WHERE reason = 'the message says so'";
     assert_eq!(objects.count(parked).await, 3);
@@ -36,7 +37,7 @@ async fn fifty_panics_leave_the_queue_on_and_the_poisoned_messages_parked() {
     }
     let (echo, handled) = objects.echo();
     let worker = objects.broker.worker(objects.queue(), echo).drain_then_exit(IDLE);
-    worker.run(std::future::pending()).await.unwrap();
+    worker.run_forever().await.unwrap();
     assert!(handled.load(Ordering::Relaxed) >= 51, "17 messages panic three times each");
     assert_eq!(objects.replies(17).await, ["a"; 17]);
     let parked = "SELECT COUNT(*) AS n FROM ssbroker.dead_letters WHERE reason LIKE 'the handler panicked%'";
@@ -52,13 +53,13 @@ async fn without_tables_a_poisoned_conversation_is_ended_with_an_error() {
     let (echo, _) = objects.echo();
     // An explicit dead-letter policy requires the dead-letter table. A worker without a policy runs without it.
     let worker = objects.broker.worker(objects.queue(), echo).poison(PoisonPolicy::default());
-    let error = worker.run(std::future::pending()).await.unwrap_err();
+    let error = worker.run_forever().await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ObjectMissing, "{error:?}");
     let _dialog = objects.begin_with(&["fail"]).await;
     let (echo, _) = objects.echo();
     let policy = PoisonPolicy::new(2, PoisonAction::EndConversation);
     let worker = objects.broker.worker(objects.queue(), echo).poison(policy);
-    worker.drain_then_exit(IDLE).run(std::future::pending()).await.unwrap();
+    worker.drain_then_exit(IDLE).run_forever().await.unwrap();
     let received = objects.take(&objects.initiator_queue).await;
     let MessageKind::Error(error) = &received[0].kind else { panic!("{received:?}") };
     assert_eq!((error.code, error.description.as_str()), (1, "the message says so"));
@@ -68,14 +69,12 @@ async fn without_tables_a_poisoned_conversation_is_ended_with_an_error() {
 async fn a_doomed_transaction_counts_attempts_too_and_the_message_is_parked() {
     let objects = objects().await;
     let _dialog = objects.begin_with(&["x"]).await;
-    let handler = handler_fn(|delivery| {
-        Box::pin(async move {
-            delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await?;
-            Ok(())
-        })
-    });
+    let handler = |delivery: Delivery| async move {
+        delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await?;
+        Ok(())
+    };
     let worker = objects.broker.worker(objects.queue(), handler).drain_then_exit(IDLE);
-    worker.run(std::future::pending()).await.unwrap();
+    worker.run_forever().await.unwrap();
     assert_eq!(objects.count("SELECT COUNT(*) AS n FROM ssbroker.dead_letters").await, 1);
     let enabled = "SELECT CAST(is_receive_enabled AS int) AS n FROM sys.service_queues WHERE name = ";
     assert_eq!(objects.count(&format!("{enabled}'{}'", objects.target_queue)).await, 1);
@@ -108,14 +107,14 @@ async fn c013_a_body_that_xml_cannot_hold_is_a_dead_letter_at_once_with_its_byte
     let errors = Arc::new(std::sync::Mutex::new(Vec::new()));
     let seen = Arc::clone(&errors);
     let reply = MessageTypeName::new(&*objects.reply).unwrap();
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let (seen, reply) = (Arc::clone(&seen), reply.clone());
-        Box::pin(async move {
+        async move {
             let read = delivery.message().read_body(Body::to_xml_text);
             let text = read.inspect_err(|error| seen.lock().unwrap().push(error.clone()))?;
-            Ok(delivery.reply(&reply, Body::utf8(text)).await?)
-        })
-    });
+            delivery.reply(&reply, Body::utf8(text)).await
+        }
+    };
     let policy = PoisonPolicy::default().with_retries(RetrySchedule::default());
     drain(objects.broker.worker(objects.queue(), handler).poison(policy)).await;
     assert_eq!(objects.replies(2).await, ["<r/>", "<r>ok</r>"]);
@@ -159,12 +158,10 @@ async fn l5_messages_that_doom_their_transactions_at_the_same_time_do_not_switch
     for _ in 0..6 {
         let _dialog = objects.begin_with(&["x"]).await;
     }
-    let handler = handler_fn(|delivery| {
-        Box::pin(async move {
-            delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await?;
-            Ok(())
-        })
-    });
+    let handler = |delivery: Delivery| async move {
+        delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await?;
+        Ok(())
+    };
     drain(objects.broker.worker(objects.queue(), handler)).await;
     assert!(objects.is_on().await);
     assert_eq!(objects.rows("dead_letters").await, 6);
@@ -177,9 +174,9 @@ async fn a_killed_session_does_not_count_as_an_attempt() {
     let _dialog = objects.begin_with(&["x"]).await;
     let (broker, calls) = (objects.broker.clone(), Arc::new(AtomicUsize::new(0)));
     let seen = Arc::clone(&calls);
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let (broker, call) = (broker.clone(), seen.fetch_add(1, Ordering::Relaxed));
-        Box::pin(async move {
+        async move {
             if call < 4 {
                 let results = delivery.execute("SELECT CAST(@@SPID AS int) AS n", &[]).await?;
                 let session: i32 = results.first_row().unwrap().get("n")?;
@@ -187,8 +184,8 @@ async fn a_killed_session_does_not_count_as_an_attempt() {
                 delivery.execute("SELECT 1 AS n", &[]).await?;
             }
             Ok(())
-        })
-    });
+        }
+    };
     drain(objects.broker.worker(objects.queue(), handler)).await;
     assert_eq!(calls.load(Ordering::Relaxed), 5, "a connection is lost four times, then all is well");
     assert_eq!((objects.rows("dead_letters").await, objects.rows("attempts").await), (0, 0));
@@ -205,17 +202,17 @@ async fn a_message_that_fails_for_now_comes_back_later_and_its_neighbours_do_not
     let _dialog = objects.begin_with(&["later", "now"]).await;
     let order = Arc::new(std::sync::Mutex::new(Vec::new()));
     let seen = Arc::clone(&order);
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let text = delivery.message().body.to_utf8().unwrap().to_owned();
         let (seen, attempt) = (Arc::clone(&seen), delivery.attempt());
-        Box::pin(async move {
+        async move {
             if text == "later" && attempt < 3 {
                 return Err(HandlerError::retry_after(Duration::from_millis(30), "not yet"));
             }
             seen.lock().unwrap().push(format!("{text} at attempt {attempt}"));
             Ok(())
-        })
-    });
+        }
+    };
     let worker = objects.broker.worker(objects.queue(), handler).poison(quickly(5));
     let handle = worker.handle();
     // The retries must not wait for the next poll of the table, which is 30 seconds away.
@@ -242,15 +239,13 @@ async fn after_the_last_later_attempt_a_message_is_parked_with_that_cause() {
 async fn a_later_attempt_that_dooms_its_transaction_is_put_off_again_and_parked_in_the_end() {
     let objects = objects().await;
     let _dialog = objects.begin_with(&["x"]).await;
-    let handler = handler_fn(|delivery| {
-        Box::pin(async move {
-            if delivery.attempt() == 1 {
-                return Err("first an ordinary failure".into());
-            }
-            delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await?;
-            Ok(())
-        })
-    });
+    let handler = |delivery: Delivery| async move {
+        if delivery.attempt() == 1 {
+            return Err("first an ordinary failure".into());
+        }
+        delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await?;
+        Ok(())
+    };
     drain(objects.broker.worker(objects.queue(), handler).poison(quickly(2))).await;
     assert_eq!((objects.rows("dead_letters").await, objects.rows("retries").await), (1, 0));
     assert!(objects.is_on().await);
@@ -299,17 +294,17 @@ async fn ledger_child() {
     let parts: Vec<&str> = value.lines().collect();
     let broker = Broker::connect(parts[0]).await.unwrap();
     let reply = ssbroker::client::MessageTypeName::new(parts[2]).unwrap();
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let reply = reply.clone();
-        Box::pin(async move {
+        async move {
             let body = delivery.message().body.clone();
             if body.as_bytes() == b"kill" {
                 println!("about to die");
                 std::future::pending::<()>().await;
             }
-            Ok(delivery.reply(&reply, body).await?)
-        })
-    });
+            delivery.reply(&reply, body).await
+        }
+    };
     let queue = QueueName::in_schema("dbo", parts[1]).unwrap();
     let worker = broker.worker(queue, handler).poison(PoisonPolicy::default().with_ledger());
     drain(worker).await;
@@ -319,7 +314,7 @@ async fn ledger_child() {
 async fn a_ledger_costs_one_request_for_a_batch_and_leaves_nothing_behind() {
     let objects = objects().await;
     let _dialog = objects.begin_with(&vec!["x"; 150]).await;
-    let handler = handler_fn(|_delivery| Box::pin(async { Ok(()) }));
+    let handler = |_delivery: Delivery| async { Ok(()) };
     let worker = objects.broker.worker(objects.queue(), handler).max_messages(50);
     let before = objects.broker.requests_sent();
     drain(worker.poison(PoisonPolicy::default().with_ledger())).await;
@@ -335,14 +330,14 @@ async fn a_cancelled_handler_costs_no_attempt_even_with_a_ledger() {
     for _ in 0..4 {
         let begun = Arc::new(tokio::sync::Notify::new());
         let has_begun = Arc::clone(&begun);
-        let handler = handler_fn(move |_delivery| {
+        let handler = move |_delivery: Delivery| {
             begun.notify_one();
-            Box::pin(std::future::pending())
-        });
+            std::future::pending()
+        };
         let policy = PoisonPolicy::default().with_ledger();
         let worker = objects.broker.worker(objects.queue(), handler).poison(policy);
         let worker = worker.shutdown_budget(Duration::from_millis(10));
-        worker.run(has_begun.notified()).await.unwrap();
+        worker.run_until(has_begun.notified()).await.unwrap();
         assert_eq!(objects.rows("attempts").await, 0);
     }
     assert_eq!(objects.waiting().await, ["slow", "x"]);

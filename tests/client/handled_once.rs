@@ -4,9 +4,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use ssbroker::Delivery;
 use ssbroker::client::{
-    Body, Delivery, Envelope, ErrorKind, Handler, HandlerError, LongHandler, OutgoingMessage, PoisonAction,
-    PoisonPolicy, PoolOptions, QueueName, WorkItem, Worker, WorkerStats, handler_fn,
+    Body, DeliveryRef, Envelope, ErrorKind, Handler, HandlerError, LongHandler, OutgoingMessage,
+    PoisonAction, PoisonPolicy, PoolOptions, QueueName, WorkItem, Worker, WorkerStats,
 };
 use uuid::Uuid;
 
@@ -22,7 +23,7 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 struct Recorder(Arc<Mutex<Vec<String>>>);
 
 impl Handler for Recorder {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         let envelope = delivery.message().envelope()?;
         let body = envelope.map_or_else(|| delivery.message().body.clone(), Envelope::into_body);
         let text = body.to_utf8()?.to_owned();
@@ -56,7 +57,7 @@ impl Stage {
     async fn send_apart(&self, messages: &[OutgoingMessage]) {
         let pool = self.pool(PoolOptions::default().width(messages.len()));
         for message in messages {
-            let sent = pool.send(&self.objects.destination(), std::slice::from_ref(message)).await.unwrap();
+            let sent = self.objects.send_through(&pool, std::slice::from_ref(message)).await.unwrap();
             assert!(sent[0].is_sent());
         }
     }
@@ -92,13 +93,12 @@ impl Stage {
 async fn resent_after_a_lost_acknowledgement() -> Stage {
     let stage = Stage::with_table().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    let destination = stage.objects.destination();
     stage.backend.embedded.emulator.faults().withhold_acknowledgements();
-    pool.send(&destination, &[stage.enveloped(1, "n")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.enveloped(1, "n")]).await.unwrap();
     let pending = "SELECT COUNT(*) FROM sys.transmission_queue";
     assert_eq!((stage.number(pending).await, stage.arrived().await), (1, 1));
     stage.fail_all(8462).await;
-    pool.send(&destination, &[stage.enveloped(2, "after")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.enveloped(2, "after")]).await.unwrap();
     assert_eq!((pool.stats().resent, stage.arrived().await), (1, 3));
     stage
 }
@@ -152,16 +152,16 @@ async fn a_handler_may_note_an_id_of_its_own() {
     stage.send_apart(&["7", "7", "8"].map(|text| stage.objects.message(text))).await;
     let handled = Arc::new(AtomicUsize::new(0));
     let seen = Arc::clone(&handled);
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let seen = Arc::clone(&seen);
-        Box::pin(async move {
+        async move {
             let order: u128 = delivery.message().body.to_utf8()?.parse()?;
             if delivery.note_handled(Uuid::from_u128(order)).await? {
                 seen.fetch_add(1, Ordering::Relaxed);
             }
             Ok(())
-        })
-    });
+        }
+    };
     drain(stage.worker(handler)).await;
     assert_eq!((handled.load(Ordering::Relaxed), stage.noted().await), (2, 2));
 }
@@ -171,7 +171,7 @@ async fn what_was_handled_is_forgotten_by_age_in_bounded_numbers_for_its_queue_o
     let stage = Stage::with_manual_clock().await;
     run_script(&stage.objects.broker, TABLE).await;
     let messages: Vec<_> = (0..30).map(|id| stage.enveloped(id, "x")).collect();
-    stage.pool(PoolOptions::default().width(1)).send(&stage.objects.destination(), &messages).await.unwrap();
+    stage.objects.send_through(&stage.pool(PoolOptions::default().width(1)), &messages).await.unwrap();
     let queue = stage.target_queue();
     let mut batch = stage.objects.broker.receive(queue.clone()).open().await.unwrap().next().await.unwrap();
     for id in 0..30 {
@@ -191,7 +191,7 @@ async fn what_was_handled_is_forgotten_by_age_in_bounded_numbers_for_its_queue_o
             tokio::task::yield_now().await;
         }
     };
-    stage.worker(Recorder::default()).skip_repeated(DAY).run(forgotten).await.unwrap();
+    stage.worker(Recorder::default()).skip_repeated(DAY).run_until(forgotten).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
@@ -212,7 +212,7 @@ impl LongHandler for Long {
         Ok(())
     }
 
-    async fn complete(&self, (): (), delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn complete(&self, (): (), delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         delivery.execute("INSERT INTO done VALUES (1)", &[]).await?;
         Ok(())
     }

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ssbroker::client::{Delivery, Handler, HandlerError, PoolOptions, QueueName};
+use ssbroker::client::{DeliveryRef, Handler, HandlerError, PoolOptions, QueueName};
 use tokio::sync::{Barrier, watch};
 
-use super::objects::Objects;
+use super::objects::{Objects, pairs};
 
 const DIALOGS: usize = 16;
 const READERS: usize = 8;
@@ -21,7 +21,7 @@ struct Recorder {
 }
 
 impl Handler for Recorder {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         let text = delivery.message().body.to_utf8()?.to_owned();
         let (key, number) = text.split_once(':').ok_or("no key")?;
         self.seen.lock().unwrap().entry(key.to_owned()).or_default().push(number.parse()?);
@@ -38,9 +38,8 @@ async fn objects() -> Objects {
 /// Sends `each` messages for each key, key by key interleaved and several calls at once.
 async fn send(objects: &Objects, keys: usize, each: usize) {
     let pool = objects.broker.dialog_pool(PoolOptions::default().width(DIALOGS)).unwrap();
-    let destination = objects.destination();
     let senders = (0..4).map(|part| {
-        let (pool, destination) = (pool.clone(), destination.clone());
+        let sender = objects.sender(&pool);
         let keys: Vec<usize> = (0..keys).filter(|key| key % 4 == part).collect();
         let text = |key: usize, number: usize| objects.message(&format!("k{key}:{number}"));
         let calls: Vec<_> = (0..each)
@@ -49,8 +48,8 @@ async fn send(objects: &Objects, keys: usize, each: usize) {
             .collect();
         tokio::spawn(async move {
             for (key, message) in calls {
-                let destination = destination.clone().key(format!("k{key}"));
-                assert!(pool.send(&destination, &[message]).await.unwrap()[0].is_sent());
+                let sender = sender.key(format!("k{key}"));
+                assert!(sender.send_all(pairs(&[message])).await.unwrap()[0].is_sent());
             }
         })
     });
@@ -63,7 +62,7 @@ async fn send(objects: &Objects, keys: usize, each: usize) {
 async fn drain(objects: &Objects, recorder: Recorder, readers: usize, most: u32) {
     let queue = QueueName::in_schema("dbo", &*objects.target_queue).unwrap();
     let worker = objects.broker.worker(queue, recorder).readers(readers).max_messages(most);
-    worker.drain_then_exit(Duration::from_millis(200)).run(std::future::pending()).await.unwrap();
+    worker.drain_then_exit(Duration::from_millis(200)).run_forever().await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
@@ -91,7 +90,7 @@ async fn l6_eight_readers_work_side_by_side() {
     for number in 0..DIALOGS {
         // Without a key each call takes the next dialog.
         let message = objects.message(&format!("d{number}:0"));
-        assert!(pool.send(&objects.destination(), &[message]).await.unwrap()[0].is_sent());
+        assert!(objects.send_through(&pool, &[message]).await.unwrap()[0].is_sent());
     }
     let (meeting, met) = (Arc::new(Barrier::new(READERS)), Arc::new(AtomicUsize::new(0)));
     let counted = Arc::clone(&met);
@@ -116,7 +115,7 @@ async fn a_few_quick_handlers_do_not_make_a_reader_take_the_groups_of_the_others
     let pool = objects.broker.dialog_pool(PoolOptions::default().width(5)).unwrap();
     for number in 0..5 {
         let message = objects.message(&number.to_string());
-        assert!(pool.send(&objects.destination(), &[message]).await.unwrap()[0].is_sent());
+        assert!(objects.send_through(&pool, &[message]).await.unwrap()[0].is_sent());
     }
     let (started, starved) = (watch::Sender::new([false; 5]), Arc::new(AtomicUsize::new(0)));
     let counted = Arc::clone(&starved);

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ssbroker::client::{
-    Delivery, HandlerError, LongHandler, LongWorker, MessageTypeName, StopReason, WorkItem,
+    DeliveryRef, HandlerError, LongHandler, LongWorker, MessageTypeName, StopReason, WorkItem,
 };
 
 use super::objects::Objects;
@@ -37,7 +37,7 @@ impl LongHandler for Slow {
         Ok(text)
     }
 
-    async fn complete(&self, output: String, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn complete(&self, output: String, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         Ok(delivery.reply(&self.reply, output.into_bytes()).await?)
     }
 }

@@ -5,11 +5,16 @@
 use std::sync::Arc;
 
 use ssbroker::client::{
-    Body, Broker, BrokerOptions, ConversationHandle, Destination, Message, MessageTypeName, OutgoingMessage,
-    Row,
+    Body, Broker, BrokerOptions, ConversationHandle, Destination, DialogPool, Message, MessageTypeName,
+    OutgoingMessage, Row, SendOutcome, Sender,
 };
 
 use crate::support::Backend;
+
+/// The types and bodies of messages, as `Sender::send_all` takes them.
+pub(crate) fn pairs(messages: &[OutgoingMessage]) -> Vec<(MessageTypeName, Body)> {
+    messages.iter().map(|message| (message.message_type.clone(), message.body.clone())).collect()
+}
 
 /// One contract with two services.
 pub(crate) struct Objects {
@@ -95,6 +100,20 @@ impl Objects {
     /// Requests with the texts 0, 1, 2, ...
     pub(crate) fn messages(&self, count: usize) -> Vec<OutgoingMessage> {
         (0..count).map(|number| self.message(&number.to_string())).collect()
+    }
+
+    /// A sender from the initiator to the target, on the dialogs of `pool`.
+    pub(crate) fn sender(&self, pool: &DialogPool) -> Sender {
+        pool.sender(&*self.initiator, &*self.target).contract(&*self.contract)
+    }
+
+    /// Sends without a key, on the dialogs of `pool`.
+    pub(crate) async fn send_through(
+        &self,
+        pool: &DialogPool,
+        messages: &[OutgoingMessage],
+    ) -> ssbroker::Result<Vec<SendOutcome>> {
+        self.sender(pool).send_all(pairs(messages)).await
     }
 
     /// Where a pool sends to.

@@ -42,8 +42,7 @@ async fn message_and_row_are_committed_together() {
     let mut client = caller(&stage).await;
     run(&mut client, "BEGIN TRANSACTION; INSERT INTO orders VALUES (1)").await;
     let outbox = pool.outbox(&stage.objects.destination()).await.unwrap();
-    let joined = outbox.send(&mut client, &stage.objects.messages(150)).await.unwrap();
-    assert!(joined.outcomes().iter().all(|outcome| outcome.is_sent()));
+    let joined = outbox.send_checked(&mut client, &stage.objects.messages(150)).await.unwrap();
     // A plain read would wait for the commit (M061).
     let arrived = format!("SELECT COUNT(*) FROM [{}] WITH (READPAST)", stage.objects.target_queue);
     assert_eq!(stage.number(&arrived).await, 0, "nothing leaves before the commit");
@@ -51,7 +50,7 @@ async fn message_and_row_are_committed_together() {
     joined.committed();
     assert_eq!((stage.number(ORDERS).await, stage.objects.waiting().await.len()), (1, 150));
     let before = stage.objects.broker.requests_sent();
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     assert_eq!(stage.objects.broker.requests_sent() - before, 1, "the dialog is trusted and used again");
     assert_eq!(pool.stats().begun, 1);
 }
@@ -63,13 +62,13 @@ async fn message_and_row_are_rolled_back_together_and_the_dialog_stays() {
     let mut client = caller(&stage).await;
     run(&mut client, "BEGIN TRANSACTION; INSERT INTO orders VALUES (1)").await;
     let outbox = pool.outbox(&stage.objects.destination()).await.unwrap();
-    let mut joined = outbox.send(&mut client, &stage.objects.messages(2)).await.unwrap();
+    let mut joined = outbox.send_checked(&mut client, &stage.objects.messages(2)).await.unwrap();
     joined.send(&mut client, &stage.objects.messages(1)).await.unwrap();
     assert_eq!(joined.outcomes().len(), 1);
     run(&mut client, "ROLLBACK TRANSACTION").await;
     joined.rolled_back();
     assert_eq!((stage.number(ORDERS).await, stage.objects.waiting().await.len()), (0, 0));
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     assert_eq!((pool.stats().begun, stage.objects.waiting().await.len()), (1, 1));
 }
 
@@ -79,7 +78,7 @@ async fn without_a_transaction_nothing_is_sent() {
     let pool = stage.pool(PoolOptions::default().width(1));
     let mut client = caller(&stage).await;
     let outbox = pool.outbox(&stage.objects.destination()).await.unwrap();
-    let error = outbox.send(&mut client, &stage.objects.messages(1)).await.unwrap_err();
+    let error = outbox.send_checked(&mut client, &stage.objects.messages(1)).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Statement);
     assert!(error.to_string().contains("no transaction open"), "{error}");
     assert_eq!(stage.objects.waiting().await.len(), 0);
@@ -90,12 +89,12 @@ async fn without_a_transaction_nothing_is_sent() {
 async fn c012_a_dialog_that_is_over_is_replaced_without_dooming_the_callers_transaction() {
     let stage = stage_with_orders().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     let mut client = caller(&stage).await;
     run(&mut client, "SET XACT_ABORT ON; BEGIN TRANSACTION; INSERT INTO orders VALUES (1)").await;
     let outbox = pool.outbox(&stage.objects.destination()).await.unwrap();
     stage.fail_all(8489).await;
-    let joined = outbox.send(&mut client, &[stage.objects.message("new")]).await.unwrap();
+    let joined = outbox.send_checked(&mut client, &[stage.objects.message("new")]).await.unwrap();
     run(&mut client, "COMMIT TRANSACTION").await;
     joined.committed();
     assert_eq!(
@@ -127,7 +126,7 @@ async fn a_refused_message_under_xact_abort_says_that_the_transaction_is_doomed(
     let mut messages = stage.objects.messages(2);
     messages[1].message_type = ssbroker::client::MessageTypeName::new(&*stage.objects.reply).unwrap();
     let outbox = pool.outbox(&stage.objects.destination()).await.unwrap();
-    let error = outbox.send(&mut client, &messages).await.unwrap_err();
+    let error = outbox.send_checked(&mut client, &messages).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::TransactionDoomed, "{error}");
     run(&mut client, "IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION").await;
     assert_eq!((stage.number(ORDERS).await, stage.objects.waiting().await.len()), (0, 0));
@@ -141,19 +140,19 @@ async fn a_dropped_guard_has_the_dialog_verified_before_it_is_used_again() {
     let mut client = caller(&stage).await;
     run(&mut client, "BEGIN TRANSACTION").await;
     let outbox = pool.outbox(&stage.objects.destination()).await.unwrap();
-    drop(outbox.send(&mut client, &stage.objects.messages(1)).await.unwrap());
+    drop(outbox.send_checked(&mut client, &stage.objects.messages(1)).await.unwrap());
     drop(client);
     let before = stage.objects.broker.requests_sent();
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     assert_eq!(stage.objects.broker.requests_sent() - before, 2, "one look and one send");
     assert_eq!((pool.stats().begun, pool.stats().replaced), (1, 0));
     let mut client = caller(&stage).await;
     run(&mut client, "BEGIN TRANSACTION").await;
     let outbox = pool.outbox(&stage.objects.destination()).await.unwrap();
-    drop(outbox.send(&mut client, &stage.objects.messages(1)).await.unwrap());
+    drop(outbox.send_checked(&mut client, &stage.objects.messages(1)).await.unwrap());
     run(&mut client, "ROLLBACK TRANSACTION").await;
     stage.fail_all(8462).await;
-    let outcomes = pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+    let outcomes = stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     assert!(outcomes[0].is_sent());
     assert_eq!((pool.stats().begun, pool.stats().replaced), (2, 1));
 }
@@ -197,7 +196,7 @@ async fn a_send_under_an_identifier_looks_first_too_and_a_refusal_leaves_the_ide
     let stage = stage_with_orders().await;
     let pool = stage.pool(PoolOptions::default().width(1));
     let mut client = caller(&stage).await;
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     let message = |text: &str| [(Uuid::from_u128(1), stage.objects.message(text))];
     let outbox = pool.outbox(&stage.objects.destination()).await.unwrap();
     let error = outbox.send_once(&mut client, &message("a")).await.unwrap_err();
@@ -223,12 +222,13 @@ async fn an_outbox_that_sends_nothing_gives_its_place_back() {
     let stage = stage_with_orders().await;
     let pool = stage.pool(PoolOptions::default().width(1));
     drop(pool.outbox(&stage.objects.destination()).await.unwrap());
-    let (destination, messages) = (stage.objects.destination(), stage.objects.messages(1));
-    let sent = pool.send(&destination, &messages);
+    let messages = stage.objects.messages(1);
+    let sent = stage.objects.send_through(&pool, &messages);
     assert!(tokio::time::timeout(Duration::from_secs(5), sent).await.unwrap().unwrap()[0].is_sent());
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn a_shared_pool_lends_nothing_to_a_transaction_of_the_callers() {
     let stage = stage_with_orders().await;
     let pool = stage.pool(PoolOptions::default().shared("p"));
@@ -242,7 +242,7 @@ async fn a_shared_pool_lends_nothing_to_a_transaction_of_the_callers() {
 async fn a_batch_that_waits_for_a_place_it_keeps_gets_an_error() {
     let stage = stage_with_orders().await;
     let pool = stage.pool(PoolOptions::default().width(1).place_timeout(Duration::from_millis(200)));
-    pool.send(&stage.objects.destination(), &[stage.objects.message("in")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("in")]).await.unwrap();
     let queue = QueueName::in_schema("dbo", &*stage.objects.target_queue).unwrap();
     let mut reader = stage.objects.broker.receive(queue).open().await.unwrap();
     let mut batch = reader.next().await.unwrap();
@@ -250,10 +250,10 @@ async fn a_batch_that_waits_for_a_place_it_keeps_gets_an_error() {
     outbox.send_in(&mut batch, &[stage.objects.message("a")]).await.unwrap();
     let error = pool.outbox(&stage.objects.destination()).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::PoolExhausted, "{error}");
-    let sent = pool.send(&stage.objects.destination(), &[stage.objects.message("b")]).await;
+    let sent = stage.objects.send_through(&pool, &[stage.objects.message("b")]).await;
     assert_eq!(sent.unwrap_err().kind(), ErrorKind::PoolExhausted);
     batch.commit().await.unwrap();
-    pool.send(&stage.objects.destination(), &[stage.objects.message("c")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("c")]).await.unwrap();
     assert_eq!(stage.objects.waiting().await, ["a", "c"]);
 }
 
@@ -262,7 +262,7 @@ async fn a_batch_that_waits_for_a_place_it_keeps_gets_an_error() {
 async fn a_pooled_send_in_a_batch_leaves_with_its_commit_or_not_at_all() {
     let stage = stage_with_orders().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    pool.send(&stage.objects.destination(), &[stage.objects.message("in")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("in")]).await.unwrap();
     let queue = QueueName::in_schema("dbo", &*stage.objects.target_queue).unwrap();
     let mut reader = stage.objects.broker.receive(queue).open().await.unwrap();
     for commit in [false, true] {
@@ -280,7 +280,7 @@ async fn a_pooled_send_in_a_batch_leaves_with_its_commit_or_not_at_all() {
         assert_eq!(stage.number(ORDERS).await, i32::from(commit));
     }
     assert_eq!(stage.objects.waiting().await, ["out"]);
-    pool.send(&stage.objects.destination(), &[stage.objects.message("later")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("later")]).await.unwrap();
     assert_eq!(pool.stats().begun, 1);
 }
 
@@ -288,7 +288,7 @@ async fn a_pooled_send_in_a_batch_leaves_with_its_commit_or_not_at_all() {
 async fn a_dialog_begun_in_a_batch_exists_once_it_is_committed() {
     let stage = stage_with_orders().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    pool.send(&stage.objects.destination(), &[stage.objects.message("in")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("in")]).await.unwrap();
     let objects = &stage.objects;
     let queue = QueueName::in_schema("dbo", &*objects.target_queue).unwrap();
     let mut reader = objects.broker.receive(queue).open().await.unwrap();

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use ssbroker::client::{Body, ConversationState, StopReason, WorkerStats, handler_fn};
+use ssbroker::Delivery;
+use ssbroker::client::{Body, ConversationState, StopReason, WorkerStats};
 use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -40,10 +41,10 @@ async fn run(objects: &Objects, messages: u64, readers: usize, together: usize) 
     let begun = Arc::new(OnceLock::new());
     let starts = Arc::clone(&begun);
     let (seen, all) = (Arc::clone(&running), Arc::new(Barrier::new(together)));
-    let handler = handler_fn(move |_delivery| {
+    let handler = move |_delivery: Delivery| {
         starts.get_or_init(Instant::now);
         let (seen, all, first) = (Arc::clone(&seen), Arc::clone(&all), Arc::clone(&first));
-        Box::pin(async move {
+        async move {
             {
                 let mut seen = seen.lock().unwrap();
                 seen.0 += 1;
@@ -55,8 +56,8 @@ async fn run(objects: &Objects, messages: u64, readers: usize, together: usize) 
             tokio::task::yield_now().await;
             seen.lock().unwrap().0 -= 1;
             Ok(())
-        })
-    });
+        }
+    };
     let worker = objects.broker.worker(objects.queue(), handler).readers(readers).max_messages(100);
     let handle = worker.handle();
     let working = tokio::spawn(worker.run_forever());

@@ -4,9 +4,8 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ssbroker::client::{
-    Broker, Connectivity, ErrorKind, Receiver, StopReason, WhenBrokerChanges, handler_fn,
-};
+use ssbroker::Delivery;
+use ssbroker::client::{Broker, Connectivity, ErrorKind, Receiver, StopReason, WhenBrokerChanges};
 use tokio::time::Instant;
 
 use super::soaks::stage::{Stage, target_queue};
@@ -106,9 +105,9 @@ async fn c032_a_backlog_after_an_outage_neither_waits_nor_floods() {
     let (stage, link, broker) = behind_a_link().await;
     let in_hand = Arc::new(Mutex::new((0usize, 0usize, None)));
     let seen = Arc::clone(&in_hand);
-    let handler = handler_fn(move |_delivery| {
+    let handler = move |_delivery: Delivery| {
         let seen = Arc::clone(&seen);
-        Box::pin(async move {
+        async move {
             {
                 let mut seen = seen.lock().unwrap();
                 seen.0 += 1;
@@ -118,8 +117,8 @@ async fn c032_a_backlog_after_an_outage_neither_waits_nor_floods() {
             tokio::task::yield_now().await;
             seen.lock().unwrap().0 -= 1;
             Ok(())
-        })
-    });
+        }
+    };
     let worker = broker.worker(target_queue().unwrap(), handler).readers(4).max_messages(20);
     let handle = worker.handle();
     let running = tokio::spawn(worker.run_forever());
@@ -177,10 +176,10 @@ async fn a_worker_stops_or_goes_on_when_another_broker_answers_as_it_was_told() 
         let stage = Stage::set_on(Embedded::start().await).await.unwrap();
         let seen = Arc::new(tokio::sync::Notify::new());
         let sees = Arc::clone(&seen);
-        let handler = handler_fn(move |_delivery| {
+        let handler = move |_delivery: Delivery| {
             sees.notify_one();
-            Box::pin(async { Ok(()) })
-        });
+            async { Ok(()) }
+        };
         let worker = stage.broker.worker(target_queue().unwrap(), handler).when_broker_changes(reaction);
         let handle = worker.handle();
         let running = tokio::spawn(worker.run_forever());

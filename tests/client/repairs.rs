@@ -6,16 +6,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use ssbroker::Delivery;
 use ssbroker::client::{
     Body, Broker, DialogPool, ErrorKind, MessageTypeName, OutgoingMessage, PoisonAction, PoisonPolicy,
-    PoolOptions, QueueName, Repair, handler_fn, server_codes,
+    PoolOptions, QueueName, Repair, server_codes,
 };
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
+use super::objects::pairs;
 use super::stage::{Stage, by_key};
-use crate::support::{Backend, Embedded};
+use crate::support::{Backend, Embedded, until_number};
 
 const KEYS: usize = 8;
 const CALLS: usize = 10;
@@ -56,15 +58,15 @@ fn send_by_key(
     progress: &Arc<Progress>,
 ) -> Vec<tokio::task::JoinHandle<()>> {
     let sender = |key: usize| {
-        let destination = stage.objects.destination().key(format!("k{key}"));
+        let sender = stage.objects.sender(pool).key(format!("k{key}"));
         let text = |call: usize, at: usize| stage.objects.message(&format!("k{key}:{}", call * EACH + at));
         let calls: Vec<Vec<OutgoingMessage>> =
             (0..CALLS).map(|call| (0..EACH).map(|at| text(call, at)).collect()).collect();
-        let (pool, progress) = (pool.clone(), Arc::clone(progress));
+        let progress = Arc::clone(progress);
         tokio::spawn(async move {
             for (call, messages) in calls.into_iter().enumerate() {
                 progress.allowed.subscribe().wait_for(|allowed| call < *allowed).await.unwrap();
-                let outcomes = pool.send(&destination, &messages).await.unwrap();
+                let outcomes = sender.send_all(pairs(&messages)).await.unwrap();
                 outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
                 progress.add();
             }
@@ -88,10 +90,9 @@ async fn read(stage: Arc<Stage>, pool: DialogPool, by: Reading, stop: Cancellati
         Reading::Receiver => drop(stage.repair_with_a_reader(&pool, Duration::from_millis(300)).await),
         Reading::Worker => {
             let queue = QueueName::in_schema("dbo", &*stage.objects.initiator_queue).unwrap();
-            let worker =
-                stage.objects.broker.worker(queue, handler_fn(|_delivery| Box::pin(async { Ok(()) })));
+            let worker = stage.objects.broker.worker(queue, |_delivery: Delivery| async { Ok(()) });
             let policy = PoisonPolicy::new(3, PoisonAction::EndConversation);
-            worker.poison(policy).repairs(&pool).readers(2).run(stop.cancelled()).await.unwrap();
+            worker.poison(policy).repairs(&pool).readers(2).run_until(stop.cancelled()).await.unwrap();
         }
     }
 }
@@ -124,7 +125,7 @@ async fn fail_mid_stream(number: u32, by: Reading) -> usize {
     reading.await.unwrap();
     // Repair the failed dialogs that no sender has used since.
     stage.repair_with_a_reader(&pool, Duration::from_millis(50)).await;
-    pool.drain(Duration::from_secs(10)).await.unwrap();
+    until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0).await;
     check_arrival(&stage, &pool, number).await
 }
 
@@ -143,7 +144,7 @@ async fn check_arrival(stage: &Stage, pool: &DialogPool, number: u32) -> usize {
     }
     assert!(pool.stats().replaced > 0, "{number}: {:?}", pool.stats());
     assert_eq!(stage.number("SELECT COUNT(*) FROM sys.transmission_queue").await, 0);
-    assert_eq!(pool.leaked(), 0);
+    assert_eq!(pool.stats().leaked, 0);
     unsent.len()
 }
 
@@ -184,10 +185,10 @@ async fn l4_other_errors_mid_stream_put_what_was_pending_into_the_unsent_table_w
 /// Sends three messages, disables the target queue, sends three more, runs `fault`, enables the queue, and sends the
 /// last three.
 async fn broken_by(stage: &Stage, pool: &DialogPool, fault: impl AsyncFnOnce(&Stage)) {
-    let destination = stage.objects.destination().key("k");
+    let sender = stage.objects.sender(pool).key("k");
     let send = async |numbers: std::ops::Range<u32>| {
         let messages: Vec<_> = numbers.map(|number| stage.objects.message(&format!("k:{number}"))).collect();
-        let outcomes = pool.send(&destination, &messages).await.unwrap();
+        let outcomes = sender.send_all(pairs(&messages)).await.unwrap();
         outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
     };
     send(0..3).await;
@@ -196,7 +197,7 @@ async fn broken_by(stage: &Stage, pool: &DialogPool, fault: impl AsyncFnOnce(&St
     fault(stage).await;
     stage.target_takes_messages(true).await;
     send(6..9).await;
-    pool.drain(Duration::from_secs(5)).await.unwrap();
+    until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0).await;
 }
 
 async fn assert_all_arrived_in_order(stage: &Stage) {
@@ -242,12 +243,11 @@ async fn l4_error_broker_conversations_with_messages_pending_loses_nothing() {
 async fn l4_a_target_that_was_cleaned_away_gets_everything_on_a_new_dialog() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    let destination = stage.objects.destination();
-    pool.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     let taken = stage.objects.take(&stage.objects.target_queue).await;
     stage.run(&format!("END CONVERSATION '{}' WITH CLEANUP", taken[0].conversation)).await;
     for number in 1..4 {
-        pool.send(&destination, &[stage.objects.message(&format!("k:{number}"))]).await.unwrap();
+        stage.objects.send_through(&pool, &[stage.objects.message(&format!("k:{number}"))]).await.unwrap();
     }
     assert_eq!(stage.objects.waiting().await, ["k:1", "k:2", "k:3"]);
     assert_eq!(pool.stats().resent, 1);
@@ -260,17 +260,16 @@ async fn l4_a_dropped_target_service_leaves_its_messages_unsent_or_waiting_for_i
         let stage = Stage::start().await;
         let also = again.then_some(-8470);
         let pool = stage.pool(PoolOptions::default().width(1).also_resend(also));
-        let destination = stage.objects.destination();
-        pool.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
+        stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
         stage.target_takes_messages(false).await;
-        pool.send(&destination, &[stage.objects.message("k:1")]).await.unwrap();
+        stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap();
         stage.run(&format!("DROP SERVICE [{}]", stage.objects.target)).await;
-        pool.send(&destination, &[stage.objects.message("k:2")]).await.unwrap();
+        stage.objects.send_through(&pool, &[stage.objects.message("k:2")]).await.unwrap();
         stage.target_takes_messages(true).await;
         let objects = &stage.objects;
         let (target, queue, contract) = (&objects.target, &objects.target_queue, &objects.contract);
         stage.run(&format!("CREATE SERVICE [{target}] ON QUEUE [{queue}] ([{contract}])")).await;
-        pool.drain(Duration::from_secs(5)).await.unwrap();
+        until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0).await;
         let unsent: Vec<String> = stage.unsent().await.into_iter().map(|(_, text)| text).collect();
         let arrived = stage.objects.waiting().await;
         assert_eq!(unsent.is_empty(), again, "{unsent:?} {arrived:?}");
@@ -284,11 +283,10 @@ async fn l4_a_dropped_target_service_leaves_its_messages_unsent_or_waiting_for_i
 async fn a_dialog_that_the_target_ended_with_an_error_is_replaced_and_nothing_is_resent() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    let destination = stage.objects.destination();
-    pool.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     let taken = stage.objects.take(&stage.objects.target_queue).await;
     stage.objects.broker.attach(taken[0].conversation).end_with_error(4711, "no more").await.unwrap();
-    pool.send(&destination, &[stage.objects.message("k:1")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap();
     assert_eq!(stage.objects.waiting().await, ["k:1"]);
     let stats = pool.stats();
     assert_eq!((stats.replaced, stats.resent, stats.unsent), (1, 0, 0), "{stats:?}");
@@ -306,9 +304,9 @@ async fn bodies_and_types_are_the_same_when_they_are_sent_again() {
         .into_iter()
         .map(|body| OutgoingMessage::new(request.clone(), body))
         .collect();
-    pool.send(&stage.objects.destination(), &messages).await.unwrap();
+    stage.objects.send_through(&pool, &messages).await.unwrap();
     stage.fail_all(8489).await;
-    pool.send(&stage.objects.destination(), &[stage.objects.message("after")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("after")]).await.unwrap();
     stage.target_takes_messages(true).await;
     let received = stage.objects.take(&stage.objects.target_queue).await;
     let bodies: Vec<Vec<u8>> = received.into_iter().map(|message| message.body.into_bytes()).collect();
@@ -321,14 +319,14 @@ async fn hundreds_of_pending_messages_are_sent_again_in_order() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
     stage.target_takes_messages(false).await;
-    pool.send(&stage.objects.destination(), &stage.objects.messages(350)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(350)).await.unwrap();
     stage.fail_all(28052).await;
     let repairs = stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
     assert_eq!(repairs, [Repair::Done { resent: 350, unsent: 0 }]);
     stage.target_takes_messages(true).await;
     assert_eq!(stage.objects.waiting().await, (0..350).map(|n| n.to_string()).collect::<Vec<_>>());
     let begun = pool.stats().begun;
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     assert_eq!(pool.stats().begun, begun, "the reader's new dialog has taken the place");
 }
 
@@ -337,7 +335,7 @@ async fn a_repair_that_is_given_back_changes_nothing_and_the_next_send_does_it()
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
     stage.target_takes_messages(false).await;
-    pool.send(&stage.objects.destination(), &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     stage.fail_all(8462).await;
     let mut reader = stage.reader().await;
     let mut batch = reader.next().await.unwrap();
@@ -345,7 +343,7 @@ async fn a_repair_that_is_given_back_changes_nothing_and_the_next_send_does_it()
     assert_eq!(pool.on_error(&mut batch, &message).await.unwrap(), Repair::Done { resent: 1, unsent: 0 });
     batch.give_back().await.unwrap();
     drop(reader);
-    pool.send(&stage.objects.destination(), &[stage.objects.message("k:1")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap();
     stage.target_takes_messages(true).await;
     assert_eq!(stage.objects.waiting().await, ["k:0", "k:1"]);
 }
@@ -355,7 +353,7 @@ async fn a_repair_that_is_given_back_changes_nothing_and_the_next_send_does_it()
 async fn unread_replies_on_a_failed_dialog_are_never_thrown_away() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    pool.send(&stage.objects.destination(), &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     let taken = stage.objects.take(&stage.objects.target_queue).await;
     stage
         .objects
@@ -365,11 +363,11 @@ async fn unread_replies_on_a_failed_dialog_are_never_thrown_away() {
         .await
         .unwrap();
     stage.target_takes_messages(false).await;
-    pool.send(&stage.objects.destination(), &[stage.objects.message("k:1")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap();
     stage.fail_all(8489).await;
-    let sent = pool.send(&stage.objects.destination(), &[stage.objects.message("k:2")]).await.unwrap();
+    let sent = stage.objects.send_through(&pool, &[stage.objects.message("k:2")]).await.unwrap();
     assert!(sent[0].is_sent());
-    assert_eq!((pool.stats().failed, pool.stats().resent, pool.leaked()), (1, 0, 0));
+    assert_eq!((pool.stats().failed, pool.stats().resent, pool.stats().leaked), (1, 0, 0));
     let mut reader = stage.reader().await;
     let mut batch = reader.next().await.unwrap();
     let messages = batch.take_messages();
@@ -388,13 +386,13 @@ async fn unread_replies_on_a_failed_dialog_are_never_thrown_away() {
 /// Creates a failed dialog with an unread reply and a pending message, and returns its pool.
 pub(super) async fn failed_with_a_reply(stage: &Stage, options: PoolOptions) -> DialogPool {
     let pool = stage.pool(options);
-    let destination = stage.objects.destination().key("k");
-    pool.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
+    let sender = stage.objects.sender(&pool).key("k");
+    sender.send_all(pairs(&[stage.objects.message("k:0")])).await.unwrap();
     let taken = stage.objects.take(&stage.objects.target_queue).await;
     let target = stage.objects.broker.attach(taken[0].conversation);
     target.send(&*stage.objects.reply, Body::utf8("r")).await.unwrap();
     stage.target_takes_messages(false).await;
-    pool.send(&destination, &[stage.objects.message("k:1")]).await.unwrap();
+    sender.send_all(pairs(&[stage.objects.message("k:1")])).await.unwrap();
     stage.fail_all(8489).await;
     stage.target_takes_messages(true).await;
     pool
@@ -409,6 +407,7 @@ async fn senders_that_keep_trying_do_not_keep_a_worker_from_repairing_their_dial
 
 /// The transaction continues on a new dialog, but its rollback puts the failed one back into the pool's table.
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn a_shared_pool_still_waits_for_the_repair_after_a_rollback() {
     let stage = Arc::new(Stage::start().await);
     let pool = failed_with_a_reply(&stage, PoolOptions::default().width(1).shared("test")).await;
@@ -428,10 +427,10 @@ async fn assert_a_worker_repairs_before_senders_continue(stage: Arc<Stage>, pool
     for number in 2..5 {
         let (stage, pool) = (Arc::clone(&stage), pool.clone());
         senders.spawn(async move {
-            let destination = stage.objects.destination().key("k");
+            let sender = stage.objects.sender(&pool).key("k");
             let message = [stage.objects.message(&format!("k:{number}"))];
             loop {
-                match pool.send(&destination, &message).await {
+                match sender.send_all(pairs(&message)).await {
                     Ok(outcomes) => {
                         return outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
                     }
@@ -442,13 +441,13 @@ async fn assert_a_worker_repairs_before_senders_continue(stage: Arc<Stage>, pool
     }
     let (heard, mut replies) = tokio::sync::mpsc::unbounded_channel();
     let queue = QueueName::in_schema("dbo", &*stage.objects.initiator_queue).unwrap();
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let _ = heard.send(delivery.message().body.to_utf8().unwrap().to_owned());
-        Box::pin(async { Ok(()) })
-    });
+        async { Ok(()) }
+    };
     let worker = stage.objects.broker.worker(queue, handler);
     let policy = PoisonPolicy::new(3, PoisonAction::EndConversation);
-    let worker = worker.poison(policy).repairs(&pool).run(async {
+    let worker = worker.poison(policy).repairs(&pool).run_until(async {
         tokio::time::timeout(Duration::from_secs(60), senders.join_all()).await.unwrap();
     });
     worker.await.unwrap();
@@ -457,7 +456,7 @@ async fn assert_a_worker_repairs_before_senders_continue(stage: Arc<Stage>, pool
     assert_eq!(arrived.remove(0), "k:1", "what was pending comes first");
     arrived.sort();
     assert_eq!(arrived, ["k:2", "k:3", "k:4"]);
-    assert_eq!(pool.leaked(), 0);
+    assert_eq!(pool.stats().leaked, 0);
 }
 
 /// A handler that uses another connection to send on the dialog it is handling waits for its own lock, and gets an
@@ -469,16 +468,16 @@ async fn a_handler_that_waits_for_its_own_place_gets_an_error_and_the_repair_goe
     let pool = failed_with_a_reply(&stage, PoolOptions::default().width(1)).await;
     let (heard, mut outcomes) = tokio::sync::mpsc::unbounded_channel();
     let queue = QueueName::in_schema("dbo", &*stage.objects.initiator_queue).unwrap();
-    let (sender, destination) = (pool.clone(), stage.objects.destination().key("k"));
+    let sender = stage.objects.sender(&pool).key("k");
     let message = stage.objects.message("k:2");
-    let handler = handler_fn(move |_delivery| {
-        let (sender, destination, message) = (sender.clone(), destination.clone(), message.clone());
+    let handler = move |_delivery: Delivery| {
+        let (sender, message) = (sender.clone(), message.clone());
         let heard = heard.clone();
-        Box::pin(async move {
-            heard.send(sender.send(&destination, &[message]).await.map(drop))?;
+        async move {
+            heard.send(sender.send_all(pairs(&[message])).await.map(drop))?;
             Ok(())
-        })
-    });
+        }
+    };
     let worker = stage.objects.broker.worker(queue, handler).repairs(&pool);
     let policy = PoisonPolicy::new(3, PoisonAction::EndConversation);
     let repaired = async {
@@ -488,7 +487,7 @@ async fn a_handler_that_waits_for_its_own_place_gets_an_error_and_the_repair_goe
     };
     worker
         .poison(policy)
-        .run(async { tokio::time::timeout(Duration::from_secs(60), repaired).await.unwrap() })
+        .run_until(async { tokio::time::timeout(Duration::from_secs(60), repaired).await.unwrap() })
         .await
         .unwrap();
     assert!(outcomes.recv().await.unwrap().is_err());
@@ -500,10 +499,10 @@ async fn a_handler_that_waits_for_its_own_place_gets_an_error_and_the_repair_goe
 async fn what_is_sent_again_goes_to_the_broker_instance_it_was_sent_to() {
     let stage = Stage::start().await;
     let instance = stage.objects.broker.instance().await.unwrap().id.to_string();
-    let destination = stage.objects.destination().broker_instance(&instance);
     let earlier = stage.pool(PoolOptions::default().width(1));
+    let sender = stage.objects.sender(&earlier).broker_instance(&instance);
     stage.target_takes_messages(false).await;
-    earlier.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
+    sender.send_all(pairs(&[stage.objects.message("k:0")])).await.unwrap();
     stage.fail_all(8489).await;
     let later = stage.pool(PoolOptions::default().width(1));
     let repairs = stage.repair_with_a_reader(&later, Duration::from_millis(50)).await;
@@ -535,23 +534,23 @@ pub(super) async fn ordinary_login(stage: &Stage, grants: &str) -> Broker {
 
 /// C104 for the pool.
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers `drain`")]
 async fn without_the_right_to_see_what_is_pending_a_failed_dialog_is_pending_unknown_and_nothing_is_lost() {
     let stage = Stage::start().await;
     let broker = ordinary_login(&stage, "").await;
-    let destination = stage.objects.destination();
     let pool = broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
     stage.target_takes_messages(false).await;
-    pool.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     stage.fail_all(8489).await;
-    let error = pool.send(&destination, &[stage.objects.message("k:1")]).await.unwrap_err();
+    let error = stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::PendingUnknown, "{error}");
     assert_eq!(pool.drain(Duration::ZERO).await.unwrap_err().kind(), ErrorKind::PendingUnknown);
     assert_eq!(stage.number("SELECT COUNT(*) FROM sys.transmission_queue").await, 1, "it is still there");
     let lenient = broker.dialog_pool(PoolOptions::default().width(1).leave_unknown_pending(true)).unwrap();
-    lenient.send(&destination, &[stage.objects.message("k:2")]).await.unwrap();
+    stage.objects.send_through(&lenient, &[stage.objects.message("k:2")]).await.unwrap();
     stage.fail_all(8489).await;
-    lenient.send(&destination, &[stage.objects.message("k:3")]).await.unwrap();
-    assert_eq!(lenient.leaked(), 2, "also the dialog that the first pool has left");
+    stage.objects.send_through(&lenient, &[stage.objects.message("k:3")]).await.unwrap();
+    assert_eq!(lenient.stats().leaked, 2, "also the dialog that the first pool has left");
     assert_eq!(stage.number("SELECT COUNT(*) FROM sys.transmission_queue").await, 3);
 }
 
@@ -563,24 +562,24 @@ async fn an_ordinary_login_recycles_dialogs_without_the_right_to_see_what_is_pen
     let end = MessageTypeName::new(&*stage.objects.end_of_stream).unwrap();
     let pool = broker.dialog_pool(PoolOptions::default().width(1).max_sends(2).end_of_stream(end)).unwrap();
     for _ in 0..3 {
-        pool.send(&stage.objects.destination(), &stage.objects.messages(2)).await.unwrap();
+        stage.objects.send_through(&pool, &stage.objects.messages(2)).await.unwrap();
     }
     assert_eq!(stage.objects.end_target_sides().await.len(), 3);
     let repairs = stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
     assert_eq!(repairs, [Repair::Done { resent: 0, unsent: 0 }; 3]);
-    assert_eq!((pool.retiring().len(), pool.leaked()), (0, 0));
+    assert_eq!((pool.retiring().len(), pool.stats().leaked), (0, 0));
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers `drain`")]
 async fn the_procedures_of_the_script_lend_an_ordinary_login_what_a_repair_needs() {
     let stage = Stage::start().await;
     let broker = ordinary_login(&stage, "GRANT EXECUTE ON SCHEMA::ssbroker TO plain;").await;
     let pool = broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
     stage.target_takes_messages(false).await;
-    let destination = stage.objects.destination();
-    pool.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     stage.fail_all(8489).await;
-    pool.send(&destination, &[stage.objects.message("k:1")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap();
     let pending = pool.drain(Duration::ZERO).await.unwrap_err();
     assert!(pending.to_string().contains("2 messages"), "{pending}");
     stage.target_takes_messages(true).await;
@@ -595,11 +594,11 @@ async fn without_the_unsent_table_a_failed_dialog_is_left_with_its_messages_and_
     stage.run("DROP TABLE ssbroker.unsent").await;
     let pool = stage.pool(PoolOptions::default().width(1));
     stage.target_takes_messages(false).await;
-    pool.send(&stage.objects.destination(), &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     stage.fail_all(8494).await;
-    pool.send(&stage.objects.destination(), &[stage.objects.message("k:1")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap();
     assert_eq!(stage.number("SELECT COUNT(*) FROM sys.transmission_queue").await, 2);
-    assert_eq!((pool.leaked(), pool.stats().unsent), (1, 0));
+    assert_eq!((pool.stats().leaked, pool.stats().unsent), (1, 0));
 }
 
 /// The messages of a failed dialog are not lost, even if an earlier run of the program began the dialog.
@@ -610,7 +609,7 @@ async fn a_failed_dialog_of_an_earlier_run_is_settled_by_its_route() {
     let options = PoolOptions::default().width(1).end_of_stream(end_of_stream);
     let earlier = stage.pool(options.clone());
     stage.target_takes_messages(false).await;
-    earlier.send(&stage.objects.destination(), &stage.objects.messages(2)).await.unwrap();
+    stage.objects.send_through(&earlier, &stage.objects.messages(2)).await.unwrap();
     drop(earlier);
     stage.fail_all(9719).await;
     let pool = stage.pool(options);

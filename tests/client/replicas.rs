@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 use ssbroker::client::sending::PoolOptions;
 use ssbroker::{Broker, Sender};
 
+use super::delayed::DUE_AT_ONCE;
 use super::repairs::ordinary_login;
 use super::stage::{OPEN_DIALOGS, Stage, by_key};
 use crate::support::{Backend, Link};
@@ -97,9 +98,8 @@ async fn delayed_messages_use_the_dialog_of_their_key_in_every_process() {
     stage.send_rounds(&stage.sender(&stage.replica().await), 0..1).await;
     let pool = stage.replica().await.dialog_pool(PoolOptions::default()).unwrap();
     for key in 0..KEYS {
-        let (to, message) =
-            (stage.objects.destination().key(key.to_string()), stage.objects.message(&format!("{key}:1")));
-        pool.send_after(&to, Duration::ZERO, &[message]).await.unwrap();
+        let sender = stage.objects.sender(&pool).key(key).delay(DUE_AT_ONCE);
+        sender.send(&*stage.objects.request, format!("{key}:1")).await.unwrap();
     }
     while pool.send_due().await.unwrap().next.is_some() {}
     stage.assert_one_dialog_for_each_key(2).await;

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use ssbroker::client::{Delivery, DiscardReplies, Handler, HandlerError, PoisonAction, PoisonPolicy, Wait};
+use ssbroker::client::{
+    DeliveryRef, DiscardReplies, Handler, HandlerError, PoisonAction, PoisonPolicy, Wait,
+};
 use ssbroker_emulator::{Fault, Trigger};
 
 use super::objects::Objects;
@@ -15,7 +17,7 @@ use crate::support::{Backend, Embedded, run_script};
 struct Dooming(Arc<AtomicUsize>);
 
 impl Handler for Dooming {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         self.0.fetch_add(1, Ordering::Relaxed);
         delivery.execute("SELECT CONVERT(int, N'x')", &[]).await?;
         Ok(())
@@ -40,7 +42,7 @@ async fn a_recovery_handler_that_dooms_its_transaction_is_tried_as_often_as_allo
         let sql =
             "SELECT COUNT(*) AS n FROM ssbroker.dead_letters WHERE cause = N'interrupted' AND attempts = 3";
         objects.until(sql, |count| count == parked).await;
-        assert_eq!(text(&objects.ask(&requester, "b").send().await.unwrap()), "b");
+        assert_eq!(text(&objects.ask(&requester, "b").await.unwrap()), "b");
     }
 }
 

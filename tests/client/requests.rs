@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ssbroker::client::{
-    Body, Delivery, DiscardReplies, ErrorBody, ErrorKind, Handler, HandlerError, MessageTypeName,
+    Body, DeliveryRef, DiscardReplies, ErrorBody, ErrorKind, Handler, HandlerError, MessageTypeName,
     OutgoingMessage, PoisonAction, PoisonPolicy, QueueName, Request, Requester, Wait,
 };
 use tokio::sync::mpsc;
@@ -33,7 +33,7 @@ impl Recovered {
 }
 
 impl Handler for Recovered {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         let more =
             self.failures.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1));
         if more.is_ok() {
@@ -43,11 +43,11 @@ impl Handler for Recovered {
         Ok(())
     }
 
-    async fn on_error(&self, _delivery: &mut Delivery<'_>, error: &ErrorBody) -> Result<(), HandlerError> {
+    async fn on_error(&self, _delivery: &mut DeliveryRef<'_>, error: &ErrorBody) -> Result<(), HandlerError> {
         Ok(self.heard.send(format!("error {}", error.code))?)
     }
 
-    async fn on_end(&self, _delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn on_end(&self, _delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         Ok(self.heard.send("end".to_owned())?)
     }
 }
@@ -124,7 +124,7 @@ impl Objects {
         let mut waiters = JoinSet::new();
         for _ in 0..requests / 5 {
             let request = self.ask(requester, "warm-up");
-            waiters.spawn(async move { request.send().await.unwrap().settle().await.unwrap() });
+            waiters.spawn(async move { request.await.unwrap().settle().await.unwrap() });
         }
         waiters.join_all().await;
         begun.elapsed() * 5
@@ -168,7 +168,7 @@ async fn the_receipt_of_the_reply_ends_the_dialog_whether_or_not_the_target_did(
     let _service = objects.serve().await;
     let requester = objects.requester(DiscardReplies).await;
     for (request, expected) in [("a", "a"), ("b?", "b")] {
-        let reply = objects.ask(&requester, request).send().await.unwrap();
+        let reply = objects.ask(&requester, request).await.unwrap();
         assert_eq!((text(&reply), &*reply.message_type), (expected, &*objects.reply));
         objects.until_nothing_is_open().await;
     }
@@ -188,7 +188,7 @@ async fn requesters_that_share_a_queue_find_the_replies_the_other_one_received()
     for number in 0..60 {
         let request = objects.ask(&requesters[number % 2], &number.to_string());
         waiters.spawn(async move {
-            let reply = request.send().await.unwrap();
+            let reply = request.await.unwrap();
             assert_eq!(text(&reply), number.to_string());
             reply.settle().await.unwrap();
         });
@@ -210,7 +210,7 @@ async fn two_hundred_waiters_share_one_reply_queue_and_each_gets_its_own_reply()
     let mut waiters = JoinSet::new();
     for number in 0..200 {
         let request = objects.ask(&requester, &number.to_string());
-        waiters.spawn(async move { text(&request.send().await.unwrap()) == number.to_string() });
+        waiters.spawn(async move { text(&request.await.unwrap()) == number.to_string() });
     }
     assert!(waiters.join_all().await.iter().all(|own| *own));
     let stats = requester.stats();
@@ -230,9 +230,9 @@ async fn progress_is_shown_to_the_predicate_and_consumed() {
         noted.lock().unwrap().push(body.to_utf8().unwrap().to_owned());
         body.as_bytes() == b"done"
     });
-    assert_eq!(text(&request.send().await.unwrap()), "done");
+    assert_eq!(text(&request.await.unwrap()), "done");
     assert_eq!(*seen.lock().unwrap(), ["10", "90", "done"]);
-    let error = objects.ask(&requester, "10,90").until(|_, body| body.as_bytes() == b"done").send().await;
+    let error = objects.ask(&requester, "10,90").until(|_, body| body.as_bytes() == b"done").await;
     assert_eq!(error.unwrap_err().kind(), ErrorKind::NoReply);
 }
 
@@ -249,7 +249,7 @@ async fn an_error_of_the_target_and_an_end_without_a_reply_are_typed_errors() {
         assert_eq!((body.code, body.description.as_str()), (7, "refused"));
         assert_eq!(error.conversation(), Some(conversation));
         assert_eq!(error.to_string(), "the request failed: conversation error 7: refused");
-        let error = objects.ask(&requester, ".").send().await.unwrap_err();
+        let error = objects.ask(&requester, ".").await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::NoReply, "{error}");
         objects.until_nothing_is_open().await;
         drop(requester);
@@ -265,7 +265,7 @@ async fn a_time_out_keeps_the_dialog_and_the_late_reply_goes_to_the_recovery_han
         let builder = objects.broker.requester(&*objects.initiator, recovered);
         let builder = if remembers { builder.remember_as("web") } else { builder };
         let requester = builder.open().await.unwrap();
-        let error = objects.ask(&requester, "a").timeout(Duration::from_millis(1)).send().await.unwrap_err();
+        let error = objects.ask(&requester, "a").timeout(Duration::from_millis(1)).await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::ReplyTimeout, "{error}");
         assert!(!error.is_retryable() && error.conversation().is_some());
         let service = objects.serve().await;
@@ -286,7 +286,7 @@ async fn a_request_to_nowhere_is_bounded_by_the_lifetime_of_its_dialog() {
     let requester = objects.requester(recovered).await;
     let request =
         requester.request("//test/nowhere", &*objects.request, Body::empty()).contract(&*objects.contract);
-    let error = request.timeout(Duration::from_millis(5)).lifetime(Duration::from_secs(1)).send().await;
+    let error = request.timeout(Duration::from_millis(5)).lifetime(Duration::from_secs(1)).await;
     assert_eq!(error.unwrap_err().kind(), ErrorKind::ReplyTimeout);
     assert_eq!(late.recv().await.unwrap(), "error -8489");
     objects.until_nothing_is_open().await;
@@ -376,7 +376,7 @@ async fn a_remembered_request_survives_until_it_is_settled_and_is_settled_once()
     let objects = objects().await;
     let _service = objects.serve().await;
     let requester = objects.remembering(DiscardReplies).await;
-    let reply = objects.ask(&requester, "a").note("order 7").send().await.unwrap();
+    let reply = objects.ask(&requester, "a").note("order 7").await.unwrap();
     drop((reply, requester));
     let requester = objects.remembering(DiscardReplies).await;
     let unfinished = requester.unfinished().await.unwrap();
@@ -484,9 +484,9 @@ async fn a_missing_table_and_a_missing_service_are_told_when_the_requester_is_op
     let error = objects.broker.requester("//test/none", DiscardReplies).open().await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ObjectMissing);
     let requester = objects.requester(DiscardReplies).await;
-    let error = requester.request("", &*objects.request, Body::empty()).send().await.unwrap_err();
+    let error = requester.request("", &*objects.request, Body::empty()).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Config);
-    let error = objects.ask(&requester, "a").contract("//test/none").send().await.unwrap_err();
+    let error = objects.ask(&requester, "a").contract("//test/none").await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ObjectMissing, "{error}");
     assert_eq!(requester.stats().waiting, 0);
 }
@@ -497,12 +497,12 @@ async fn a_disabled_reply_queue_is_told_to_those_who_wait() {
     let requester = objects.requester(DiscardReplies).await;
     let alter = |status: &str| format!("ALTER QUEUE [{}] WITH STATUS = {status}", objects.initiator_queue);
     objects.broker.batch(&alter("OFF")).await.unwrap();
-    let error = objects.ask(&requester, "a").send().await.unwrap_err();
+    let error = objects.ask(&requester, "a").await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::QueueDisabled, "{error}");
     objects.broker.batch(&alter("ON")).await.unwrap();
     let _service = objects.serve().await;
     let reply = loop {
-        match objects.ask(&requester, "b").send().await {
+        match objects.ask(&requester, "b").await {
             Err(error) if error.kind() == ErrorKind::QueueDisabled => {}
             reply => break reply.unwrap(),
         }
@@ -530,7 +530,7 @@ async fn exactly_one_of_waiter_and_recovery_handler_gets_a_reply() {
                 Duration::from_micros(number as u64 * 7919 % REQUESTS as u64 * span / REQUESTS as u64);
             let request = objects.ask(&requester, &number.to_string()).timeout(timeout);
             waiters.spawn(async move {
-                match request.send().await {
+                match request.await {
                     Ok(reply) => {
                         let number = text(&reply).to_owned();
                         reply.settle().await.unwrap();

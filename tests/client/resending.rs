@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ssbroker::client::server_codes::{Advice, lookup};
 use ssbroker::client::{
-    Body, ConversationState, Delivery, ErrorBody, Handler, HandlerError, MessageKind, MessageTypeName,
+    Body, ConversationState, DeliveryRef, ErrorBody, Handler, HandlerError, MessageKind, MessageTypeName,
     OutgoingMessage, PoisonAction, PoisonPolicy, PoolOptions, QueueName, Repair,
 };
 
@@ -27,7 +27,7 @@ async fn fail_with_two_pending(stage: &Stage, code: i32, options: PoolOptions) -
     stage.target_takes_messages(false).await;
     let end = MessageTypeName::new(&*stage.objects.end_of_stream).unwrap();
     let messages = [stage.objects.message("first"), OutgoingMessage::new(end, Body::empty())];
-    let sent = pool.send(&stage.objects.destination(), &messages).await.unwrap();
+    let sent = stage.objects.send_through(&pool, &messages).await.unwrap();
     assert!(sent.iter().all(|outcome| outcome.is_sent()));
     stage.fail_all(code.unsigned_abs()).await;
     let mut reader = stage.reader().await;
@@ -112,11 +112,11 @@ async fn c040_after_changed_objects_the_caller_decides_and_otherwise_nothing_is_
 struct Listener(Arc<Mutex<Vec<ErrorBody>>>);
 
 impl Handler for Listener {
-    async fn handle(&self, _delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, _delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         Ok(())
     }
 
-    async fn on_error(&self, _delivery: &mut Delivery<'_>, error: &ErrorBody) -> Result<(), HandlerError> {
+    async fn on_error(&self, _delivery: &mut DeliveryRef<'_>, error: &ErrorBody) -> Result<(), HandlerError> {
         self.0.lock().unwrap().push(error.clone());
         Ok(())
     }
@@ -126,7 +126,7 @@ impl Handler for Listener {
 async fn c040_a_code_of_the_peers_program_is_handed_to_the_user() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     let taken = stage.objects.take(&stage.objects.target_queue).await;
     stage.objects.broker.attach(taken[0].conversation).end_with_error(8489, "not again").await.unwrap();
     let queue = QueueName::in_schema("dbo", &*stage.objects.initiator_queue).unwrap();

@@ -323,6 +323,7 @@ async fn identifiers_and_moments_mean_the_same_on_both_sides() {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers every way to send")]
 async fn a_body_above_the_limit_is_refused_before_anything_is_sent_whatever_the_way() {
     let backend = crate::support::start().await;
     let objects = Objects::create_with(backend, |options| options.with_max_body(10)).await;

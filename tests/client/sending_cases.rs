@@ -6,6 +6,7 @@ use std::time::Duration;
 use ssbroker::client::{Body, MessageKind, MessageTypeName, OutgoingMessage, PoolOptions, server_codes};
 use tokio::time::Instant;
 
+use super::objects::pairs;
 use super::stage::Stage;
 
 async fn begin(stage: &Stage) -> ssbroker::client::Dialog {
@@ -65,7 +66,7 @@ async fn c008_bodies_of_every_size_arrive_byte_for_byte() {
     let pattern = |size: usize| (0..size).map(|at| (at % 251) as u8).collect::<Vec<u8>>();
     let messages: Vec<_> =
         sizes.iter().map(|size| OutgoingMessage::new(request.clone(), pattern(*size))).collect();
-    let outcomes = pool.send(&stage.objects.destination(), &messages).await.unwrap();
+    let outcomes = stage.objects.send_through(&pool, &messages).await.unwrap();
     assert!(outcomes.iter().all(|outcome| outcome.is_sent()));
     let received = stage.objects.take(&stage.objects.target_queue).await;
     assert_eq!(received.len(), sizes.len());
@@ -88,7 +89,7 @@ async fn c014_a_pool_leaves_a_handful_of_endpoints_where_a_dialog_per_message_le
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(4));
     for _ in 0..20 {
-        pool.send(&stage.objects.destination(), &stage.objects.messages(50)).await.unwrap();
+        stage.objects.send_through(&pool, &stage.objects.messages(50)).await.unwrap();
     }
     let pooled = stage.number("SELECT COUNT(*) FROM sys.conversation_endpoints").await;
     for _ in 0..20 {
@@ -112,9 +113,7 @@ async fn c018_recycling_by_age_lets_the_target_end_first_and_leaves_nothing() {
         stage.pool(PoolOptions::default().width(1).max_age(Duration::ZERO).end_of_stream(end_of_stream));
     let sending = async {
         for number in 0..10 {
-            pool.send(&stage.objects.destination(), &[stage.objects.message(&number.to_string())])
-                .await
-                .unwrap();
+            stage.objects.send_through(&pool, &[stage.objects.message(&number.to_string())]).await.unwrap();
         }
         pool.close().await.unwrap();
         tokio::time::timeout(Duration::from_secs(10), pool.drained()).await.unwrap();
@@ -161,7 +160,7 @@ async fn c020_retention_keeps_what_was_received_until_the_dialog_ends() {
     let queue = &stage.objects.target_queue;
     stage.run(&format!("ALTER QUEUE [{queue}] WITH RETENTION = ON")).await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    pool.send(&stage.objects.destination(), &stage.objects.messages(1_000)).await.unwrap();
+    stage.objects.send_through(&pool, &stage.objects.messages(1_000)).await.unwrap();
     let received = stage.objects.take(queue).await;
     assert_eq!(received.len(), 1_000);
     let kept = format!("SELECT COUNT(*) FROM [{queue}] WHERE status = 0");
@@ -179,13 +178,13 @@ async fn a_dialog_is_retired_by_bytes_and_by_age_as_by_messages() {
     let by_bytes = stage.pool(PoolOptions::default().width(1).max_bytes(100).end_of_stream(end()));
     let message = stage.objects.message(&"x".repeat(60));
     for _ in 0..4 {
-        by_bytes.send(&stage.objects.destination(), std::slice::from_ref(&message)).await.unwrap();
+        stage.objects.send_through(&by_bytes, std::slice::from_ref(&message)).await.unwrap();
     }
     let stats = by_bytes.stats();
     assert_eq!((stats.begun, stats.retired, stats.open), (2, 2, 0), "{stats:?}");
     let by_age = stage.pool(PoolOptions::default().width(1).max_age(Duration::ZERO).end_of_stream(end()));
     for _ in 0..3 {
-        by_age.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+        stage.objects.send_through(&by_age, &stage.objects.messages(1)).await.unwrap();
     }
     let stats = by_age.stats();
     assert_eq!((stats.begun, stats.retired, stats.open), (3, 2, 1), "{stats:?}");
@@ -197,7 +196,7 @@ async fn a_dialog_begun_or_ended_by_the_pool_never_gets_the_other_sides_end_of_s
     let end = MessageTypeName::new(&*stage.objects.end_of_stream).unwrap();
     let pool = stage.pool(PoolOptions::default().width(1).max_sends(1).end_of_stream(end));
     for _ in 0..5 {
-        pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap();
+        stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     }
     pool.close().await.unwrap();
     let ends = format!(
@@ -207,7 +206,7 @@ async fn a_dialog_begun_or_ended_by_the_pool_never_gets_the_other_sides_end_of_s
     assert_eq!(stage.number(&ends).await, 5);
     assert_eq!(stage.objects.end_target_sides().await.len(), 5);
     let ended = stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
-    assert_eq!((ended.len(), pool.retiring().len(), pool.leaked()), (5, 0, 0));
+    assert_eq!((ended.len(), pool.retiring().len(), pool.stats().leaked), (5, 0, 0));
     let queue = stage.objects.take(&stage.objects.initiator_queue);
     let nothing = tokio::time::timeout(Duration::from_millis(20), queue).await;
     assert!(nothing.is_err() || nothing.unwrap().iter().all(|message| message.kind != MessageKind::User));
@@ -219,9 +218,8 @@ async fn a_rate_is_kept_to_over_all_calls_of_the_pool() {
     let pool = stage.pool(PoolOptions::default().width(4).rate(200.0, 20));
     let started = Instant::now();
     let calls = (0..6).map(|_| {
-        let (pool, destination, messages) =
-            (pool.clone(), stage.objects.destination(), stage.objects.messages(10));
-        tokio::spawn(async move { pool.send(&destination, &messages).await.unwrap() })
+        let (sender, messages) = (stage.objects.sender(&pool), stage.objects.messages(10));
+        tokio::spawn(async move { sender.send_all(pairs(&messages)).await.unwrap() })
     });
     for call in calls.collect::<Vec<_>>() {
         call.await.unwrap();

@@ -6,10 +6,12 @@ use ssbroker::client::{Broker, DialogPool, ErrorKind, MessageTypeName, PoolOptio
 
 use ssbroker_emulator::{Fault, Trigger};
 
+use super::objects::pairs;
 use super::stage::{Stage, by_key};
 use crate::support::Backend;
 
 /// Simulates the pool of another process, with its own connections and in-memory state.
+#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn process(stage: &Stage, options: PoolOptions) -> DialogPool {
     let broker = Broker::connect(&stage.backend.connection_string()).await.unwrap();
     broker.dialog_pool(options.shared("test")).unwrap()
@@ -26,12 +28,12 @@ async fn several_processes_use_the_same_dialogs_and_each_key_keeps_its_order() {
     for part in 0..3 {
         let pool = process(&stage, options()).await;
         for key in [part * 2, part * 2 + 1] {
-            let (pool, destination) = (pool.clone(), stage.objects.destination().key(format!("k{key}")));
+            let sender = stage.objects.sender(&pool).key(format!("k{key}"));
             let messages: Vec<_> =
                 (0..15).map(|number| stage.objects.message(&format!("k{key}:{number}"))).collect();
             senders.push(tokio::spawn(async move {
                 for message in messages {
-                    let outcomes = pool.send(&destination, &[message]).await.unwrap();
+                    let outcomes = sender.send_all(pairs(&[message])).await.unwrap();
                     outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
                 }
             }));
@@ -53,7 +55,7 @@ async fn a_process_that_starts_later_goes_on_with_the_dialogs_of_those_before() 
     let stage = Stage::start().await;
     for _ in 0..4 {
         let pool = process(&stage, options().width(1)).await;
-        pool.send(&stage.objects.destination(), &stage.objects.messages(2)).await.unwrap();
+        stage.objects.send_through(&pool, &stage.objects.messages(2)).await.unwrap();
     }
     assert_eq!((stage.objects.conversations().await, stage.objects.waiting().await.len()), (1, 8));
 }
@@ -63,17 +65,15 @@ async fn a_process_that_starts_later_goes_on_with_the_dialogs_of_those_before() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn claims_of_a_process_that_dies_end_with_its_connection() {
     let stage = Stage::start().await;
-    let destination = stage.objects.destination().key("k");
-    let survivor = process(&stage, options()).await;
+    let survivor = stage.objects.sender(&process(&stage, options()).await).key("k");
     for step in 0..30u64 {
-        let victim = process(&stage, options()).await;
+        let victim = stage.objects.sender(&process(&stage, options()).await).key("k");
         let messages = stage.objects.messages(3);
         drop(
-            tokio::time::timeout(Duration::from_micros(step * 300), victim.send(&destination, &messages))
-                .await,
+            tokio::time::timeout(Duration::from_micros(step * 300), victim.send_all(pairs(&messages))).await,
         );
         drop(victim);
-        let sent = survivor.send(&destination, &messages);
+        let sent = survivor.send_all(pairs(&messages));
         let outcomes = tokio::time::timeout(Duration::from_secs(10), sent).await.unwrap().unwrap();
         assert!(outcomes.iter().all(|outcome| outcome.is_sent()));
     }
@@ -93,7 +93,7 @@ async fn limits_count_over_all_processes_and_the_target_ends_first() {
     for _ in 0..4 {
         let pool =
             process(&stage, options().width(1).max_sends(10).end_of_stream(end_of_stream.clone())).await;
-        pool.send(&stage.objects.destination(), &stage.objects.messages(5)).await.unwrap();
+        stage.objects.send_through(&pool, &stage.objects.messages(5)).await.unwrap();
     }
     assert_eq!(stage.objects.conversations().await, 2, "20 messages, 10 on each dialog");
     let ends = format!(
@@ -107,17 +107,16 @@ async fn limits_count_over_all_processes_and_the_target_ends_first() {
 async fn a_dialog_that_failed_is_replaced_for_all_processes_in_order() {
     let stage = Stage::start().await;
     let (one, two) = (process(&stage, options().width(1)).await, process(&stage, options().width(1)).await);
-    let destination = stage.objects.destination();
     stage.target_takes_messages(false).await;
-    one.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
-    two.send(&destination, &[stage.objects.message("k:1")]).await.unwrap();
+    stage.objects.send_through(&one, &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&two, &[stage.objects.message("k:1")]).await.unwrap();
     stage.fail_all(8489).await;
-    two.send(&destination, &[stage.objects.message("k:2")]).await.unwrap();
-    one.send(&destination, &[stage.objects.message("k:3")]).await.unwrap();
+    stage.objects.send_through(&two, &[stage.objects.message("k:2")]).await.unwrap();
+    stage.objects.send_through(&one, &[stage.objects.message("k:3")]).await.unwrap();
     stage.fail_all(8462).await;
     let repairs = stage.repair_with_a_reader(&one, Duration::from_millis(50)).await;
     assert_eq!(repairs, [Repair::Done { resent: 4, unsent: 0 }]);
-    two.send(&destination, &[stage.objects.message("k:4")]).await.unwrap();
+    stage.objects.send_through(&two, &[stage.objects.message("k:4")]).await.unwrap();
     stage.target_takes_messages(true).await;
     assert_eq!(stage.objects.waiting().await, ["k:0", "k:1", "k:2", "k:3", "k:4"]);
     assert_eq!(stage.objects.conversations().await, 1);
@@ -129,13 +128,12 @@ async fn a_dialog_that_failed_is_replaced_for_all_processes_in_order() {
 async fn a_repair_that_loses_a_deadlock_is_repeated_with_its_whole_transaction() {
     let stage = Stage::start().await;
     let pool = process(&stage, options().width(1)).await;
-    let destination = stage.objects.destination();
     stage.target_takes_messages(false).await;
-    pool.send(&destination, &[stage.objects.message("k:0")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     stage.fail_all(8489).await;
     let faults = stage.backend.embedded.emulator.faults();
     let struck = faults.plan(Trigger::statement().containing("RECEIVE TOP (10)"), Fault::Deadlock);
-    let outcomes = pool.send(&destination, &stage.objects.messages(2)).await.unwrap();
+    let outcomes = stage.objects.send_through(&pool, &stage.objects.messages(2)).await.unwrap();
     outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
     assert_eq!((struck.struck(), pool.stats().repeated, pool.stats().resent), (1, 1, 1));
     stage.target_takes_messages(true).await;
@@ -151,8 +149,8 @@ async fn c017_pool_and_reader_never_deadlock_on_each_other() {
     let pool = process(&stage, options().width(2)).await;
     let failing = async {
         for round in 0..200 {
-            let destination = stage.objects.destination().key(format!("k{}", round % 4));
-            let outcomes = pool.send(&destination, &stage.objects.messages(1)).await.unwrap();
+            let sender = stage.objects.sender(&pool).key(format!("k{}", round % 4));
+            let outcomes = sender.send_all(pairs(&stage.objects.messages(1))).await.unwrap();
             outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
             if round % 5 == 0 {
                 stage.fail_all(8489).await;
@@ -176,7 +174,7 @@ async fn without_the_table_the_error_names_the_script() {
     let stage = Stage::start().await;
     stage.run("DROP TABLE ssbroker.pool_dialogs").await;
     let pool = process(&stage, options()).await;
-    let error = pool.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap_err();
+    let error = stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ObjectMissing);
     assert!(error.to_string().contains("sql/06-shared-pool.sql"), "{error}");
 }
@@ -184,13 +182,10 @@ async fn without_the_table_the_error_names_the_script() {
 #[tokio::test(start_paused = true)]
 async fn a_process_with_a_smaller_width_is_refused_before_it_can_lose_the_order_of_a_key() {
     let stage = Stage::start().await;
-    process(&stage, options())
-        .await
-        .send(&stage.objects.destination(), &stage.objects.messages(1))
-        .await
-        .unwrap();
+    let wide = process(&stage, options()).await;
+    stage.objects.send_through(&wide, &stage.objects.messages(1)).await.unwrap();
     let narrow = process(&stage, options().width(2)).await;
-    let error = narrow.send(&stage.objects.destination(), &stage.objects.messages(1)).await.unwrap_err();
+    let error = stage.objects.send_through(&narrow, &stage.objects.messages(1)).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Config);
     assert!(error.to_string().contains("width of 3, not 2"), "{error}");
     assert_eq!(stage.objects.waiting().await.len(), 1);

@@ -6,8 +6,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use metrics_util::debugging::{DebugValue, DebuggingRecorder};
+use ssbroker::Delivery;
 use ssbroker::client::telemetry as names;
-use ssbroker::client::{PoisonAction, PoisonPolicy, QueueName, handler_fn};
+use ssbroker::client::{PoisonAction, PoisonPolicy, QueueName};
 use tracing::field::{Field, Visit};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
@@ -21,24 +22,22 @@ async fn work() {
     // The policy may end the dialog of such a pool, because no other process shares it.
     let options = ssbroker::client::PoolOptions::default().try_end_of_stream(&objects.request).unwrap();
     let pool = objects.broker.dialog_pool(options).unwrap();
-    pool.send(&objects.destination(), &objects.messages(3)).await.unwrap();
+    objects.send_through(&pool, &objects.messages(3)).await.unwrap();
     let mut receiver = objects.broker.receive(queue.clone()).open().await.unwrap();
     receiver.next().await.unwrap().give_back().await.unwrap();
     drop(receiver);
-    let handler = handler_fn(|delivery| {
-        Box::pin(async move {
-            match delivery.message().body.to_utf8()? {
-                "1" => Err("one is refused".into()),
-                _ => Ok(()),
-            }
-        })
-    });
+    let handler = |delivery: Delivery| async move {
+        match delivery.message().body.to_utf8()? {
+            "1" => Err("one is refused".into()),
+            _ => Ok(()),
+        }
+    };
     let worker = objects
         .broker
         .worker(queue, handler)
         .poison(PoisonPolicy::new(2, PoisonAction::EndConversation))
         .drain_then_exit(Duration::from_millis(50));
-    worker.run(std::future::pending()).await.unwrap();
+    worker.run_forever().await.unwrap();
 }
 
 fn run() {

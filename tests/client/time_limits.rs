@@ -19,6 +19,7 @@ async fn failure<T>(call: impl IntoFuture<Output = ssbroker::Result<T>>) -> (Opt
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers `drain`")]
 async fn calls_return_in_time_while_the_server_is_down_or_silent() {
     for is_silent in [false, true] {
         let stage = Stage::start().await;

@@ -7,7 +7,7 @@ use ssbroker::client::{
 };
 
 use super::objects::Objects;
-use crate::support::Backend;
+use crate::support::{Backend, TABLES_WITHOUT_PUMP};
 
 const NOTIFICATIONS: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
 
@@ -168,17 +168,17 @@ async fn the_librarys_tables_are_created_once_and_their_columns_verified() {
 #[tokio::test(start_paused = true)]
 async fn every_table_of_the_library_is_created_and_verified() {
     let (_backend, broker) = broker().await;
-    let made = broker.ensure_tables(&Table::ALL).await.unwrap();
+    let made = broker.ensure_tables(&TABLES_WITHOUT_PUMP).await.unwrap();
     assert_complete(&made);
     assert_eq!(made.created().len(), 12, "{:?}", made.created());
-    assert_complete(&broker.verify_tables(&Table::ALL).await.unwrap());
+    assert_complete(&broker.verify_tables(&TABLES_WITHOUT_PUMP).await.unwrap());
 }
 
 /// The tables reject rows that the library never writes: a lease without an expiry time, and empty names.
 #[tokio::test(start_paused = true)]
 async fn the_tables_refuse_half_a_lease_and_empty_names() {
     let (_backend, broker) = broker().await;
-    assert_complete(&broker.ensure_tables(&Table::ALL).await.unwrap());
+    assert_complete(&broker.ensure_tables(&TABLES_WITHOUT_PUMP).await.unwrap());
     let item = "INSERT INTO ssbroker.work_items (queue_name, stored, due, attempts, lease, leased_until, conversation_group_id,
         conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation,
         priority) VALUES (N'q', SYSUTCDATETIME(), SYSUTCDATETIME(), 0, ";
@@ -216,7 +216,7 @@ async fn l10_plain_use_creates_nothing() {
     let (dialog, _) = builder.begin_with(&objects.messages(3)).await.unwrap();
     dialog.timer(std::time::Duration::from_secs(60)).await.unwrap();
     let pool = objects.broker.dialog_pool(ssbroker::client::PoolOptions::default()).unwrap();
-    pool.send(&objects.destination(), &objects.messages(3)).await.unwrap();
+    objects.send_through(&pool, &objects.messages(3)).await.unwrap();
     let queue = QueueName::in_schema("dbo", &*objects.target_queue).unwrap();
     let mut receiver = objects.broker.receive(queue).open().await.unwrap();
     receiver.next().await.unwrap().commit().await.unwrap();

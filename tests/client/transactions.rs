@@ -3,7 +3,8 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{Batch, Broker, ErrorKind, PoolOptions, QueueName, Receiver, handler_fn};
+use ssbroker::Delivery;
+use ssbroker::client::{Batch, Broker, ErrorKind, PoolOptions, QueueName, Receiver};
 
 use super::stage::Stage;
 use super::work::drain;
@@ -147,17 +148,17 @@ async fn c039_failing_messages_cause_no_roll_back_and_a_send_passes_a_reader_tha
     let held = receive(&mut reader).await;
     let pool = stage.pool(PoolOptions::default().width(6));
     for _ in 0..6 {
-        pool.send(&objects.destination(), &[objects.message("fails")]).await.unwrap();
+        objects.send_through(&pool, &[objects.message("fails")]).await.unwrap();
     }
     let before = stage.backend.embedded.emulator.broker_counters().rollbacks;
-    let handler = handler_fn(|_delivery| Box::pin(async { Err("no use for it".into()) }));
+    let handler = |_delivery: Delivery| async { Err("no use for it".into()) };
     // Six failures in a row look like an outage.
     let impatient = ssbroker::client::PoisonPolicy::default().with_outage_patience(Duration::ZERO);
     drain(objects.broker.worker(objects.queue(), handler).poison(impatient)).await;
     assert_eq!(objects.rows("dead_letters").await, 6);
     assert_eq!(stage.backend.embedded.emulator.broker_counters().rollbacks - before, 0);
-    let (destination, message) = (objects.destination(), [objects.message("passes")]);
-    let sending = pool.send(&destination, &message);
+    let message = [objects.message("passes")];
+    let sending = objects.send_through(&pool, &message);
     tokio::time::timeout(Duration::from_secs(30), sending).await.expect("a send waits").unwrap();
     held.commit().await.unwrap();
     assert_eq!(objects.waiting().await, ["passes"]);

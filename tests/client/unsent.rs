@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{Destination, ErrorKind, OutgoingMessage, PoolOptions, Table, UnsentMessage};
+use ssbroker::client::{ErrorKind, PoolOptions, Table, UnsentMessage};
 
+use super::objects::pairs;
 use super::shared_dialogs::Shop;
 use super::stage::Stage;
 use crate::support::Backend;
@@ -15,7 +16,7 @@ impl Stage {
         let pool = self.pool(PoolOptions::default().width(1));
         self.target_takes_messages(false).await;
         let messages: Vec<_> = texts.iter().map(|text| self.objects.message(text)).collect();
-        pool.send(&self.objects.destination(), &messages).await.unwrap();
+        self.objects.send_through(&pool, &messages).await.unwrap();
         self.fail_all(8494).await;
         self.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
         self.target_takes_messages(true).await;
@@ -63,7 +64,7 @@ async fn a_dialog_that_is_over_is_replaced_before_an_unsent_message_goes() {
     let stage = Stage::start().await;
     let noted = stage.leave_unsent(&["a"]).await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    pool.send(&stage.objects.destination(), &[stage.objects.message("before")]).await.unwrap();
+    stage.objects.send_through(&pool, &[stage.objects.message("before")]).await.unwrap();
     stage.fail_all(8489).await;
     assert!(pool.send_unsent(noted[0].id).await.unwrap());
     assert_eq!(stage.objects.waiting().await, ["before", "a"]);
@@ -76,12 +77,12 @@ async fn an_unsent_message_is_resent_to_the_broker_instance_that_it_named() {
     let (objects, far) = (&stage.objects, stage.far_database().await);
     let contract = &objects.contract;
     stage.run(&format!("CREATE QUEUE Twin; CREATE SERVICE [//far] ON QUEUE Twin ([{contract}])")).await;
-    let destination = Destination::new(&*objects.initiator, "//far").unwrap().contract(&**contract).unwrap();
-    let destination = destination.broker_instance(far.instance().await.unwrap().id.to_string());
     let pool = stage.pool(PoolOptions::default());
+    let sender = pool.sender(&*objects.initiator, "//far").contract(&**contract);
+    let sender = sender.broker_instance(far.instance().await.unwrap().id.to_string());
     let master = stage.master().await;
     master.batch("ALTER DATABASE b SET DISABLE_BROKER WITH ROLLBACK IMMEDIATE").await.unwrap();
-    pool.send(&destination, &[objects.message("for b")]).await.unwrap();
+    sender.send_all(pairs(&[objects.message("for b")])).await.unwrap();
     stage.fail_all(8494).await;
     stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
     master.batch("ALTER DATABASE b SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE").await.unwrap();
@@ -98,8 +99,8 @@ async fn a_table_without_the_broker_instance_still_keeps_and_resends_messages() 
     let (objects, pool) = (&stage.objects, stage.pool(PoolOptions::default()));
     stage.run("ALTER TABLE ssbroker.unsent DROP COLUMN broker_instance").await;
     stage.target_takes_messages(false).await;
-    let destination = objects.destination().broker_instance("CURRENT DATABASE");
-    pool.send(&destination, &[objects.message("a")]).await.unwrap();
+    let sender = objects.sender(&pool).broker_instance("CURRENT DATABASE");
+    sender.send_all(pairs(&[objects.message("a")])).await.unwrap();
     stage.fail_all(8494).await;
     stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
     stage.target_takes_messages(true).await;
@@ -133,8 +134,8 @@ async fn only_a_message_that_was_alone_gets_its_own_dialog_to_an_unknown_target(
             sender.send("DEFAULT", body).await.unwrap();
             tokio::time::sleep(Duration::from_secs(30)).await;
         }
-        let ordered = ["c", "d", "e"].map(|body| OutgoingMessage::new("DEFAULT".parse().unwrap(), body));
-        sender.pool().send(&Destination::new("web", "orders").unwrap().key("k"), &ordered).await.unwrap();
+        let ordered = ["c", "d", "e"].map(|body| ("DEFAULT", body));
+        sender.key("k").send_all(ordered).await.unwrap();
         assert_eq!(sender.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused);
         shop.run(&format!(
             "ALTER SERVICE orders (ADD CONTRACT [DEFAULT]); EXEC ssbroker.set_target N'orders', {setting};"

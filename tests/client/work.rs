@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use ssbroker::client::{
-    Delivery, Dialog, Handler, HandlerError, MessageKind, MessageTypeName, QueueName, StopReason, Worker,
+    DeliveryRef, Dialog, Handler, HandlerError, MessageKind, MessageTypeName, QueueName, StopReason, Worker,
 };
 
 use super::objects::Objects;
@@ -34,7 +34,7 @@ pub(super) struct Echo {
 }
 
 impl Handler for Echo {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         self.handled.fetch_add(1, Ordering::Relaxed);
         let body = delivery.message().body.clone();
         delivery.reply(&self.reply, body.clone()).await?;
@@ -100,7 +100,7 @@ impl Objects {
 
 /// Lets a worker empty its queue.
 pub(super) async fn drain<H: Handler>(worker: Worker<H>) {
-    let reason = worker.drain_then_exit(IDLE).run(std::future::pending()).await.unwrap();
+    let reason = worker.drain_then_exit(IDLE).run_forever().await.unwrap();
     assert_eq!(reason, StopReason::Idle);
 }
 

@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use ssbroker::Delivery;
 use ssbroker::client::{
-    Backoff, ConversationHandle, DeadLetterCause, Delivery, ErrorKind, HandlerError, LongHandler,
+    Backoff, ConversationHandle, DeadLetterCause, DeliveryRef, ErrorKind, HandlerError, LongHandler,
     MessageKind, MessageTypeName, PoisonAction, PoisonPolicy, QueueName, Receiver, RetrySchedule, StopReason,
-    WorkItem, handler_fn,
+    WorkItem,
 };
 use ssbroker_emulator::{Fault, Trigger};
 
@@ -66,7 +67,7 @@ impl LongHandler for Answer {
         Ok(item.message().body.to_utf8()?.to_owned())
     }
 
-    async fn complete(&self, output: String, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn complete(&self, output: String, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         Ok(delivery.reply(&self.0, output.into_bytes()).await?)
     }
 }
@@ -163,18 +164,18 @@ async fn a_handler_that_hides_the_end_of_its_transaction_is_counted_and_parked()
     let _dialog = ground.begin_with(&["a", "hide", "b"]).await;
     ground.deadlock_at_probes(u64::MAX);
     let reply = MessageTypeName::new(&*ground.reply).unwrap();
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let reply = reply.clone();
-        Box::pin(async move {
+        async move {
             let text = delivery.message().body.to_utf8()?.to_owned();
             if text == "hide" {
                 let _treated = delivery.execute(PROBE, &[]).await;
                 let _treated = delivery.reply(&reply, b"stray".to_vec()).await;
                 return Ok(());
             }
-            Ok(delivery.reply(&reply, text.into_bytes()).await?)
-        })
-    });
+            delivery.reply(&reply, text.into_bytes()).await
+        }
+    };
     drain(ground.broker.worker(ground.queue(), handler)).await;
     assert_eq!(ground.sorted_replies(2).await, ["a", "b"]);
     assert!(ground.take(&ground.initiator_queue).await.is_empty());
@@ -190,17 +191,17 @@ async fn a_handler_that_leaves_a_transaction_open_is_counted_and_parked() {
         let ground = Ground::start().await;
         let _dialog = ground.begin_with(&["a", "open", "b"]).await;
         let reply = MessageTypeName::new(&*ground.reply).unwrap();
-        let handler = handler_fn(move |delivery| {
+        let handler = move |delivery: Delivery| {
             let reply = reply.clone();
-            Box::pin(async move {
+            async move {
                 let text = delivery.message().body.to_utf8()?.to_owned();
                 if text == "open" {
                     let begun = delivery.execute("BEGIN TRANSACTION", &[]).await;
-                    return if hides { Ok(()) } else { Ok(begun.map(drop)?) };
+                    return if hides { Ok(()) } else { begun.map(drop) };
                 }
-                Ok(delivery.reply(&reply, text.into_bytes()).await?)
-            })
-        });
+                delivery.reply(&reply, text.into_bytes()).await
+            }
+        };
         drain(ground.broker.worker(ground.queue(), handler)).await;
         assert_eq!(ground.sorted_replies(2).await, ["a", "b"], "{hides}");
         assert_eq!((ground.rows("dead_letters").await, ground.is_on().await), (1, true), "{hides}");
@@ -214,17 +215,17 @@ async fn a_statement_that_takes_too_long_is_counted_and_its_message_parked() {
         let ground = Ground::start().await;
         let _dialog = ground.begin_with(&["a", "slow", "b"]).await;
         let reply = MessageTypeName::new(&*ground.reply).unwrap();
-        let handler = handler_fn(move |delivery| {
+        let handler = move |delivery: Delivery| {
             let reply = reply.clone();
-            Box::pin(async move {
+            async move {
                 let text = delivery.message().body.to_utf8()?.to_owned();
                 if text == "slow" {
                     let done = delivery.execute("WAITFOR DELAY '01:00:00'", &[]).await;
-                    return if hides { Ok(()) } else { Ok(done.map(drop)?) };
+                    return if hides { Ok(()) } else { done.map(drop) };
                 }
-                Ok(delivery.reply(&reply, text.into_bytes()).await?)
-            })
-        });
+                delivery.reply(&reply, text.into_bytes()).await
+            }
+        };
         let worker = ground.broker.worker(ground.queue(), handler);
         drain(worker.statement_timeout(Duration::from_secs(2))).await;
         assert_eq!(ground.sorted_replies(2).await, ["a", "b"], "{hides}");
@@ -245,7 +246,7 @@ async fn a_draining_worker_reads_its_queue_as_long_as_it_waits_for_what_was_put_
     let (echo, handled) = ground.echo();
     let worker = ground.broker.worker(ground.queue(), echo).poison(put_off_for(Duration::from_secs(3600), 3));
     let handle = worker.handle();
-    let running = tokio::spawn(worker.readers(2).drain_then_exit(IDLE).run(std::future::pending()));
+    let running = tokio::spawn(worker.readers(2).drain_then_exit(IDLE).run_forever());
     until("the message is put off", || handle.stats().put_off == 1).await;
     // Sleep for longer than the readers' idle limit. There is no event to wait for.
     tokio::time::sleep(IDLE * 3).await;
@@ -289,9 +290,9 @@ async fn a_retry_that_dooms_its_transactions_does_not_send_the_worker_to_a_conve
     let _dialog = ground.begin_with(&["x"]).await;
     let conversation: Arc<Mutex<Option<ConversationHandle>>> = Arc::default();
     let (noted, broker) = (Arc::clone(&conversation), ground.broker.clone());
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let (noted, broker) = (Arc::clone(&noted), broker.clone());
-        Box::pin(async move {
+        async move {
             let handle = delivery.message().conversation;
             if delivery.attempt() == 1 {
                 *noted.lock().unwrap() = Some(handle);
@@ -300,8 +301,8 @@ async fn a_retry_that_dooms_its_transactions_does_not_send_the_worker_to_a_conve
             let _gone = broker.batch(&format!("END CONVERSATION '{handle}' WITH CLEANUP")).await;
             delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await?;
             Ok(())
-        })
-    });
+        }
+    };
     let policy = put_off_for(Duration::from_millis(20), 5);
     drain(ground.broker.worker(ground.queue(), handler).poison(policy)).await;
     assert!(conversation.lock().unwrap().is_some());
@@ -353,14 +354,14 @@ async fn a_deadlock_victim_is_tried_again_without_counting_the_attempt() {
     ground.deadlock_at_probes(2);
     let attempts: Arc<Mutex<Vec<u32>>> = Arc::default();
     let seen = Arc::clone(&attempts);
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let seen = Arc::clone(&seen);
-        Box::pin(async move {
+        async move {
             seen.lock().unwrap().push(delivery.attempt());
             delivery.execute(PROBE, &[]).await?;
             Ok(())
-        })
-    });
+        }
+    };
     let policy = PoisonPolicy::new(1, PoisonAction::Park);
     drain(ground.broker.worker(ground.queue(), handler).poison(policy)).await;
     assert_eq!(*attempts.lock().unwrap(), [1, 1, 1]);
@@ -428,7 +429,7 @@ impl LongHandler for Long {
         std::future::pending().await
     }
 
-    async fn complete(&self, (): (), _delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn complete(&self, (): (), _delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         Ok(())
     }
 }
@@ -466,16 +467,16 @@ async fn rolled_back_message_is_tried_three_times(workers: usize, readers: usize
     let calls = Arc::new(AtomicUsize::new(0));
     let run = |_| {
         let calls = Arc::clone(&calls);
-        let handler = handler_fn(move |delivery| {
+        let handler = move |delivery: Delivery| {
             calls.fetch_add(1, Ordering::SeqCst);
-            Box::pin(async move {
+            async move {
                 let outcome = delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await;
                 tokio::time::sleep(Duration::from_millis(100)).await;
-                Ok(outcome.map(drop)?)
-            })
-        });
+                outcome.map(drop)
+            }
+        };
         let worker = ground.broker.worker(ground.queue(), handler).readers(readers).poison(policy);
-        worker.drain_then_exit(IDLE).run(tokio::time::sleep(Duration::from_secs(30)))
+        worker.drain_then_exit(IDLE).run_until(tokio::time::sleep(Duration::from_secs(30)))
     };
     let ended = futures_util::future::try_join_all((0..workers).map(run)).await.unwrap();
     assert_eq!((calls.load(Ordering::SeqCst), ground.is_on().await), (3, true));

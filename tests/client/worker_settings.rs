@@ -4,9 +4,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use ssbroker::Delivery;
 use ssbroker::client::{
-    Backoff, DeadLetterCause, Delivery, ErrorKind, Handler, HandlerError, LongHandler, PoisonAction,
-    PoisonPolicy, RetrySchedule, WorkItem, handler_fn,
+    Backoff, DeadLetterCause, DeliveryRef, ErrorKind, Handler, HandlerError, LongHandler, PoisonAction,
+    PoisonPolicy, RetrySchedule, WorkItem,
 };
 
 use super::work::{IDLE, drain, objects};
@@ -19,14 +20,12 @@ fn quickly() -> RetrySchedule {
 async fn a_handler_that_takes_too_long_is_cancelled_and_its_message_parked_with_that_cause() {
     let objects = objects().await;
     let _dialog = objects.begin_with(&["quick", "slow", "quick"]).await;
-    let handler = handler_fn(|delivery| {
-        Box::pin(async move {
-            if delivery.message().body.to_utf8()? == "slow" {
-                std::future::pending::<()>().await;
-            }
-            Ok(())
-        })
-    });
+    let handler = |delivery: Delivery| async move {
+        if delivery.message().body.to_utf8()? == "slow" {
+            std::future::pending::<()>().await;
+        }
+        Ok(())
+    };
     let policy = PoisonPolicy::new(2, PoisonAction::Park);
     let worker = objects.broker.worker(objects.queue(), handler).poison(policy);
     drain(worker.handler_timeout(Duration::from_millis(50))).await;
@@ -47,7 +46,7 @@ impl LongHandler for Stuck {
         std::future::pending().await
     }
 
-    async fn complete(&self, (): (), _delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn complete(&self, (): (), _delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         Ok(())
     }
 }
@@ -87,10 +86,10 @@ async fn a_breaker_keeps_messages_from_a_handler_that_only_fails_until_it_works_
     let (calls, attempts) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(Vec::new())));
     let (counted, seen) = (Arc::clone(&calls), Arc::clone(&attempts));
     let both = Arc::new(tokio::sync::Barrier::new(2));
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let (call, seen) = (counted.fetch_add(1, Ordering::Relaxed), Arc::clone(&seen));
         let both = Arc::clone(&both);
-        Box::pin(async move {
+        async move {
             if call < 2 {
                 // Two messages fail together, so that the second failure cannot be a retry of the first.
                 both.wait().await;
@@ -98,8 +97,8 @@ async fn a_breaker_keeps_messages_from_a_handler_that_only_fails_until_it_works_
             }
             seen.lock().unwrap().push(delivery.attempt());
             Ok(())
-        })
-    });
+        }
+    };
     let policy = PoisonPolicy::new(1, PoisonAction::Park).with_retries(quickly());
     let worker = objects.broker.worker(objects.queue(), handler).poison(policy);
     let worker = worker.readers(2).breaker(2, Duration::from_millis(100));
@@ -115,7 +114,7 @@ async fn a_breaker_keeps_messages_from_a_handler_that_only_fails_until_it_works_
 #[tokio::test(start_paused = true)]
 async fn settings_that_contradict_each_other_are_refused_before_anything_is_received() {
     let objects = objects().await;
-    let worker = || objects.broker.worker(objects.queue(), handler_fn(|_| Box::pin(async { Ok(()) })));
+    let worker = || objects.broker.worker(objects.queue(), |_: Delivery| async { Ok(()) });
     let breaker = worker().breaker(3, Duration::from_secs(1)).run_forever().await.unwrap_err();
     let late = worker().stopped_within(Duration::from_secs(20)).run_forever().await.unwrap_err();
     assert_eq!((breaker.kind(), late.kind()), (ErrorKind::Config, ErrorKind::Config));
@@ -133,12 +132,12 @@ impl Clerk {
 }
 
 impl Handler for Clerk {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         self.note(delivery.message().body.to_utf8()?);
         Ok(())
     }
 
-    async fn on_end(&self, _delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn on_end(&self, _delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         self.note("end");
         Ok(())
     }

@@ -4,9 +4,10 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use ssbroker::Delivery;
 use ssbroker::client::{
-    Delivery, ErrorBody, ErrorKind, Handler, HandlerError, MessageKind, StopReason, UnknownType,
-    WhenUnavailable, handler_fn,
+    DeliveryRef, ErrorBody, ErrorKind, Handler, HandlerError, MessageKind, StopReason, UnknownType,
+    WhenUnavailable,
 };
 use tokio::sync::{mpsc, oneshot};
 
@@ -20,7 +21,7 @@ async fn a_worker_answers_each_message_and_goes_when_idle() {
     let _dialog = objects.begin_with(&["a", "b"]).await;
     let (echo, handled) = objects.echo();
     let worker = objects.broker.worker(objects.queue(), echo).drain_then_exit(IDLE);
-    let reason = worker.run(std::future::pending()).await.unwrap();
+    let reason = worker.run_forever().await.unwrap();
     assert_eq!((reason, handled.load(Ordering::Relaxed)), (StopReason::Idle, 2));
     assert_eq!(objects.replies(2).await, ["a", "b"]);
 }
@@ -31,9 +32,9 @@ async fn a_worker_ends_conversations_that_the_peer_has_ended() {
     objects.begin_with(&[]).await.end().await.unwrap();
     let dialog = objects.begin_with(&["a"]).await;
     dialog.end().await.unwrap();
-    let handler = handler_fn(|_delivery| Box::pin(async { Ok(()) }));
+    let handler = |_delivery: Delivery| async { Ok(()) };
     let worker = objects.broker.worker(objects.queue(), handler).drain_then_exit(IDLE);
-    worker.run(std::future::pending()).await.unwrap();
+    worker.run_forever().await.unwrap();
     let open = "SELECT COUNT(*) AS n FROM sys.conversation_endpoints WHERE is_system = 0 AND state <> 'CD'";
     assert_eq!(objects.count(open).await, 0);
 }
@@ -44,18 +45,18 @@ async fn a_shutdown_lets_a_handler_finish_and_cancels_it_after_the_budget() {
     let _dialog = objects.begin_with(&["slow"]).await;
     let (begun, has_begun) = oneshot::channel();
     let begun = std::sync::Mutex::new(Some(begun));
-    let handler = handler_fn(move |_delivery| {
+    let handler = move |_delivery: Delivery| {
         let begun = begun.lock().unwrap().take();
-        Box::pin(async move {
+        async move {
             if let Some(begun) = begun {
                 begun.send(()).unwrap();
             }
             std::future::pending().await
-        })
-    });
+        }
+    };
     let worker = objects.broker.worker(objects.queue(), handler).shutdown_budget(Duration::from_millis(50));
     let shutdown = async { has_begun.await.unwrap() };
-    assert_eq!(worker.run(shutdown).await.unwrap(), StopReason::Shutdown);
+    assert_eq!(worker.run_until(shutdown).await.unwrap(), StopReason::Shutdown);
     assert_eq!(objects.take(&objects.target_queue).await.len(), 1);
 }
 
@@ -64,12 +65,12 @@ async fn c024_messages_go_to_the_handler_of_their_type_and_the_brokers_own_to_th
     #[derive(Clone)]
     struct Hooks(mpsc::UnboundedSender<String>);
     impl Handler for Hooks {
-        async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+        async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
             self.0.send(format!("unknown {}", delivery.message().body.to_utf8()?))?;
             Ok(())
         }
 
-        async fn on_end(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+        async fn on_end(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
             delivery.execute("SELECT 1 AS n", &[]).await?;
             self.0.send("end".to_owned())?;
             Ok(())
@@ -77,7 +78,7 @@ async fn c024_messages_go_to_the_handler_of_their_type_and_the_brokers_own_to_th
 
         async fn on_error(
             &self,
-            _delivery: &mut Delivery<'_>,
+            _delivery: &mut DeliveryRef<'_>,
             error: &ErrorBody,
         ) -> Result<(), HandlerError> {
             self.0.send(error.to_string())?;
@@ -92,10 +93,10 @@ async fn c024_messages_go_to_the_handler_of_their_type_and_the_brokers_own_to_th
     dialog.end_with_error(8, "gone").await.unwrap();
     let (heard, mut hears) = mpsc::unbounded_channel();
     let requests = heard.clone();
-    let request = handler_fn(move |delivery| {
+    let request = move |delivery: Delivery| {
         let requests = requests.clone();
-        Box::pin(async move { Ok(requests.send(format!("request {}", delivery.message().body.to_utf8()?))?) })
-    });
+        async move { Ok(requests.send(format!("request {}", delivery.message().body.to_utf8()?))?) }
+    };
     let worker = objects.broker.worker(objects.queue(), Hooks(heard)).on(&*objects.request, request).unwrap();
     drain(worker).await;
     let mut said = Vec::new();
@@ -224,10 +225,10 @@ async fn the_batch_size_grows_while_a_backlog_is_quickly_worked_off() {
     }
     let seen = Arc::new(Mutex::new(0));
     let count = Arc::clone(&seen);
-    let handler = handler_fn(move |_delivery| {
+    let handler = move |_delivery: Delivery| {
         *count.lock().unwrap() += 1;
-        Box::pin(async { Ok(()) })
-    });
+        async { Ok(()) }
+    };
     let worker = objects.broker.worker(objects.queue(), handler);
     let handle = worker.handle();
     drain(worker).await;

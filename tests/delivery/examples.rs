@@ -12,7 +12,7 @@ use ssbroker::client::{Broker, Table};
 use tokio_util::sync::CancellationToken;
 
 use super::world::poll;
-use crate::support::{Backend, Embedded};
+use crate::support::{Backend, Embedded, TABLES_WITHOUT_PUMP};
 
 const OBJECTS: &str = "
     CREATE MESSAGE TYPE [//shop/new-order];
@@ -169,7 +169,7 @@ async fn the_examples_together_store_every_order_without_tables() {
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn the_examples_together_store_every_order_with_all_tables() {
-    let (_emulator, broker) = run_application(&Table::ALL).await;
+    let (_emulator, broker) = run_application(&TABLES_WITHOUT_PUMP).await;
     assert_eq!(count(&broker, "ssbroker.dead_letters").await, 0);
     assert_eq!(count(&broker, "ssbroker.unsent").await, 0, "`flush` leaves the dialogs open for replies");
 }

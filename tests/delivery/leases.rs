@@ -176,7 +176,9 @@ impl Replica {
         self.process = Some(AbortOnDropHandle::new(tokio::spawn(async move {
             let stopped = match is_long_worker {
                 true => broker.long_worker("Jobs", handler).tasks(HANDLERS).run(stop).await,
-                false => broker.worker("Jobs", with_state(handler, run_job)).jobs(HANDLERS).run(stop).await,
+                false => {
+                    broker.worker("Jobs", with_state(handler, run_job)).jobs(HANDLERS).run_until(stop).await
+                }
             };
             stopped.unwrap();
         })));

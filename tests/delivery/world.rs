@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use super::ledger::Ledger;
 use super::scenario::{Mode, ProducerKind, Queue, Scenario, Tables};
 use crate::activator::daemon::program;
-use crate::support::{Embedded, Link};
+use crate::support::{Embedded, Link, TABLES_WITHOUT_PUMP};
 
 pub(super) const DATABASE: &str = "Sales";
 /// The `Application Name` of the code under test. Planned faults hit only its connections.
@@ -70,7 +70,7 @@ impl Site {
         let tables: &[Table] = match scenario.tables {
             Tables::None => &[],
             Tables::DeadLetters => &[Table::DeadLetters],
-            Tables::All => &Table::ALL,
+            Tables::All => &TABLES_WITHOUT_PUMP,
         };
         if !tables.is_empty() {
             observer.ensure_tables(tables).await.unwrap().into_result().unwrap();

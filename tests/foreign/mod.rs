@@ -11,7 +11,8 @@ mod tables;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use ssbroker::client::{Broker, MessageTypeName, QueueName, handler_fn};
+use ssbroker::Delivery;
+use ssbroker::client::{Broker, MessageTypeName, QueueName};
 use tokio::process::Command;
 
 use crate::support::{Backend, Embedded, run_script};
@@ -46,17 +47,17 @@ async fn a_rust_worker_answers_a_python_client() {
     let (embedded, broker) = broker_with_objects().await;
     run_script(&broker, DEAD_LETTERS).await;
     let reply = MessageTypeName::new("//ssbroker/digest/Reply").unwrap();
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let reply = reply.clone();
-        Box::pin(async move {
+        async move {
             let mut body = delivery.message().body.as_bytes().to_vec();
             body.reverse();
             delivery.reply(&reply, body).await?;
             Ok(())
-        })
-    });
+        }
+    };
     let worker = broker.worker(QueueName::in_schema("dbo", "DigestQueue").unwrap(), handler);
-    let worker = tokio::spawn(worker.run(std::future::pending()));
+    let worker = tokio::spawn(worker.run_forever());
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/foreign/exchange.py");
     let output = Command::new(python)
         .arg(script)

@@ -69,7 +69,7 @@ async fn only_an_error_without_a_dead_letter_is_stored() {
     stage.sql(&send("second", "")).await;
     reject(&stage, "dbo.Inbox", "by hand").await;
     let handler = |delivery: Delivery| async move { delivery.end_with_error(422, "by a worker").await };
-    stage.broker.worker("dbo.Inbox", handler).run(stage.has(1, "ssbroker.dead_letters")).await.unwrap();
+    stage.broker.worker("dbo.Inbox", handler).run_until(stage.has(1, "ssbroker.dead_letters")).await.unwrap();
     stage.has(0, "ssbroker_internal.separate_dialogs").await;
     assert_eq!(state(&stage.broker, "").await, [(1, Some("by hand".to_owned()))]);
 }

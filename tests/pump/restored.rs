@@ -32,6 +32,7 @@ async fn wait(seconds: u64) {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
+#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn running_senders_use_no_earlier_conversation_and_lose_no_message() {
     let stage = Stage::start().await;
     let pools = [PoolOptions::default(), PoolOptions::default().shared("p")];

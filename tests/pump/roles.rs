@@ -4,7 +4,7 @@ use ssbroker::client::{Broker, HandlerError, Table};
 use ssbroker::{Delivery, HandlerResult};
 
 use super::stage::{Stage, send};
-use crate::support::{Embedded, InDatabase, run_script};
+use crate::support::{Embedded, InDatabase, TABLES_WITHOUT_PUMP, run_script};
 
 const PASSWORD: &str = "Just-enough-1";
 
@@ -115,7 +115,7 @@ async fn a_consumer_handles_its_own_events_and_cannot_write_those_of_another_wat
     let refuse = async |_: Delivery| -> HandlerResult { Err(HandlerError::refuse("no")) };
     for (broker, queue, total) in [(&stage.broker, "Salaries", 1), (&consumer, "Orders", 2)] {
         let worker = broker.worker(format!("ssbroker_watch.{queue}"), refuse);
-        worker.run(stage.has(total, "ssbroker.dead_letters")).await.unwrap();
+        worker.run_until(stage.has(total, "ssbroker.dead_letters")).await.unwrap();
     }
 
     let own =
@@ -266,7 +266,7 @@ async fn the_pump_is_not_installed_where_another_user_could_run_code_in_it() {
 async fn a_table_that_the_library_creates_later_is_granted_to_the_roles() {
     let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
     run_script(&stage.broker, include_str!("../../sql/18-roles.sql")).await;
-    stage.broker.ensure_tables(&Table::ALL).await.unwrap().into_result().unwrap();
+    stage.broker.ensure_tables(&TABLES_WITHOUT_PUMP).await.unwrap().into_result().unwrap();
     let granted = "sys.database_permissions WHERE major_id = OBJECT_ID(N'ssbroker.retries')";
     assert_eq!(
         stage.count(&format!("{granted} AND USER_NAME(grantee_principal_id) = N'ssbroker_consumer'")).await,

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ssbroker::client::{Body, Broker, Destination, OutgoingMessage, PoolOptions, Table};
+use ssbroker::client::{Body, Broker, PoolOptions, Table};
 
 use super::stage::{Random, Stage, send};
-use crate::support::{Embedded, InDatabase, run_script};
+use crate::support::{Embedded, InDatabase, TABLES_WITHOUT_PUMP, run_script};
 
 const KEY: &str = ", @key = N'k'";
 
@@ -133,9 +133,8 @@ async fn delayed_messages_are_sent_at_their_time_without_a_program() {
     let backend = InDatabase::create(Embedded::with_manual_clock().await, "Shop").await;
     let stage = Stage::on(backend).await;
     let pool = stage.broker.dialog_pool(PoolOptions::default()).unwrap();
-    let message = OutgoingMessage::new("DEFAULT".parse().unwrap(), Body::utf16("library"));
-    let destination = Destination::new("web", "orders").unwrap().key("k");
-    pool.send_after(&destination, Duration::from_secs(7200), &[message]).await.unwrap();
+    let sender = pool.sender("web", "orders").key("k").delay(Duration::from_secs(7200));
+    sender.send("DEFAULT", Body::utf16("library")).await.unwrap();
     let later = |text, seconds| send(text, &format!("{KEY}, @after_seconds = {seconds}"));
     stage.sql(&[later("third", 3602), later("first", 3600), later("second", 3600)].concat()).await;
 
@@ -192,5 +191,5 @@ async fn the_procedure_is_created_on_request_beside_the_tables_of_a_release() {
     stage.install().await;
     stage.sql(&format!("EXECUTE AS USER = 'caller'; {} REVERT;", send("new", KEY))).await;
     assert_eq!(stage.receive("dbo.Inbox", 1).await, ["new"]);
-    assert!(stage.broker.verify_tables(&Table::ALL).await.unwrap().is_complete());
+    assert!(stage.broker.verify_tables(&TABLES_WITHOUT_PUMP).await.unwrap().is_complete());
 }

@@ -42,7 +42,7 @@ async fn a_team_sees_its_own_attempts_and_those_of_older_replicas() {
             Err(std::io::Error::other("cannot parse account 4711").into())
         };
         let has_failed = stage.has(1, "ssbroker.attempts WITH (NOLOCK)");
-        consumer.worker("dbo.pay_queue", fail).poison(policy).run(has_failed).await.unwrap();
+        consumer.worker("dbo.pay_queue", fail).poison(policy).run_until(has_failed).await.unwrap();
         assert_eq!((usable_attempts(&pay).await, usable_attempts(&news).await), (1, 0));
 
         stage.sql("EXEC sp_rename N'dbo.pay_queue', N'renamed';").await;
@@ -74,7 +74,7 @@ async fn a_team_counts_the_attempts_of_a_requeued_letter_whose_service_has_moved
             1,
             "ssbroker.attempts WITH (NOLOCK) WHERE attempts >= 2 AND queue_id = OBJECT_ID(N'dbo.pay_queue')",
         );
-        pay.worker("dbo.pay_queue", fail).poison(policy).run(is_counted_twice).await.unwrap();
+        pay.worker("dbo.pay_queue", fail).poison(policy).run_until(is_counted_twice).await.unwrap();
     }
 }
 
@@ -107,7 +107,7 @@ async fn an_activator_that_only_launches_counts_dead_letters_and_cannot_read_the
     run_script(&stage.broker, &stage.succeed(&Vec::from_iter(print.split(' '))).await).await;
     stage.sql(&send("order", "")).await;
     let refuse = async |_: Delivery| -> HandlerResult { Err(HandlerError::refuse("no")) };
-    stage.broker.worker("dbo.Inbox", refuse).run(stage.has(1, "ssbroker.dead_letters")).await.unwrap();
+    stage.broker.worker("dbo.Inbox", refuse).run_until(stage.has(1, "ssbroker.dead_letters")).await.unwrap();
 
     let error = activator.batch("SELECT message_body FROM ssbroker.dead_letters;").await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::PermissionDenied);

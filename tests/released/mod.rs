@@ -8,6 +8,8 @@
 //! (d29c1d16) add the same checks for later releases. They share the code in `release`. `upgrades` and `installers`
 //! start from the objects of each release.
 
+#![allow(deprecated, reason = "released programs use the older forms")]
+
 mod api;
 #[cfg(unix)]
 mod command_line;

@@ -25,7 +25,7 @@ use std::io::Write;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
-use ssbroker::Broker;
+use ssbroker::{Broker, Table};
 use ssbroker_emulator::value::Timestamp;
 use ssbroker_emulator::{
     Clock, Emulator, EmulatorBuilder, Fault, Faults, ManualClock, PlannedFault, Trigger,
@@ -40,6 +40,19 @@ pub(crate) use time::{in_real_time, is_paused};
 #[cfg(all(unix, feature = "cli"))]
 pub(crate) use unprivileged::Unprivileged;
 pub(crate) use wait::{DEADLINE, eventually, poll, until, until_number, within};
+
+/// The tables for senders, workers and a single activator, in a database that has no pump.
+pub(crate) const TABLES_WITHOUT_PUMP: [Table; 9] = [
+    Table::DeadLetters,
+    Table::SharedPool,
+    Table::Sending,
+    Table::DelayedMessages,
+    Table::Waiters,
+    Table::Retries,
+    Table::WorkItems,
+    Table::HandledMessages,
+    Table::Runs,
+];
 
 /// A server under test.
 pub(crate) trait Backend: Send + Sync {

@@ -13,9 +13,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use ssbroker::client::{
-    self, Broker, BrokerOptions, ErrorKind, Sender, TokenProvider, WorkerHandle, handler_fn,
-};
+use ssbroker::Delivery;
+use ssbroker::client::{self, Broker, BrokerOptions, ErrorKind, Sender, TokenProvider, WorkerHandle};
 use ssbroker_emulator::{AccessTokens, Fault, Trigger};
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
@@ -187,13 +186,11 @@ impl System {
             )
         };
         // The table's primary key makes a second attempt to store a message fail.
-        let handler = handler_fn(|delivery| {
-            Box::pin(async move {
-                let body = String::from_utf8_lossy(delivery.message().body.as_bytes()).into_owned();
-                delivery.execute("INSERT INTO dbo.handled VALUES (@P1)", &[body.into()]).await?;
-                Ok(())
-            })
-        });
+        let handler = |delivery: Delivery| async move {
+            let body = String::from_utf8_lossy(delivery.message().body.as_bytes()).into_owned();
+            delivery.execute("INSERT INTO dbo.handled VALUES (@P1)", &[body.into()]).await?;
+            Ok(())
+        };
         let worker = connect().await?.worker(target_queue()?, handler);
         let (worker, working) = (worker.handle(), tokio::spawn(worker.run_forever()));
         let activator = start_feed(program, folder.path(), &stage.server.connection_string("msdb"))?;

@@ -8,7 +8,8 @@ use std::error::Error;
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use ssbroker::client::{Broker, PoisonPolicy, handler_fn};
+use ssbroker::Delivery;
+use ssbroker::client::{Broker, PoisonPolicy};
 
 use super::stage::{LAST, Stage, initiator_queue, target_queue};
 use super::{Answer, Budget, Child, ensure};
@@ -28,7 +29,7 @@ pub(crate) type Start<'a> = &'a dyn Fn(&str) -> Result<Child, Box<dyn Error>>;
 pub(crate) async fn run(budget: Budget, most: u64, start: Start<'_>) -> Answer {
     let stage = Stage::set().await?;
     let connection_string = stage.server.connection_string("msdb");
-    let ending = handler_fn(|_delivery| Box::pin(async { Ok(()) }));
+    let ending = |_delivery: Delivery| async { Ok(()) };
     let initiator = stage.broker.worker(initiator_queue()?, ending).poison(policy());
     let initiator = tokio::spawn(initiator.run_forever());
     let (mut sent, mut kills) = (0, 0u64);
@@ -88,15 +89,15 @@ async fn open_conversations(stage: &Stage) -> Result<i32, Box<dyn Error>> {
 pub(crate) async fn child(connection_string: &str) -> Answer {
     let broker = Broker::connect(connection_string).await?;
     let random = std::sync::Mutex::new(Rng::with_seed(u64::from(std::process::id())));
-    let handler = handler_fn(move |delivery| {
+    let handler = move |delivery: Delivery| {
         let unlucky = random.lock().is_ok_and(|mut random| random.u64(..5) == 0);
-        Box::pin(async move {
+        async move {
             let text = delivery.message().body.to_utf8()?.to_owned();
             delivery.execute("INSERT INTO dbo.handled (body) VALUES (@P1)", &[text.into()]).await?;
             if unlucky { Err("out of luck".into()) } else { Ok(()) }
-        })
-    });
-    let ending = handler_fn(|delivery| Box::pin(async move { Ok(delivery.end().await?) }));
+        }
+    };
+    let ending = |delivery: Delivery| async move { delivery.end().await };
     let worker = broker.worker(target_queue()?, handler).on(LAST, ending)?.readers(2).poison(policy());
     worker.run_forever().await?;
     Ok(String::new())

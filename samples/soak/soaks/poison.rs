@@ -6,7 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fastrand::Rng;
-use ssbroker::client::{Delivery, Handler, HandlerError};
+use ssbroker::Delivery;
+use ssbroker::client::{DeliveryRef, Handler, HandlerError};
 
 use super::stage::{Stage, target_queue};
 use super::{Answer, Budget, ensure};
@@ -18,7 +19,7 @@ struct Unreliable {
 }
 
 impl Handler for Unreliable {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         self.calls.fetch_add(1, Ordering::Relaxed);
         let text = delivery.message().body.to_utf8()?.to_owned();
         delivery.execute("INSERT INTO dbo.handled (body) VALUES (@P1)", &[text.into()]).await?;
@@ -50,22 +51,20 @@ pub(crate) async fn run(budget: Budget) -> Answer {
         let worker = stage.broker.worker(target_queue()?, handler).readers(3).max_messages(20);
         if rounds % 2 == 1 {
             let soon = tokio::time::sleep(Duration::from_millis(5 + rounds % 20));
-            worker.shutdown_budget(Duration::from_millis(1)).run(soon).await?;
+            worker.shutdown_budget(Duration::from_millis(1)).run_until(soon).await?;
         } else {
-            worker.drain_then_exit(Duration::from_millis(200)).run(std::future::pending()).await?;
+            worker.drain_then_exit(Duration::from_millis(200)).run_forever().await?;
         }
         ensure(stage.is_on().await?, format!("the queue was switched off in round {rounds}"))?;
         rounds += 1;
     }
-    let calm = ssbroker::client::handler_fn(|delivery| {
-        Box::pin(async move {
-            let text = delivery.message().body.to_utf8()?.to_owned();
-            delivery.execute("INSERT INTO dbo.handled (body) VALUES (@P1)", &[text.into()]).await?;
-            Ok(())
-        })
-    });
+    let calm = |delivery: Delivery| async move {
+        let text = delivery.message().body.to_utf8()?.to_owned();
+        delivery.execute("INSERT INTO dbo.handled (body) VALUES (@P1)", &[text.into()]).await?;
+        Ok(())
+    };
     let worker = stage.broker.worker(target_queue()?, calm).drain_then_exit(Duration::from_millis(200));
-    worker.run(std::future::pending()).await?;
+    worker.run_forever().await?;
     report(&stage, rounds, calls.load(Ordering::Relaxed)).await
 }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use ssbroker::client::{
-    Body, Broker, Delivery, ErrorKind, Handler, HandlerError, PendingReply, PoisonAction, PoisonPolicy,
+    Body, Broker, DeliveryRef, ErrorKind, Handler, HandlerError, PendingReply, PoisonAction, PoisonPolicy,
     QueueName, Requester, Wait,
 };
 use ssbroker_emulator::Emulator;
@@ -122,7 +122,7 @@ async fn use_reply(pending: PendingReply) -> Result<(), ssbroker::client::Error>
 struct UseLate;
 
 impl Handler for UseLate {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         let id = delivery.message().body.to_utf8()?.to_owned();
         delivery.execute("INSERT INTO used VALUES (@P1, N'recovery')", &[id.into()]).await?;
         Ok(())
@@ -133,7 +133,7 @@ impl Handler for UseLate {
 struct Answering;
 
 impl Handler for Answering {
-    async fn handle(&self, delivery: &mut Delivery<'_>) -> Result<(), HandlerError> {
+    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
         let body = delivery.message().body.clone();
         delivery.execute("INSERT INTO asked VALUES (@P1)", &[body.to_utf8()?.into()]).await?;
         delivery.reply(&"//kills/answer".try_into()?, body).await?;

@@ -19,8 +19,8 @@ use crate::cli::exit::CliError;
 use crate::cli::terminal;
 use crate::client::workers::Ending;
 use crate::client::{
-    Batch, ContractName, ConversationHandle, Destination, DialogPool, Message, MessageKind, MessageTypeName,
-    OutgoingMessage, PoolOptions, Receiver, ServiceName,
+    Batch, ContractName, ConversationHandle, Message, MessageKind, MessageTypeName, PoolOptions, Receiver,
+    Sender, ServiceName,
 };
 
 /// The number of concurrent dialogs, and of tasks that send on them.
@@ -55,8 +55,7 @@ struct TrafficState {
     /// Counts arrivals, so that the wait for replies can detect progress.
     progress: watch::Sender<u64>,
     under_way: Arc<Semaphore>,
-    pool: DialogPool,
-    destination: Destination,
+    sender: Sender,
     bar: ProgressBar,
 }
 
@@ -73,14 +72,13 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
         .width(WIDTH)
         .max_sends(1000)
         .end_of_stream(MessageTypeName::new(END_OF_STREAM)?);
-    let destination =
-        Destination::new(ServiceName::new(stage.client_service())?, ServiceName::new(stage.service())?)?;
+    let pool = stage.broker().dialog_pool(options)?;
+    let sender = pool.sender(ServiceName::new(stage.client_service())?, ServiceName::new(stage.service())?);
     let shared = Arc::new(TrafficState {
         ledger: Mutex::new(Ledger::new()),
         progress: watch::channel(0).0,
         under_way: Arc::new(Semaphore::new(MOST_UNDER_WAY as usize)),
-        pool: stage.broker().dialog_pool(options)?,
-        destination: destination.contract(ContractName::new(stage.contract())?)?,
+        sender: sender.contract(ContractName::new(stage.contract())?),
         bar: progress_bar(source.items.len() as u64, quiet),
     });
     let receiver = stage.broker().receive(stage.reply_queue()?).open().await?;
@@ -88,9 +86,9 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
     let work = async {
         let skipped = send_all(&shared, source).await?;
         wait_for_replies(&shared).await;
-        shared.pool.close().await?;
+        pool.close().await?;
         // Dialogs that stay open are counted at the end.
-        let _ = tokio::time::timeout(FAREWELL, shared.pool.drained()).await;
+        let _ = tokio::time::timeout(FAREWELL, pool.drained()).await;
         Ok::<_, CliError>(skipped)
     };
     let skipped = tokio::select! {
@@ -177,9 +175,9 @@ async fn send_chunk(shared: Arc<TrafficState>, items: Vec<Item>) -> Result<u64, 
         let held = Arc::clone(&permit);
         shared.ledger().enter(item.id, &item.name, sha256(&bytes), bytes.len() as u64, held);
         sent.push((item.id, bytes.len() as u64));
-        messages.push(OutgoingMessage::new(message_type.clone(), request_body(item.id, &bytes)));
+        messages.push((message_type.clone(), request_body(item.id, &bytes)));
     }
-    let outcomes = shared.pool.send(&shared.destination, &messages).await?;
+    let outcomes = shared.sender.send_all(messages).await?;
     for (outcome, (id, bytes)) in outcomes.iter().zip(sent) {
         if let Some(error) = outcome.error() {
             shared.ledger().refused(id, bytes, &error.to_string());
@@ -234,7 +232,7 @@ async fn collect(shared: Arc<TrafficState>, mut receiver: Receiver) -> Result<()
         let ended = take_in(&shared, &mut batch, &mut over).await?;
         next = batch.commit_and_next().await?;
         for conversation in ended {
-            shared.pool.on_end_dialog(conversation);
+            shared.sender.pool().on_end_dialog(conversation);
         }
     }
 }

@@ -26,6 +26,21 @@ pub use job_queue::JobQueue;
 
 /// A connection to the Service Broker of one database.
 ///
+/// Most programs need only these methods:
+///
+/// | To | Call |
+/// |---|---|
+/// | connect | [`connect`](Self::connect), [`with_options`](Self::with_options) |
+/// | create ssbroker's tables, and your queues | [`install`](Self::install), [`ensure_objects`](Self::ensure_objects) |
+/// | add and run background jobs | [`job_queue`](Self::job_queue) |
+/// | send messages | [`sender`](Self::sender) |
+/// | commit messages together with your rows | [`begin`](Self::begin) |
+/// | handle messages | [`worker`](Self::worker) |
+/// | send a request and wait for its reply | [`request`](Self::request) |
+/// | run your own SQL | [`execute`](Self::execute), [`batch`](Self::batch) |
+/// | read or requeue failed messages | [`dead_letters`](Self::dead_letters) |
+/// | shut down | [`close`](Self::close) |
+///
 /// Clones share one pool of connections, which are made when needed, checked after idle time, discarded when
 /// a request on them was not read to its end, and replaced with exponential backoff after a network failure.
 ///
@@ -33,8 +48,8 @@ pub use job_queue::JobQueue;
 /// # use ssbroker::{Broker, Body};
 /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
 /// let broker = Broker::connect("Server=db;Database=Shop;User ID=shop;Password=secret").await?;
-/// let dialog = broker.dialog("//shop/web", "//shop/orders").contract("//shop/order").begin().await?;
-/// dialog.send("//shop/new-order", Body::utf8("{\"id\": 7}")).await?;
+/// let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
+/// orders.send("//shop/new-order", Body::utf8("{\"id\": 7}")).await?;
 /// # Ok(())
 /// # }
 /// ```

@@ -113,6 +113,7 @@ impl Broker {
     /// # Ok(()) }
     /// ```
     #[must_use]
+    #[doc(alias = "dead letter")]
     pub fn dead_letters(&self) -> DeadLetters {
         DeadLetters::new(self.sessions().clone())
     }

@@ -101,7 +101,7 @@ impl IntoFuture for Request {
     type IntoFuture = Pin<Box<dyn Future<Output = Result<Reply>> + Send>>;
 
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.send())
+        Box::pin(async move { self.post().await?.reply().await })
     }
 }
 
@@ -227,9 +227,10 @@ impl Request {
     }
 
     /// The same as awaiting the request.
+    #[deprecated(since = "0.6.0", note = "await the request itself")]
     #[doc(hidden)]
     pub async fn send(self) -> Result<Reply> {
-        self.post().await?.reply().await
+        self.await
     }
 
     /// Sends the request, and returns a pending reply to await later.

@@ -47,6 +47,7 @@ impl DialogPool {
     /// `sql/08-delayed-messages.sql`; `MessageRefused` for a body that is too large or not valid;
     /// `CommitUnknown` when the response was lost. Dropping the future leaves it unknown whether they are
     /// kept.
+    #[deprecated(since = "0.6.0", note = "use `pool.sender(from, to).delay(delay)`")]
     #[doc(hidden)]
     pub async fn send_after(
         &self,
@@ -65,6 +66,7 @@ impl DialogPool {
     /// `ObjectMissing` without the table of `sql/08-delayed-messages.sql`; `MessageRefused` for a body that is too
     /// large or not valid; `CommitUnknown` when the response was lost. Dropping the future leaves it unknown whether
     /// they are kept.
+    #[deprecated(since = "0.6.0", note = "use `Sender::delay` with the time that remains")]
     #[doc(hidden)]
     pub async fn send_at(
         &self,
@@ -177,7 +179,12 @@ impl DialogPool {
         }
     }
 
-    async fn keep(&self, destination: &Destination, due: Due, messages: &[OutgoingMessage]) -> Result<()> {
+    pub(super) async fn keep(
+        &self,
+        destination: &Destination,
+        due: Due,
+        messages: &[OutgoingMessage],
+    ) -> Result<()> {
         let mut session = self.sessions().get().await?;
         conversation::check_bodies(&*session, messages)?;
         validation::require_valid(&mut *session, &Vec::from_iter(messages)).await?;

@@ -262,7 +262,7 @@ impl Sender {
         let mut messages = messages.into_iter().map(read).collect::<Result<Vec<_>>>()?;
         let (destination, span) = self.begin_publishing(Publishing::Now, &mut messages).await?;
         let sent = match self.delay.is_zero() {
-            true => self.pool.send(destination, &messages).instrument(span.clone()).await,
+            true => self.pool.send_now(destination, &messages).instrument(span.clone()).await,
             false => Box::pin(self.send_later(destination, messages).instrument(span.clone())).await,
         };
         let failure = match &sent {
@@ -292,7 +292,7 @@ impl Sender {
                 Err(error) => SendOutcome::failed(index, error),
             });
         }
-        self.pool.send_after(destination, self.delay, &accepted).await.map(|()| outcomes)
+        self.pool.keep(destination, due_after(self.delay)?, &accepted).await.map(|()| outcomes)
     }
 
     /// The dialog spec for a request to this sender's destination, and whether the request carries the trace context.

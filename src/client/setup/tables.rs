@@ -53,7 +53,11 @@ struct Shape {
 impl Table {
     /// The tables for senders, workers and a single activator. An active/standby pair also needs [`Table::Leases`].
     /// It leaves out the pump; [`Broker::install`](crate::Broker::install) creates everything.
-    pub const ALL: [Table; 9] = [
+    #[deprecated(since = "0.6.0", note = "use `Broker::install`, or list the tables that you need")]
+    pub const ALL: [Table; 9] = Self::WITHOUT_PUMP;
+
+    /// The tables for senders, workers and a single activator.
+    pub(crate) const WITHOUT_PUMP: [Table; 9] = [
         Table::DeadLetters,
         Table::SharedPool,
         Table::Sending,

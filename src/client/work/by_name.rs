@@ -10,19 +10,22 @@ impl DeliveryRef<'_> {
     ///
     /// # Errors
     /// An invalid name; otherwise as [`reply`](Self::reply).
+    #[deprecated(since = "0.6.0", note = "use `reply`, with `&name.parse()?` as the message type")]
     #[doc(hidden)]
     pub async fn reply_with<M>(&mut self, message_type: M, body: impl Into<Body>) -> Result<()>
     where
         M: TryInto<MessageTypeName>,
         Error: From<M::Error>,
     {
-        self.send_on(self.message().conversation, message_type, body).await
+        let message_type = message_type.try_into()?;
+        self.reply(&message_type, body).await
     }
 
     /// Like [`send`](Self::send), with the message type as a string.
     ///
     /// # Errors
     /// An invalid name; otherwise as [`send`](Self::send).
+    #[deprecated(since = "0.6.0", note = "use `send`, with `&name.parse()?` as the message type")]
     #[doc(hidden)]
     pub async fn send_on<M>(
         &mut self,
@@ -44,6 +47,7 @@ impl Batch {
     ///
     /// # Errors
     /// An invalid name; otherwise as [`send`](Self::send).
+    #[deprecated(since = "0.6.0", note = "use `send`, with `&name.parse()?` as the message type")]
     #[doc(hidden)]
     pub async fn send_on<M>(
         &mut self,

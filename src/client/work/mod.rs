@@ -38,7 +38,9 @@ pub use dead_letters::{DeadLetter, DeadLetters};
 pub use delivery::{Delivery as OwnedDelivery, HandlerResult};
 pub(crate) use handled_messages::forget_handled;
 pub(crate) use handler::AnyHandler;
-pub use handler::{Handler, HandlerFn, Handling, handler_fn};
+#[allow(deprecated, reason = "released programs use this path")]
+pub use handler::handler_fn;
+pub use handler::{Handler, HandlerFn, Handling};
 pub use long_worker::{LongHandler, LongWorker, WorkItem};
 pub(crate) use needed_tables::verify_tables;
 pub(crate) use needed_tables::{JOB_TABLES, as_in_catalog};

@@ -1,6 +1,6 @@
 //! A worker: reads a queue, hands each message to a handler, and settles what fails.
 //!
-//! [`Worker::run`] starts one reader for each conversation group or job that is worked on at the same time
+//! [`Worker::run_until`] starts one reader for each conversation group or job that is worked on at the same time
 //! (`reader.rs`) and supervises them (`tasks.rs`). Its settings are in `settings.rs`.
 
 use std::future::Future;
@@ -20,7 +20,8 @@ use crate::client::engine::{JobReader, Reader};
 use crate::client::error::{Error, Result};
 use crate::client::values::QueueName;
 
-/// Receives from a queue and calls a handler for each message. Start it with [`run`](Worker::run).
+/// Receives from a queue and calls a handler for each message. Start it with
+/// [`run_until`](Worker::run_until).
 ///
 /// It retries failed messages, pauses during an outage, and ends conversations once they are finished. It keeps the
 /// order of each conversation. If the order does not matter, use [`jobs`](Self::jobs), so that a failing message holds
@@ -88,42 +89,23 @@ impl<H: Handler> Worker<H> {
     ///
     /// # Examples
     /// ```no_run
-    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// let worker = broker.worker("dbo.OrderQueue", async |_delivery: ssbroker::Delivery| Ok(()));
-    /// worker.run(tokio::time::sleep(std::time::Duration::from_secs(60))).await?;
-    /// # Ok(()) }
-    /// ```
-    pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
-        let Self { sessions, queue, routes, settings, control, .. } = self;
-        let tasks = spawn_tasks(sessions, queue, routes, settings, Arc::clone(&control))?;
-        supervise(tasks, &control, settings.shutdown_budget, shutdown).await
-    }
-
-    /// Like [`run`](Worker::run), until a future of any kind is ready, such as `tokio::signal::ctrl_c()`.
-    ///
-    /// # Errors
-    /// As [`run`](Worker::run).
-    ///
-    /// # Cancellation
-    /// As [`run`](Worker::run).
-    ///
-    /// # Examples
-    /// ```no_run
     /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
     /// broker.worker("dbo.OrderQueue", confirm).run_until(tokio::signal::ctrl_c()).await?;
     /// # Ok(()) }
     /// ```
     pub async fn run_until<S: IntoFuture>(self, shutdown: S) -> Result<StopReason> {
-        self.run(async { drop(shutdown.await) }).await
+        let Self { sessions, queue, routes, settings, control, .. } = self;
+        let tasks = spawn_tasks(sessions, queue, routes, settings, Arc::clone(&control))?;
+        supervise(tasks, &control, settings.shutdown_budget, async { drop(shutdown.await) }).await
     }
 
     /// Runs until an error occurs that retrying does not fix, or [`WorkerHandle::stop`] is called.
     ///
     /// # Errors
-    /// As [`run`](Worker::run).
+    /// As [`run_until`](Worker::run_until).
     ///
     /// # Cancellation
-    /// As [`run`](Worker::run).
+    /// As [`run_until`](Worker::run_until).
     ///
     /// # Examples
     /// ```no_run
@@ -133,7 +115,16 @@ impl<H: Handler> Worker<H> {
     /// # Ok(()) }
     /// ```
     pub async fn run_forever(self) -> Result<StopReason> {
-        self.run(std::future::pending()).await
+        self.run_until(std::future::pending::<()>()).await
+    }
+
+    /// The earlier form of [`run_until`](Worker::run_until).
+    ///
+    /// # Errors
+    /// As [`run_until`](Worker::run_until).
+    #[deprecated(since = "0.6.0", note = "use `run_until` or `run_forever`")]
+    pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
+        self.run_until(shutdown).await
     }
 }
 

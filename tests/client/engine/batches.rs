@@ -64,7 +64,7 @@ async fn a_handler_that_is_cancelled_does_not_take_the_finished_ones_with_it() {
             Ok(())
         }
     });
-    worker.shutdown_budget(Duration::from_millis(50)).run(is_stuck.notified()).await.unwrap();
+    worker.shutdown_budget(Duration::from_millis(50)).run_until(is_stuck.notified()).await.unwrap();
     assert_eq!((shop.stored().await, shop.waiting().await), (numbers(0..20), numbers(20..100)));
 }
 

@@ -39,7 +39,7 @@ async fn a_worker_that_is_still_starting_stops_at_once() {
     let broker = Broker::connect(&link.route(&embedded.connection_string())).await.unwrap();
     link.hold();
     let (worker, begun) = (broker.worker(shop.queue(), async |_: Delivery| Ok(())), Instant::now());
-    assert_eq!(worker.run(sleep(Duration::from_secs(1))).await.unwrap(), StopReason::Shutdown);
+    assert_eq!(worker.run_until(sleep(Duration::from_secs(1))).await.unwrap(), StopReason::Shutdown);
     assert!(begun.elapsed() < Duration::from_millis(1_100), "{:?}", begun.elapsed());
 }
 

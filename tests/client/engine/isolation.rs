@@ -83,7 +83,7 @@ async fn with_several_readers_a_slow_handler_delays_no_other_group() {
         sleep(Duration::from_secs(5)).await;
         assert_eq!(handle.stats().messages, 299);
     };
-    worker.readers(4).run(checked).await.unwrap();
+    worker.readers(4).run_until(checked).await.unwrap();
 }
 
 /// Each handler updates two rows, and neighbours do so in opposite order. Some hide the server's error.
@@ -130,5 +130,5 @@ async fn a_good_message_passes_a_long_run_of_failing_ones_within_seconds() {
         sleep(Duration::from_millis(3_100)).await;
         assert_eq!(shop.stored().await, ["good"]);
     };
-    worker.run(checked).await.unwrap();
+    worker.run_until(checked).await.unwrap();
 }

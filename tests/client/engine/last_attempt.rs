@@ -63,7 +63,7 @@ impl LongHandler for DownUntil {
         if Instant::now() < self.0 { Err("the warehouse is down".into()) } else { Ok(()) }
     }
 
-    async fn complete(&self, (): (), delivery: &mut ssbroker::client::Delivery<'_>) -> HandlerResult {
+    async fn complete(&self, (): (), delivery: &mut ssbroker::DeliveryRef<'_>) -> HandlerResult {
         delivery.execute("INSERT INTO dbo.Stored (text) VALUES (N'item')", &[]).await?;
         Ok(())
     }
@@ -82,7 +82,7 @@ async fn a_long_worker_and_jobs_with_few_attempts_outlast_it_too() {
     let jobs = shop.broker.worker(shop.queue(), move |delivery: Delivery| async move {
         if start.elapsed() < OUTAGE { Err("the warehouse is down".into()) } else { store(&delivery).await }
     });
-    jobs.poison(PoisonPolicy::default()).jobs(1).run(sleep(8 * SECOND)).await.unwrap();
+    jobs.poison(PoisonPolicy::default()).jobs(1).run_until(sleep(8 * SECOND)).await.unwrap();
     assert_eq!(shop.stored().await.len(), 11);
 }
 
@@ -117,7 +117,7 @@ async fn after_a_wait_that_did_not_help_no_message_waits_for_a_minute() {
             waits.push(seconds_behind(&shop, text).await);
         }
     };
-    shop.broker.worker(shop.queue(), obey).run(sending).await.unwrap();
+    shop.broker.worker(shop.queue(), obey).run_until(sending).await.unwrap();
     assert_eq!((waits, shop.rows("dead_letters").await), (vec![0, 0, 6, 0, 0, 6], 6));
 }
 
@@ -126,7 +126,7 @@ async fn a_delay_of_zero_turns_the_wait_off() {
     let shop = shop(DEAD_LETTERS).await;
     let policy = PoisonPolicy::default().with_retry_delay(Duration::ZERO);
     let sending = async { assert_eq!(seconds_behind(&shop, "bad").await, 0) };
-    shop.broker.worker(shop.queue(), obey).poison(policy).run(sending).await.unwrap();
+    shop.broker.worker(shop.queue(), obey).poison(policy).run_until(sending).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
@@ -143,7 +143,7 @@ async fn successes_during_the_wait_count_for_at_most_four_failures_behind_it() {
             shop.begin_with(&others).await;
             sleep(10 * SECOND).await;
         };
-        shop.broker.worker(shop.queue(), obey).run(sending).await.unwrap();
+        shop.broker.worker(shop.queue(), obey).run_until(sending).await.unwrap();
         assert_eq!(shop.rows("dead_letters").await, dead_letters, "{others:?}");
     }
 }

@@ -124,7 +124,7 @@ async fn a_delay_of_minutes_between_attempts_does_not_end_the_pause_of_an_outage
         if Instant::now() < over { Err("the warehouse is down".into()) } else { store(&delivery).await }
     });
     let worker = worker.poison(PoisonPolicy::default().with_retry_delay(Duration::from_secs(80)));
-    worker.run(tokio::time::sleep(Duration::from_secs(400))).await.unwrap();
+    worker.run_until(tokio::time::sleep(Duration::from_secs(400))).await.unwrap();
     assert_eq!((shop.stored().await.len(), shop.rows("dead_letters").await), (12, 0));
 }
 
@@ -146,7 +146,7 @@ async fn a_handler_from_before_an_outage_does_not_end_the_pause_by_succeeding_la
         shop.backlog(20).await;
         tokio::time::sleep_until(over + 2 * OUTAGE).await;
     };
-    worker.readers(2).run(outage).await.unwrap();
+    worker.readers(2).run_until(outage).await.unwrap();
     assert_eq!((shop.stored().await.len(), shop.rows("dead_letters").await), (17, 4));
 }
 
@@ -162,7 +162,7 @@ async fn scattered_bad_messages_do_not_pause_many_slow_handlers() {
         Ok(())
     });
     let handle = worker.handle();
-    worker.readers(16).run(tokio::time::sleep(Duration::from_secs(14))).await.unwrap();
+    worker.readers(16).run_until(tokio::time::sleep(Duration::from_secs(14))).await.unwrap();
     assert_eq!((shop.stored().await.len(), shop.rows("dead_letters").await), (180, 20));
     assert_eq!(handle.stats().outages, 0);
 }

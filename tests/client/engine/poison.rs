@@ -125,7 +125,7 @@ impl LongHandler for StoreLong {
         Ok(item.message().body.to_utf8()?.to_owned())
     }
 
-    async fn complete(&self, text: String, delivery: &mut ssbroker::client::Delivery<'_>) -> HandlerResult {
+    async fn complete(&self, text: String, delivery: &mut ssbroker::DeliveryRef<'_>) -> HandlerResult {
         delivery.execute("INSERT INTO dbo.Stored (text) VALUES (@P1)", &[text.into()]).await?;
         Ok(delivery.end().await?)
     }

@@ -32,7 +32,12 @@ async fn goes_on_after(sql: &'static str, readers: usize, defers: bool) {
         }
     });
     let worker = if defers { worker.max_messages(100) } else { worker };
-    worker.readers(readers).drain_then_exit(Duration::from_secs(1)).run(sleep(4 * FAULT)).await.unwrap();
+    worker
+        .readers(readers)
+        .drain_then_exit(Duration::from_secs(1))
+        .run_until(sleep(4 * FAULT))
+        .await
+        .unwrap();
 
     let case = format!("{readers} readers, deferred: {defers}, {sql}");
     assert!(shop.is_on().await, "{case}");

@@ -257,7 +257,7 @@ async fn a_backlog_on_too_few_dialogs_is_reported() {
     });
     let warned =
         until("the warning", || !log.lines_with("readers are idle although messages are waiting").is_empty());
-    worker.readers(4).run(warned).await.unwrap();
+    worker.readers(4).run_until(warned).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

@@ -34,7 +34,10 @@ async fn a_deferred_group_adds_few_requests_for_many_small_groups_and_for_a_few_
             let worker = shop.broker.worker(shop.queue(), defers_later).readers(readers);
             let worker = if each > 1 { worker.max_messages(1) } else { worker };
             let (handle, before, all) = (worker.handle(), requests_to(&embedded), dialogs * each);
-            worker.run(until("all are handled", || handle.stats().messages >= all as u64)).await.unwrap();
+            worker
+                .run_until(until("all are handled", || handle.stats().messages >= all as u64))
+                .await
+                .unwrap();
             requests.push(requests_to(&embedded) - before);
         }
         assert!(

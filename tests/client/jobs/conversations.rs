@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{DeliveryRef, PoolOptions, Table};
+use ssbroker::client::{DeliveryRef, PoolOptions};
 use ssbroker::{Delivery, Handler, HandlerError, Sender, with_state};
 use tokio::time::sleep;
 
@@ -10,6 +10,7 @@ use super::super::shared_dialogs::FINISHED;
 use super::{
     DEAD, DONE, JOBS, QUEUE, STORE, Shop, drain, seconds, shop, shop_on_any_server, spawn, store, text,
 };
+use crate::support::TABLES_WITHOUT_PUMP;
 
 #[tokio::test(start_paused = true)]
 async fn statements_replies_and_sends_take_effect_once_and_lock_no_dialog_meanwhile() {
@@ -93,7 +94,7 @@ impl Handler for WithHook {
 
 #[tokio::test(start_paused = true)]
 async fn the_end_dialog_message_waits_for_the_jobs_and_a_late_reply_is_kept() {
-    let shop = Shop::on_any_server(&Table::ALL).await;
+    let shop = Shop::on_any_server(&TABLES_WITHOUT_PUMP).await;
     shop.run("DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;
         SEND ON CONVERSATION @h (0x01); SEND ON CONVERSATION @h (0x02); END CONVERSATION @h").await;
     drain(shop.admin.worker(QUEUE, WithHook).jobs(4)).await;
@@ -107,7 +108,7 @@ async fn the_end_dialog_message_waits_for_the_jobs_and_a_late_reply_is_kept() {
 #[tokio::test(start_paused = true)]
 async fn each_late_reply_of_a_job_is_kept_with_its_own_body() {
     const REPLIES: [&str; 3] = ["first", "", "the third"];
-    let shop = Shop::on_any_server(&Table::ALL).await;
+    let shop = Shop::on_any_server(&TABLES_WITHOUT_PUMP).await;
     shop.run("DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;
         SEND ON CONVERSATION @h (0x01); END CONVERSATION @h").await;
     let answer = async |delivery: Delivery| {
@@ -124,7 +125,7 @@ async fn each_late_reply_of_a_job_is_kept_with_its_own_body() {
 #[tokio::test(start_paused = true)]
 async fn a_late_reply_is_resent_to_the_database_that_asked() {
     for runs_jobs in [false, true] {
-        let shop = Shop::start(&Table::ALL).await;
+        let shop = Shop::start(&TABLES_WITHOUT_PUMP).await;
         shop.create_roles().await;
         shop.run("ALTER SERVICE web (ADD CONTRACT [DEFAULT]); GRANT SEND ON SERVICE::orders TO public").await;
         let tenant = shop.server.create_database("Tenant").await;

@@ -10,6 +10,7 @@ use super::{
     Calls, DEAD, DONE, HOUR, JOBS, QUEUE, STORE, Shop, drain, seconds, shop, shop_on_any_server, spawn,
     store, text,
 };
+use crate::support::TABLES_WITHOUT_PUMP;
 
 async fn fail(delivery: Delivery, calls: Calls) -> HandlerResult {
     calls.note(&delivery);
@@ -115,7 +116,7 @@ async fn a_job_can_name_the_time_of_its_next_attempt() {
 
 #[tokio::test(start_paused = true)]
 async fn a_requeued_dead_letter_becomes_a_job_again() {
-    for tables in [&[Table::WorkItems, Table::DeadLetters][..], &Table::ALL] {
+    for tables in [&[Table::WorkItems, Table::DeadLetters][..], &TABLES_WITHOUT_PUMP] {
         let shop = Shop::on_any_server(tables).await;
         shop.send_jobs("job", 1).await;
         drain(shop.admin.worker(QUEUE, async |_: Delivery| Err(HandlerError::refuse("a bug"))).jobs(2)).await;
@@ -131,7 +132,7 @@ async fn a_requeued_dead_letter_becomes_a_job_again() {
 
 #[tokio::test(start_paused = true)]
 async fn a_login_that_cannot_see_the_retry_table_does_not_requeue_as_if_there_were_none() {
-    let shop = Shop::on_any_server(&Table::ALL).await;
+    let shop = Shop::on_any_server(&TABLES_WITHOUT_PUMP).await;
     shop.send_jobs("job", 1).await;
     drain(shop.admin.worker(QUEUE, async |_: Delivery| Err(HandlerError::refuse("a bug"))).jobs(2)).await;
     let operator = shop.log_in("GRANT SELECT, UPDATE, DELETE ON ssbroker.dead_letters TO app").await;

@@ -41,7 +41,7 @@ async fn a_shutdown_finishes_what_it_can_and_frees_the_rest_without_an_attempt()
         let (shop, calls) = (shop_on_any_server().await, Calls::default());
         shop.send_jobs("job", 5).await;
         let worker = shop.admin.worker(QUEUE, taking(time, &calls)).jobs(3);
-        assert_eq!(worker.run(calls.until(3)).await.unwrap(), StopReason::Shutdown);
+        assert_eq!(worker.run_until(calls.until(3)).await.unwrap(), StopReason::Shutdown);
         let free = format!("{JOBS} WHERE lease IS NULL AND attempts = 0 AND lost_leases = 0");
         assert_eq!(
             (shop.count("Done").await, shop.count(JOBS).await, shop.count(&free).await),
@@ -117,7 +117,7 @@ async fn jobs_that_lost_leases_take_their_turn_among_many_due_jobs() {
     shop.send_jobs("job", 300).await;
     let fails = |_: Delivery| async { Err("not yet".into()) };
     let failed = format!("{JOBS} WHERE attempts > 0");
-    shop.admin.worker(QUEUE, fails).jobs(4).run(shop.expect(&failed, 300, HOUR)).await.unwrap();
+    shop.admin.worker(QUEUE, fails).jobs(4).run_until(shop.expect(&failed, 300, HOUR)).await.unwrap();
     shop.run(
         "UPDATE ssbroker.work_items SET due = DATEADD(second, id - 1000, SYSUTCDATETIME()), \
          lost_leases = CASE WHEN id IN (150, 151, 300) THEN 2 ELSE 0 END",

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::{
     Calls, DEAD, DONE, HOUR, JOBS, QUEUE, Shop, drain, seconds, shop, shop_on_any_server, spawn, store, text,
 };
-use crate::support::Log;
+use crate::support::{Log, TABLES_WITHOUT_PUMP};
 
 const MOMENT: Duration = Duration::from_millis(20);
 
@@ -53,7 +53,7 @@ async fn postponements_are_counted_across_restarts_and_do_not_start_the_day() {
     shop.send_jobs("job", 1).await;
     for restart in 1..=3 {
         let worker = shop.replica().await.worker(QUEUE, with_state(calls.clone(), postpone)).jobs(2);
-        worker.run(calls.until(2 * restart)).await.unwrap();
+        worker.run_until(calls.until(2 * restart)).await.unwrap();
     }
     assert_eq!(calls.attempts(), [1, 2, 3, 4, 5, 6]);
     assert_eq!(
@@ -169,7 +169,7 @@ async fn json_of_another_shape_waits_for_a_newer_replica_and_other_text_is_refus
 
 #[tokio::test(start_paused = true)]
 async fn a_delayed_job_without_a_pump_causes_one_warning() {
-    for (tables, warnings) in [(&Table::ALL[..], 1), (&[Table::SendProcedure][..], 0)] {
+    for (tables, warnings) in [(&TABLES_WITHOUT_PUMP[..], 1), (&[Table::SendProcedure][..], 0)] {
         let (shop, log) = (Shop::on_any_server(tables).await, Log::capture());
         let later = shop.admin.sender("web", "orders").delay(seconds(5));
         let mut transaction = shop.admin.begin().await.unwrap();

@@ -4,7 +4,7 @@ use ssbroker::client::{Backoff, DeliveryRef, LongHandler, PoisonPolicy, RetrySch
 use ssbroker::{Delivery, HandlerError};
 
 use super::{DEAD, DONE, JOBS, QUEUE, Shop, drain, seconds, shop_on_any_server, spawn, store, text};
-use crate::support::run_script;
+use crate::support::{TABLES_WITHOUT_PUMP, run_script};
 
 async fn fail(_: Delivery) -> Result<(), HandlerError> {
     Err("a bug".into())
@@ -29,7 +29,7 @@ async fn an_ordered_worker_works_off_the_jobs_that_are_left() {
     let shop = shop_on_any_server().await;
     shop.send_jobs("good", 20).await;
     shop.send_jobs("bad", 1).await;
-    shop.admin.worker(QUEUE, fail).jobs(4).run(shop.expect(JOBS, 21, seconds(1))).await.unwrap();
+    shop.admin.worker(QUEUE, fail).jobs(4).run_until(shop.expect(JOBS, 21, seconds(1))).await.unwrap();
     assert_eq!(shop.count(JOBS).await, 21);
     let handler = async |delivery: Delivery| {
         if text(&delivery) == "bad 0" { fail(delivery).await } else { store(delivery).await }
@@ -40,14 +40,14 @@ async fn an_ordered_worker_works_off_the_jobs_that_are_left() {
 
 #[tokio::test(start_paused = true)]
 async fn jobs_take_over_the_scheduled_retries_of_an_ordered_worker() {
-    let shop = Shop::on_any_server(&Table::ALL).await;
+    let shop = Shop::on_any_server(&TABLES_WITHOUT_PUMP).await;
     shop.send_jobs("job", 3).await;
     let policy =
         PoisonPolicy::default().with_retries(RetrySchedule::new(Backoff::new(seconds(60), seconds(60)), 5));
     shop.admin
         .worker(QUEUE, fail)
         .poison(policy)
-        .run(shop.expect("ssbroker.retries", 3, seconds(5)))
+        .run_until(shop.expect("ssbroker.retries", 3, seconds(5)))
         .await
         .unwrap();
     drain(shop.admin.worker(QUEUE, store).jobs(4)).await;

@@ -48,6 +48,7 @@ fn shipments(broker: &Broker) -> Sender {
 }
 
 /// A pool of each kind: the default one, one that retires its dialogs, and a shared one.
+#[expect(deprecated, reason = "it covers the pool in a table")]
 fn pools(broker: &Broker) -> [DialogPool; 3] {
     let retiring = PoolOptions::default().end_of_stream("end".parse().unwrap()).max_sends(7);
     [PoolOptions::default(), retiring, PoolOptions::default().shared("shop")]

@@ -8,6 +8,7 @@ use ssbroker::testing::{Decision, TestBroker};
 use ssbroker::{Batch, Broker, Delivery, ErrorKind, OutgoingMessage, Receiver, Sender};
 use tokio::time::{Instant, timeout};
 
+use super::super::delayed::DUE_AT_ONCE;
 use super::{INSERT, number, orders, place, pools, queued, shop};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -92,9 +93,7 @@ async fn a_delayed_message_for_a_locked_dialog_holds_back_no_other_key() {
     let (_receiver, lock) = lock_dialog_of(&shop, &orders(&shop).key(0)).await;
     // More than one page of due messages waits for the locked dialog.
     for key in ["0"; 101].into_iter().chain(["1"]) {
-        let destination = Destination::new("web", "orders").unwrap().contract("plain").unwrap().key(key);
-        let message = OutgoingMessage::new("order".parse().unwrap(), key);
-        pool.send_after(&destination, Duration::ZERO, &[message]).await.unwrap();
+        orders(&shop).key(key).delay(DUE_AT_ONCE).send("order", key).await.unwrap();
     }
     // The due time is rounded to milliseconds.
     tokio::time::sleep(SECOND).await;
@@ -152,6 +151,7 @@ async fn a_malformed_body_fails_only_its_own_call() {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers every way to send")]
 async fn every_way_of_sending_rejects_a_malformed_body() {
     let shop = shop().await;
     shop.batch("CREATE CONTRACT both ([xml] SENT BY ANY); ALTER SERVICE orders (ADD CONTRACT both)")

@@ -56,6 +56,7 @@ async fn the_senders_of_every_pool_make_requests_through_the_brokers_reader() {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn flush_reports_pending_messages_and_leaves_the_dialogs_open() {
     let shop = shop().await;
     let retiring = PoolOptions::default().try_end_of_stream("end").unwrap();
@@ -122,6 +123,7 @@ async fn one_function_runs_its_statement_on_a_broker_a_transaction_and_a_deliver
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it tests `send_on` and `reply_with`")]
 async fn borrowed_deliveries_and_batches_take_message_types_as_strings() {
     let shop = shop().await;
     for item in ["batch", "handler"] {

@@ -23,6 +23,7 @@ impl std::io::Write for Log {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it tests `Outbox::send`")]
 async fn a_rejection_is_an_error_of_send_checked_and_is_logged_if_nobody_looked() {
     let (shop, log) = (shop().await, Log::default());
     let writer = log.clone();

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ssbroker::client::handler_fn;
 use ssbroker::testing::Decision;
 use ssbroker::{Delivery, HandlerError, HandlerResult, Sender, with_state};
 
@@ -50,11 +49,12 @@ async fn a_rejected_message_fails_the_attempt_even_if_the_handler_ignores_it() {
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers `handler_fn`")]
 async fn a_borrowed_delivery_sends_too_and_gets_a_new_dialog_for_a_dead_one() {
     let shop = shop().await;
     for item in ["first", "second"] {
         let shipments = shipments(&shop).key("k");
-        let handler = handler_fn(move |delivery| {
+        let handler = ssbroker::client::handler_fn(move |delivery| {
             let shipments = shipments.clone();
             Box::pin(async move { Ok(delivery.send_to(&shipments, "order", item).await?) })
         });

@@ -115,7 +115,7 @@ async fn a_request_and_its_reply_share_the_trace() {
     let (shop, recorder) = (shop().await, Recorder::install());
     let request = shop.request("web", "orders", "order", "teapot").contract("plain").propagate_trace();
     let worker = work(shop.worker("Incoming", with_state(shipments(&shop), confirm)), 1);
-    let (reply, ()) = tokio::join!(request.send().instrument(info_span!("checkout")), worker);
+    let (reply, ()) = tokio::join!(request.into_future().instrument(info_span!("checkout")), worker);
     let reply = reply.unwrap();
     assert_eq!(reply.body.to_text().unwrap(), "teapot");
     recorder.assert_chain(&["checkout", "send orders", "process orders", "create"]);

@@ -46,7 +46,7 @@ impl LongHandler for Handlers {
         }
     }
 
-    async fn complete(&self, work: Work, delivery: &mut client::Delivery<'_>) -> Result<(), HandlerError> {
+    async fn complete(&self, work: Work, delivery: &mut client::DeliveryRef<'_>) -> Result<(), HandlerError> {
         delivery.execute(STORE, &work.row).await?;
         if let Some(body) = work.reply {
             delivery.reply(&MessageTypeName::new(REPLY)?, body).await?;

@@ -84,12 +84,11 @@ async fn outbox_transaction(
 
     client.simple_query("BEGIN TRANSACTION").await?.into_results().await?;
     let outbox = pool.outbox(&destination(origin, orders[0])).await?;
-    let joined = outbox.send(&mut client, &messages(orders)).await?;
-    let sent = outcomes(joined.outcomes());
+    let joined = outbox.send_checked(&mut client, &messages(orders)).await?;
     if commit {
         client.simple_query("COMMIT TRANSACTION").await?.into_results().await?;
         joined.committed();
-        Ok(sent)
+        Ok(all_accepted(orders))
     } else {
         client.simple_query("ROLLBACK TRANSACTION").await?.into_results().await?;
         joined.rolled_back();
@@ -99,10 +98,10 @@ async fn outbox_transaction(
 
 /// Stores the orders and then runs the pump. Orders that the pump cannot send stay in the table.
 pub(super) async fn send_delayed(origin: &Origin, pool: &DialogPool, orders: &[&Order]) {
+    let delay = Duration::from_millis(10);
+    let sender = pool.sender(&*origin.service, TARGET).contract(origin.contract).delay(delay);
     for call in calls(orders) {
-        let delay = Duration::from_millis(10);
-        let stored = pool.send_after(&destination(origin, call[0]), delay, &messages(call)).await;
-        origin.note(call, stored.map(|()| all_accepted(call)).map_err(Error::from));
+        send_call(origin, &sender, call).await;
     }
     let errors = Cell::new(0);
     poll(Duration::from_secs(5), async || {

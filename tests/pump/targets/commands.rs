@@ -358,7 +358,7 @@ async fn an_unsent_message_keeps_the_encryption_that_its_sender_required() {
         let pool = stage.broker.dialog_pool(PoolOptions::default().encryption(true)).unwrap();
         stage.sql("CREATE MASTER KEY ENCRYPTION BY PASSWORD = 'Password#1';").await;
         stage.sql("ALTER SERVICE orders (DROP CONTRACT Classic);").await;
-        pool.send(&destination(), &outgoing(1)).await.unwrap();
+        pool.sender("web", "orders").contract("Classic").send_all(messages(1)).await.unwrap();
         sweep().await;
         assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused, "{setting}");
         // Without a master key, an encrypted dialog delivers nothing.

@@ -90,6 +90,7 @@ async fn forward(delivery: Delivery, sender: Sender) -> HandlerResult {
     Ok(())
 }
 
+#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn sender_for(stage: &Stage, way: Way) -> Sender {
     let options = PoolOptions::default();
     let options = match way {

@@ -105,7 +105,7 @@ async fn the_pump_keeps_the_message_of_an_expired_dialog_and_does_not_resend_it_
     let stage = with_pump().await;
     stage.sql("ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
     let pool = stage.broker.dialog_pool(PoolOptions::default().lifetime(Duration::from_secs(2))).unwrap();
-    pool.send(&destination(), &outgoing(2)).await.unwrap();
+    pool.sender("web", "orders").contract("Classic").send_all(messages(2)).await.unwrap();
     sweep().await;
     assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused);
     assert_eq!((stage.count("ssbroker.unsent").await, stage.count(INITIATORS).await), (2, 0));
@@ -115,7 +115,7 @@ async fn the_pump_keeps_the_message_of_an_expired_dialog_and_does_not_resend_it_
 async fn the_pump_keeps_the_unread_message_of_an_expired_dialog() {
     let stage = with_pump().await;
     let pool = stage.broker.dialog_pool(PoolOptions::default().lifetime(Duration::from_secs(2))).unwrap();
-    pool.send(&destination(), &outgoing(2)).await.unwrap();
+    pool.sender("web", "orders").contract("Classic").send_all(messages(2)).await.unwrap();
     assert_eq!(stage.count(QUEUED).await, 2);
     sweep().await;
     stage.sql("EXEC dbo.target_ends;").await;

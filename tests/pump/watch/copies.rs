@@ -26,7 +26,7 @@ async fn follow(stage: &Stage, remarks: &str) {
 /// Moves `count` events of the queue to the dead letters.
 async fn reject(stage: &Stage, queue: &str, count: usize) {
     let reject = async |_: Delivery| -> HandlerResult { Err(HandlerError::refuse("no")) };
-    stage.broker.worker(queue, reject).run(stage.has(count, "ssbroker.dead_letters")).await.unwrap();
+    stage.broker.worker(queue, reject).run_until(stage.has(count, "ssbroker.dead_letters")).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

@@ -159,7 +159,7 @@ async fn a_monitor_sees_unread_events_and_dead_letters_and_a_consumer_is_shown_w
     let reject = async |_: ssbroker::Delivery| -> ssbroker::HandlerResult {
         Err(ssbroker::client::HandlerError::refuse("no"))
     };
-    stage.broker.worker(QUEUE, reject).run(stage.has(2, "ssbroker.dead_letters")).await.unwrap();
+    stage.broker.worker(QUEUE, reject).run_until(stage.has(2, "ssbroker.dead_letters")).await.unwrap();
     assert!(seen_by("monitor").await.ends_with(r#"0 2 "dead-letters""#));
     assert!(stage.fail(&["watch", "list", "--check"]).await.contains("dead-letters"));
 }

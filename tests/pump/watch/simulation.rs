@@ -49,7 +49,7 @@ async fn store(delivery: Delivery) -> HandlerResult {
 
 async fn consume(connection: String) {
     let broker = Broker::connect(&connection).await.unwrap();
-    broker.worker(QUEUE, store).readers(3).run(std::future::pending()).await.unwrap();
+    broker.worker(QUEUE, store).readers(3).run_forever().await.unwrap();
 }
 
 async fn write(stage: &Stage, mut random: Random, transactions: usize, done: &AtomicUsize) {

@@ -121,7 +121,7 @@ impl LongHandler for SlowEcho {
     }
 
     async fn complete(&self, text: String, delivery: &mut DeliveryRef<'_>) -> HandlerResult {
-        Ok(delivery.reply_with(TYPE, Body::utf8(text)).await?)
+        Ok(delivery.reply(&TYPE.parse()?, Body::utf8(text)).await?)
     }
 }
 

@@ -42,6 +42,7 @@ pub(super) async fn batches(scratch: &Scratch) -> Outcome<String> {
     Ok("batches keep their order, and concurrent calls arrive once each".to_owned())
 }
 
+#[expect(deprecated, reason = "released programs run the statement of `drain`")]
 pub(super) async fn delivery(scratch: &Scratch) -> Outcome<String> {
     let dialog = scratch.broker.dialog(scratch.name("a_#"), scratch.name("nowhere_#")).begin().await?;
     dialog.send(TYPE, Body::utf8("a pending message")).await?;
@@ -80,9 +81,9 @@ pub(super) async fn due(scratch: &Scratch) -> Outcome<String> {
     let tables = [Table::Sending, Table::DelayedMessages];
     scratch.broker.ensure_tables(&tables).await?.into_result()?;
     let pool = scratch.broker.dialog_pool(PoolOptions::default())?;
-    let destination = Destination::new(scratch.name("a_#"), scratch.name("b_#"))?;
-    pool.send_after(&destination, Duration::from_secs(3_600), &[message("later")?]).await?;
-    pool.send_after(&destination, Duration::ZERO, &[message("due now")?]).await?;
+    let sender = pool.sender(scratch.name("a_#"), scratch.name("b_#"));
+    sender.delay(Duration::from_secs(3_600)).send(TYPE, Body::utf8("later")).await?;
+    sender.delay(Duration::from_millis(1)).send(TYPE, Body::utf8("due now")).await?;
     scratch.wait_for_row("SELECT 1 FROM ssbroker.delayed_messages WHERE due < SYSUTCDATETIME();").await?;
     same("the number of due messages", &pool.send_due().await?.sent, &1)?;
     scratch.expect_messages("qb_#", &["due now"]).await?;
@@ -92,6 +93,7 @@ pub(super) async fn due(scratch: &Scratch) -> Outcome<String> {
     Ok("without the pump, the library sends the delayed messages that are due".to_owned())
 }
 
+#[expect(deprecated, reason = "released programs use such a pool")]
 pub(super) async fn in_table(scratch: &Scratch) -> Outcome<String> {
     let options = PoolOptions::default().shared(scratch.name("pool_#")).width(1);
     let open = || {

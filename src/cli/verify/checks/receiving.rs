@@ -52,7 +52,7 @@ pub(in crate::cli::verify) async fn beside<T>(
     worker: Worker<impl Handler>,
     work: impl Future<Output = Outcome<T>>,
 ) -> Outcome<T> {
-    beside_task(|stop| worker.run(stop.cancelled_owned()), work).await
+    beside_task(|stop| worker.run_until(stop.cancelled_owned()), work).await
 }
 
 /// Like `beside`, for any kind of worker. `run` gets the token that stops it.
@@ -159,7 +159,7 @@ pub(super) async fn request_and_reply(scratch: &Scratch) -> Outcome<String> {
         let question = Body::utf8("a question");
         let request =
             scratch.broker.request(scratch.name("a_#"), scratch.name("b_#"), TYPE, question.clone());
-        same("the reply", &request.timeout(WAIT_TIMEOUT).send().await?.body, &question)?;
+        same("the reply", &request.timeout(WAIT_TIMEOUT).await?.body, &question)?;
         scratch.wait_for(OPEN_ENDPOINTS, "0").await
     };
     beside_worker(scratch, &scratch.broker, echo, ask).await?;

@@ -21,7 +21,7 @@ fn request(scratch: &Scratch, text: &str) -> Request {
 pub(super) async fn concurrent(scratch: &Scratch) -> Outcome<String> {
     let ask = async |number: usize| {
         let question = format!("question {number}");
-        same("the reply", &request(scratch, &question).send().await?.body.to_text()?, &question)
+        same("the reply", &request(scratch, &question).await?.body.to_text()?, &question)
     };
     beside_worker(scratch, &scratch.broker, echo, try_join_all((0..20).map(ask))).await?;
     Ok("20 concurrent requests each get their own reply".to_owned())

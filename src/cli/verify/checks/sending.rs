@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
-use crate::client::{Body, Destination, MessageTypeName, OutgoingMessage};
+use crate::client::Body;
 
 pub(super) const TYPE: &str = "DEFAULT";
 const DELAY: Duration = Duration::from_secs(2);
@@ -34,10 +34,8 @@ pub(super) async fn keyed(scratch: &Scratch) -> Outcome<String> {
 }
 
 pub(super) async fn delayed(scratch: &Scratch) -> Outcome<String> {
-    let destination = Destination::new(scratch.name("a_#"), scratch.name("b_#"))?;
-    let message = OutgoingMessage::new(MessageTypeName::new(TYPE)?, Body::utf8("a delayed message"));
     let stored = Instant::now();
-    scratch.sender(&scratch.broker).pool().send_after(&destination, DELAY, &[message]).await?;
+    scratch.sender(&scratch.broker).delay(DELAY).send(TYPE, Body::utf8("a delayed message")).await?;
     arrives_after_delay(scratch, stored).await?;
     Ok("the pump sends a delayed message when it is due".to_owned())
 }

@@ -92,7 +92,7 @@ async fn exchange(scratch: &Scratch, client: &Broker, consumer: &Broker, service
     let ask = async {
         let question = Body::utf8("a question");
         let request = client.request(scratch.name("a_#"), service, TYPE, question.clone());
-        same("the reply", &request.timeout(WAIT_TIMEOUT).send().await?.body, &question)
+        same("the reply", &request.timeout(WAIT_TIMEOUT).await?.body, &question)
     };
     beside_worker(scratch, consumer, echo, ask).await
 }

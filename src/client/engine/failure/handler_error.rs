@@ -40,6 +40,7 @@ impl HandlerError {
     /// # Ok(()) }
     /// ```
     #[must_use]
+    #[doc(alias("postpone", "defer"))]
     pub fn retry_after(delay: Duration, cause: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
         Self::new(cause, FailureKind::RetryAfter(delay))
     }
@@ -56,6 +57,7 @@ impl HandlerError {
     /// # Ok(()) }
     /// ```
     #[must_use]
+    #[doc(alias("reject", "dead letter"))]
     pub fn refuse(cause: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
         Self::new(cause, FailureKind::Refused)
     }

@@ -13,6 +13,7 @@ use crate::client::values::Backoff;
 pub enum PoisonAction {
     /// Move it to the table `ssbroker.dead_letters` (script `sql/05-dead-letters.sql`) and continue with the other
     /// messages. Attempts are counted in `ssbroker.attempts`, so the count survives a restart.
+    #[doc(alias = "dead letter")]
     Park,
     /// Discard it and end its conversation with an error that names the failure. Attempts are counted in
     /// `ssbroker.attempts` if this login can use that table, and otherwise in this process only.

@@ -347,6 +347,10 @@ impl PoolOptions {
     /// Each call claims a slot for its transaction and costs two more round trips. Claims end with their
     /// connection, so a process that dies leaves nothing behind. Default: not shared.
     #[must_use]
+    #[deprecated(
+        since = "0.6.0",
+        note = "use a default pool, which also shares its dialogs between processes"
+    )]
     pub fn shared(mut self, name: impl Into<String>) -> Self {
         self.shared = Some(name.into());
         self
@@ -412,6 +416,7 @@ mod tests {
     }
 
     #[test]
+    #[expect(deprecated, reason = "it covers the pool in a table")]
     fn a_rate_and_a_shared_name_are_checked() {
         assert!(PoolOptions::default().rate(0.5, 0).check().is_ok());
         assert!(PoolOptions::default().rate(0.0, 1).check().is_err());

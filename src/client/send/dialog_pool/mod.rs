@@ -157,8 +157,17 @@ impl DialogPool {
     ///
     /// # Errors
     /// As that function.
+    #[deprecated(since = "0.6.0", note = "use `pool.sender(from, to).send_all(messages)`")]
     #[doc(hidden)]
     pub async fn send(
+        &self,
+        destination: &Destination,
+        messages: &[OutgoingMessage],
+    ) -> Result<Vec<SendOutcome>> {
+        self.send_now(destination, messages).await
+    }
+
+    pub(super) async fn send_now(
         &self,
         destination: &Destination,
         messages: &[OutgoingMessage],
@@ -228,6 +237,10 @@ impl DialogPool {
     /// [`PendingUnknown`](ErrorKind::PendingUnknown) when this login may not know; `Transient` when messages
     /// are still pending after `timeout`, naming how many; `Timeout` two seconds later if the server does not answer.
     /// Dropping the future changes nothing.
+    #[deprecated(
+        since = "0.6.0",
+        note = "use `flush`, and set its time limit with `PoolOptions::close_timeout`"
+    )]
     #[doc(hidden)]
     pub async fn drain(&self, timeout: Duration) -> Result<()> {
         within(timeout, self.poll_until_drained(timeout)).await
@@ -263,6 +276,7 @@ impl DialogPool {
 
     /// How many dialogs probably stay behind on the server; see [`PoolStats::leaked`].
     #[must_use]
+    #[deprecated(since = "0.6.0", note = "use `stats().leaked`")]
     pub fn leaked(&self) -> u64 {
         self.stats().leaked
     }

@@ -118,13 +118,15 @@ impl Outbox {
     where
         S: AsyncRead + AsyncWrite + Unpin + Send,
     {
-        let mut joined = self.send(client, messages).await?;
+        let mut joined = Joined::new(self.slot);
+        joined.send(client, messages).await?;
         joined.take_outcomes().into_iter().try_for_each(SendOutcome::into_result)?;
         Ok(joined)
     }
 
     /// Like [`send_checked`](Self::send_checked), but **a rejected message is not an error of this call.** Check
     /// [`Joined::outcomes`] before you commit.
+    #[deprecated(since = "0.6.0", note = "use `send_checked`, which fails if a message is rejected")]
     #[doc(hidden)]
     pub async fn send<S>(self, client: &mut Client<S>, messages: &[OutgoingMessage]) -> Result<Joined>
     where

@@ -179,7 +179,7 @@ impl<H: LongHandler> LongWorker<H> {
     /// retrying does not fix.
     ///
     /// # Errors
-    /// As [`Worker::run`](super::Worker::run).
+    /// As [`Worker::run_until`](super::Worker::run_until).
     ///
     /// # Cancellation
     /// Dropping the future drops the work in flight. Its items become available again when their leases expire.

@@ -243,7 +243,7 @@ async fn a_shutdown_cancels_waiting_statements_without_an_attempt_or_a_rollback(
         let begun = Instant::now();
         let all_wait =
             until_number(&shop.admin, "SELECT COUNT(*) FROM dbo.Done WITH (NOLOCK)", |done| done == 8);
-        worker.run(all_wait).await.unwrap();
+        worker.run_until(all_wait).await.unwrap();
         assert!(begun.elapsed() < Duration::from_secs(6), "{mode:?}");
         link.cut();
         sleep(Duration::from_secs(1)).await;

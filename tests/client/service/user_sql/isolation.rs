@@ -5,6 +5,7 @@ use std::time::Duration;
 use ssbroker::{Delivery, ErrorKind};
 
 use super::{STORE, Shop, number};
+use crate::support::TABLES_WITHOUT_PUMP;
 
 const SERIALIZABLE: &str = "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE";
 const LEVEL: &str = "SELECT transaction_isolation_level FROM sys.dm_exec_sessions WHERE session_id = @@SPID";
@@ -66,7 +67,7 @@ async fn a_transaction_that_cannot_get_its_level_does_not_commit() {
 #[tokio::test(start_paused = true)]
 async fn a_handler_gets_its_level_and_the_next_one_does_not() {
     for are_jobs in [false, true] {
-        let shop = Shop::start(&ssbroker::Table::ALL).await;
+        let shop = Shop::start(&TABLES_WITHOUT_PUMP).await;
         for _ in 0..3 {
             shop.admin.sender("web", "orders").key(1).send("DEFAULT", "order").await.unwrap();
         }

@@ -6,7 +6,7 @@ use ssbroker::{Delivery, ErrorKind, HandlerResult, Sender, Table, with_state};
 use tokio::time::{Instant, sleep};
 
 use super::{STORE, Shop};
-use crate::support::{Log, until_number};
+use crate::support::{Log, TABLES_WITHOUT_PUMP, until_number};
 
 const DONE: &str = "SELECT COUNT(*) FROM dbo.Done WITH (NOLOCK)";
 const BLOCKED: &str = "INSERT INTO dbo.Done (body) VALUES (N'x'); UPDATE dbo.Stock SET pieces = 0";
@@ -42,7 +42,7 @@ async fn lock_stock(shop: &Shop) -> ssbroker::Transaction {
 async fn a_worker_outlasts_an_unknown_server_error_and_logs_the_one_that_ends_it() {
     for are_jobs in [false, true] {
         let log = Log::capture();
-        let shop = Shop::start(&Table::ALL).await;
+        let shop = Shop::start(&TABLES_WITHOUT_PUMP).await;
         let worker = shop.replica().await.worker("dbo.Orders", |delivery: Delivery| async move {
             delivery.execute(STORE, &["order".into()]).await.map(drop)
         });
@@ -82,7 +82,7 @@ async fn blocked_handlers_disable_the_queue_neither_at_a_shutdown_nor_when_they_
         let worker = worker(&broker).readers(8).statement_timeout(Duration::from_secs(timeout));
         let begun = Instant::now();
         let all_blocked = until_number(&shop.admin, DONE, |done| done == 8);
-        worker.shutdown_budget(Duration::from_secs(3)).run(all_blocked).await.unwrap();
+        worker.shutdown_budget(Duration::from_secs(3)).run_until(all_blocked).await.unwrap();
         assert!(begun.elapsed() < Duration::from_secs(6));
         assert_eq!(shop.count("dbo.Done WITH (NOLOCK)").await, 0);
         link.cut();
@@ -97,7 +97,7 @@ async fn the_handlers_before_a_cancelled_statement_are_committed() {
     let _migration = lock_stock(&shop).await;
     send_in_order(&shop, &["1", "2", "3", "4", BLOCKED, "5"]).await;
     let blocked = until_number(&shop.admin, DONE, |done| done == 1);
-    worker(&shop.admin).shutdown_budget(Duration::from_secs(1)).run(blocked).await.unwrap();
+    worker(&shop.admin).shutdown_budget(Duration::from_secs(1)).run_until(blocked).await.unwrap();
     assert_eq!(shop.queued("dbo.Shipping").await, ["1", "2", "3", "4"]);
     assert_eq!((shop.count("dbo.Orders").await, shop.count("dbo.Done").await), (2, 0));
 }

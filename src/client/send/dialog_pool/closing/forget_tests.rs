@@ -52,6 +52,7 @@ async fn count(broker: &Broker, from: &str) -> i32 {
 }
 
 #[tokio::test]
+#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn every_kind_of_pool_stops_growing() {
     let retiring = PoolOptions::default().try_end_of_stream("DEFAULT").unwrap();
     for options in [PoolOptions::default(), retiring, PoolOptions::default().shared("tenants")] {
