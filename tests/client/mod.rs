@@ -6,6 +6,7 @@ mod collations;
 mod connections;
 mod dead_letters;
 mod delayed;
+mod delayed_batches;
 mod delivery;
 mod dialog_pools;
 mod driver_cases;

@@ -9,7 +9,7 @@ pub(super) const NOT_TRIED: [&str; 10] = [
     "failover, restores and restarts of the server",
     "releasing jobs after a lost response (release_unanswered.sql)",
     "ssbroker.send on a MARS connection, and an outbox on the application's own connection",
-    "delayed messages that require encryption (delay_encrypted.sql)",
+    "delayed messages that require encryption",
     "propagating OpenTelemetry traces (validated_types.sql)",
     "TestBroker, which always uses the emulator (lease_conversation.sql)",
     "the console, the scaler and the .NET package",

@@ -10,11 +10,12 @@ use std::future::Future;
 use std::time::{Duration, SystemTime};
 
 use super::dialog_pool::{Attempt, BorrowedSlot, Destination, DialogPool, RowWork};
+use super::store_delayed::{Delayed, store_delayed};
 use crate::client::connect::Session;
 use crate::client::connect::SessionPool;
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, validation};
-use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result, server_codes};
+use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::runtime::random_fraction;
 use crate::client::statements::{self, DialogSpec, Due, DuePage, Opening, Scope};
 use crate::client::values::{Backoff, MessageTypeName, OutgoingMessage, Row, SqlValue};
@@ -188,65 +189,18 @@ impl DialogPool {
         let mut session = self.sessions().get().await?;
         conversation::check_bodies(&*session, messages)?;
         validation::require_valid(&mut *session, &Vec::from_iter(messages)).await?;
+
+        let delayed: Vec<_> =
+            messages.iter().map(|message| Delayed { pool: self, destination, due, message }).collect();
         session.begin().await?;
-        for message in messages {
-            if let Err(error) = self.keep_in(&mut session, destination, due, message).await {
-                if session.is_clean() {
-                    session.rollback_if_open().await?;
-                }
-                return Err(error);
+        if let Err(not_sent) = store_delayed(&mut session, &delayed).await {
+            if session.is_clean() {
+                session.rollback_if_open().await?;
             }
+            return Err(not_sent.error);
         }
         session.commit().await
     }
-
-    /// Stores one message in the open transaction.
-    pub(super) async fn keep_in(
-        &self,
-        session: &mut Session,
-        destination: &Destination,
-        due: Due,
-        message: &OutgoingMessage,
-    ) -> Result<()> {
-        let spec = self.spec_of(destination);
-        // Only a pool that requires encryption can send the message.
-        if spec.encryption && (has_pump(session).await? || !self.sends_delayed()) {
-            return Err(Error::config(
-                "a delayed message would lose the `encryption` that its pool requires; send it without a delay, or \
-                 start `run_delayed` on this pool first, in a database without the pump",
-            ));
-        }
-
-        let kept = session.execute(&statements::delay(due, &spec, destination.order_key(), message)).await;
-        let kept = kept.map_err(|error| error.during("storing a message in ssbroker.delayed_messages"))?;
-        if spec.encryption && kept.first_row().is_some() && self.begin_delay_check() {
-            tracing::warn!(
-                "ssbroker.delayed_messages cannot record that a message requires encryption, so a pump or another pool \
-                 would send it unencrypted; run `ssbroker setup upgrade`"
-            );
-        }
-        if !self.sends_delayed() && self.begin_delay_check() {
-            warn_without_pump(session).await?;
-        }
-        Ok(())
-    }
-}
-
-async fn has_pump(session: &mut Session) -> Result<bool> {
-    let results = session.batch(statements::HAS_PUMP).await?;
-    Ok(results.first_row().map(|row| row.get::<i32>("has_pump")).transpose()? != Some(0))
-}
-
-/// This is no error, because another process may run [`DialogPool::run_delayed`].
-async fn warn_without_pump(session: &mut Session) -> Result<()> {
-    if !has_pump(session).await? {
-        tracing::warn!(
-            "a delayed message was stored, but this database has no pump that sends it; call \
-             broker.ensure_tables(&[Table::SendProcedure]) or {CREATE_TABLES}, unless a process runs \
-             `DialogPool::run_delayed`"
-        );
-    }
-    Ok(())
 }
 
 pub(super) fn due_after(delay: Duration) -> Result<Due> {

@@ -14,6 +14,7 @@ pub mod outbox;
 pub(crate) mod schedule;
 mod sender;
 pub(crate) mod staged;
+mod store_delayed;
 mod transaction;
 mod unsent;
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use super::dialog_pool::{
     Destination, DialogHold, DialogPool, LockOrder, NotSent, SlotMessages, TransactionSession, commit_with,
 };
+use super::store_delayed::{Delayed, store_delayed};
 use crate::client::connect::Session;
 use crate::client::conversation::MOST_BYTES;
 use crate::client::error::{Error, Result};
@@ -27,6 +28,15 @@ pub(crate) struct Staged {
 impl Staged {
     pub(crate) fn body_len(&self) -> usize {
         self.message.body.len()
+    }
+
+    fn as_delayed(&self) -> Option<Delayed<'_>> {
+        Some(Delayed {
+            pool: &self.pool,
+            destination: &self.destination,
+            due: self.due?,
+            message: &self.message,
+        })
     }
 }
 
@@ -54,11 +64,11 @@ pub(crate) async fn send_staged(
     staged: &[&Staged],
     locked: &[ConversationHandle],
 ) -> Result<Sent, NotSent> {
-    for (index, each) in staged.iter().enumerate() {
-        if let Some(due) = each.due {
-            let kept = each.pool.keep_in(transaction.session(), &each.destination, due, &each.message).await;
-            kept.map_err(|error| NotSent { index, error })?;
-        }
+    let (indexes, delayed): (Vec<usize>, Vec<Delayed<'_>>) =
+        staged.iter().enumerate().filter_map(|(index, each)| Some((index, each.as_delayed()?))).unzip();
+    if !delayed.is_empty() {
+        let stored = Box::pin(store_delayed(transaction.session(), &delayed)).await;
+        stored.map_err(|NotSent { index, error }| NotSent { index: indexes[index], error })?;
     }
 
     let mut positions: Vec<usize> = (0..staged.len()).filter(|index| staged[*index].due.is_none()).collect();

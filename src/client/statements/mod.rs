@@ -26,7 +26,7 @@ mod leases;
 mod left_behind;
 mod lock_timeout;
 mod once;
-mod packed;
+pub(crate) mod packed;
 mod pending;
 pub(crate) mod precheck;
 pub(crate) mod receiving;
@@ -59,7 +59,9 @@ pub(crate) use dead_letters::{
     delete_dead_letter, discard_dead_letter, get_dead_letter, hand_back_dead_letter, list_dead_letters,
     purge_dead_letters, replace_dead_letter_body,
 };
-pub(crate) use delayed::{Due, DuePage, HAS_PUMP, NEXT_DUE, delay, delete_delayed, due_messages};
+pub(crate) use delayed::{
+    DelayedRow, Due, DuePage, NEXT_DUE, delay, delay_support, delete_delayed, due_messages,
+};
 pub(crate) use handled_messages::{forget_handled, note_handled};
 pub(crate) use handler_runs::{forget_runs, keep_run};
 pub(crate) use jobs::{ItemOrder, release_work_item};

@@ -1,7 +1,7 @@
 //! The statements for delayed messages (`sql/08-delayed-messages.sql`).
 
 use super::template::template;
-use super::{Argument, DialogSpec, Statement};
+use super::{Argument, DialogSpec, SEND_SIZES, Statement};
 use crate::client::values::{OutgoingMessage, SqlDateTime, SqlValue};
 
 /// How many delayed messages one transaction of the pump takes.
@@ -16,61 +16,88 @@ pub(crate) enum Due {
     At(SqlDateTime),
 }
 
-/// Stores a message until it is due. Returns a row if the table cannot record that it requires encryption.
-pub(crate) fn delay<'a>(
-    due: Due,
-    spec: &'a DialogSpec,
-    key: Option<&'a str>,
-    message: &'a OutgoingMessage,
-) -> Statement<'a> {
-    let moment = match due {
-        Due::After { .. } => {
-            "DATEADD(second, @seconds, DATEADD(millisecond, @milliseconds, SYSUTCDATETIME()))"
-        }
-        Due::At(_) => "@due",
-    };
-    let mut text = template!("sql/delay.sql").fill(&[("due", moment)]);
-    if spec.encryption {
-        text = template!("sql/delay_encrypted.sql").fill(&[("delay", &text), ("due", moment)]);
-    }
-    let statement = match due {
-        Due::After { seconds, milliseconds } => {
-            Statement::new(text).bind_int("@seconds", seconds).bind_int("@milliseconds", milliseconds)
-        }
-        Due::At(moment) => {
-            Statement::new(text).bind("@due", "datetime2(3)", Argument::Value(SqlValue::DateTime(moment)))
-        }
-    };
-    bind_delayed(statement, spec, key, message)
+/// A message to store.
+pub(crate) struct DelayedRow<'a> {
+    pub(crate) due: Due,
+    pub(crate) spec: DialogSpec,
+    pub(crate) key: Option<&'a str>,
+    pub(crate) message: &'a OutgoingMessage,
 }
 
-/// Returns one row: `has_pump`, 1 if the pump in the database sends delayed messages. A login may see only the procedure
-/// or only the trigger, and DENY VIEW DEFINITION hides both.
-pub(crate) const HAS_PUMP: &str = "SELECT CASE WHEN OBJECT_ID(N'ssbroker.send', N'P') IS NULL AND \
-     OBJECT_ID(N'ssbroker.delayed_messages_wake_pump', N'TR') IS NULL AND \
-     ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.send', N'OBJECT', N'EXECUTE'), 0) = 0 THEN 0 ELSE 1 END AS has_pump;";
+/// The parameters of one row of `sql/delay.sql`. A hundred rows have 1,100, and a request can have 2,100.
+const ROW_PARAMETERS: [(&str, &str); 11] = [
+    ("@due", "datetime2(3)"),
+    ("@seconds", "int"),
+    ("@ms", "int"),
+    ("@from", "nvarchar(256)"),
+    ("@to", "nvarchar(256)"),
+    ("@contract", "nvarchar(256)"),
+    ("@instance", "nvarchar(128)"),
+    ("@key", "nvarchar(400)"),
+    ("@type", "nvarchar(256)"),
+    ("@body", BODY_TYPE),
+    ("@encrypt", "bit"),
+];
+const BODY_TYPE: &str = "varbinary(max)";
+const NULL: Argument<'static> = Argument::Value(SqlValue::Null);
 
-fn bind_delayed<'a>(
-    statement: Statement<'a>,
-    spec: &'a DialogSpec,
-    key: Option<&'a str>,
-    message: &'a OutgoingMessage,
-) -> Statement<'a> {
-    let text_or_null = |text: Option<&'a str>| text.map_or(Argument::Value(SqlValue::Null), Argument::Text);
-    let body =
-        if message.body.is_empty() { Argument::NoBytes } else { Argument::Bytes(message.body.as_bytes()) };
+impl DelayedRow<'_> {
+    /// The values of [`ROW_PARAMETERS`].
+    fn arguments(&self) -> [Argument<'_>; ROW_PARAMETERS.len()] {
+        let Self { due, spec, key, message } = self;
+        let (moment, seconds, milliseconds) = match *due {
+            Due::After { seconds, milliseconds } => (SqlValue::Null, seconds, milliseconds),
+            Due::At(moment) => (SqlValue::DateTime(moment), 0, 0),
+        };
+
+        [
+            Argument::Value(moment),
+            Argument::Value(SqlValue::I32(seconds)),
+            Argument::Value(SqlValue::I32(milliseconds)),
+            Argument::Text(spec.from.as_str()),
+            Argument::Text(spec.to.as_str()),
+            spec.contract.as_ref().map_or(NULL, |contract| Argument::Text(contract.as_str())),
+            spec.broker_instance.as_deref().map_or(NULL, Argument::Text),
+            key.map_or(NULL, Argument::Text),
+            Argument::Text(message.message_type.as_str()),
+            if message.body.is_empty() {
+                Argument::NoBytes
+            } else {
+                Argument::Bytes(message.body.as_bytes())
+            },
+            Argument::Value(SqlValue::Bool(spec.encryption)),
+        ]
+    }
+}
+
+/// Stores up to 100 messages in order. Unused rows fill the statement up to one of [`SEND_SIZES`], so that it has few plans.
+pub(crate) fn delay<'a>(rows: &'a [DelayedRow<'_>], records_encryption: bool) -> Statement<'a> {
+    let size = SEND_SIZES.into_iter().find(|size| *size >= rows.len()).unwrap_or(rows.len());
+    let names = |position: usize| ROW_PARAMETERS.map(|(name, _)| format!("{name}{position}"));
+    let values: Vec<String> =
+        (0..size).map(|position| format!("({position}, {})", names(position).join(", "))).collect();
+    let text = template!("sql/delay.sql").fill(&[
+        ("rows", &values.join(", ")),
+        ("encryption", if records_encryption { ", requires_encryption" } else { "" }),
+    ]);
+
+    let mut statement = Statement::new(text).bind_length(rows.len());
+    for position in 0..size {
+        let arguments = match rows.get(position) {
+            Some(row) => row.arguments(),
+            None => ROW_PARAMETERS
+                .map(|(_, declaration)| if declaration == BODY_TYPE { Argument::NoBytes } else { NULL }),
+        };
+        for ((name, declaration), argument) in ROW_PARAMETERS.into_iter().zip(arguments) {
+            statement = statement.bind(format!("{name}{position}"), declaration, argument);
+        }
+    }
     statement
-        .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
-        .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
-        .bind(
-            "@contract",
-            "nvarchar(256)",
-            text_or_null(spec.contract.as_ref().map(|contract| contract.as_str())),
-        )
-        .bind("@instance", "nvarchar(128)", text_or_null(spec.broker_instance.as_deref()))
-        .bind("@key", "nvarchar(400)", text_or_null(key))
-        .bind("@type", "nvarchar(256)", Argument::Text(message.message_type.as_str()))
-        .bind("@body", "varbinary(max)", body)
+}
+
+/// Returns one row: `has_pump` and `records_encryption`.
+pub(crate) fn delay_support() -> &'static str {
+    template!("sql/delay_support.sql").text()
 }
 
 /// Which page of the due messages is read.

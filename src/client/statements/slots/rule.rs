@@ -3,7 +3,7 @@
 use super::super::template::{Template, template};
 use super::super::{Argument, DialogSpec, Statement};
 use crate::client::error::Result;
-use crate::client::values::{Row, SqlValue};
+use crate::client::values::{ConversationHandle, Row, SqlValue};
 
 /// The `refused` value and the error number of a request that has done nothing, because its [`RuleCheck`] failed.
 pub(crate) const SHARING_FORBIDDEN: i32 = 51_001;
@@ -77,4 +77,17 @@ impl Statement<'_> {
 pub(crate) fn reader_of_service(service: &str, instance: Option<&str>) -> Statement<'static> {
     Statement::look(template!("sql/reader_of_service.sql", read_rule = READ_RULE))
         .bind_rule(Some(service), instance)
+}
+
+/// A row for each `service` of a queue that is an unknown target. `queue` is quoted, and `received` is the service and the
+/// conversation of one of its messages.
+pub(crate) fn unknown_targets(queue: &str, received: Option<(String, ConversationHandle)>) -> Statement<'_> {
+    let (service, handle) = match received {
+        Some((service, handle)) => (SqlValue::from(service), SqlValue::Uuid(handle.as_uuid())),
+        None => (SqlValue::Null, SqlValue::Null),
+    };
+    Statement::look(template!("sql/unknown_targets.sql"))
+        .bind("@queue", "nvarchar(600)", Argument::Text(queue))
+        .bind("@received_by", "nvarchar(256)", Argument::Value(service))
+        .bind("@handle", "uniqueidentifier", Argument::Value(handle))
 }

@@ -347,6 +347,12 @@ fn table_texts() -> Vec<String> {
     let key = SlotKey { pool: "pool".into(), route: 7 };
     let moment = std::time::SystemTime::UNIX_EPOCH.into();
     let no_body = Body::empty();
+    let delayed = [Due::After { seconds: 1, milliseconds: 2 }, Due::At(moment)].map(|due| DelayedRow {
+        due,
+        spec: spec(),
+        key: Some("key"),
+        message: &body,
+    });
     let statements = [
         delivery_status(handle),
         pending_messages(handle, -1),
@@ -363,8 +369,8 @@ fn table_texts() -> Vec<String> {
         send_once(Scope::Joined, handle, &[&identified]),
         send_once(Scope::Guest, handle, &[&identified]),
         prune_sent(60, 1_000),
-        delay(Due::After { seconds: 1, milliseconds: 2 }, &full, Some("key"), &body),
-        delay(Due::At(moment), &plain, None, &body),
+        delay(&delayed, true),
+        delay(&delayed[..1], false),
         due_messages(DuePage::Oldest),
         due_messages(DuePage::OldestOf(&plain, Some("key"))),
         delete_delayed(&[1, 2]),
@@ -510,7 +516,8 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
         exchange(Rows::Items, Some(&takes[2])),
         Statement::new(jobs::prepare_for_takes()),
         Statement::new(END_LEFT_TRANSACTION),
-        Statement::new(HAS_PUMP),
+        Statement::new(delay_support()),
+        slots::rule::unknown_targets("[dbo].[q]", None),
         slots::committing::send_and_commit((&[], false), None, Some(&completion)),
         Statement::new(jobs::wait_for_messages(&queue, second)),
         jobs::release_unanswered(&queue, key.1, Rows::Items),
