@@ -1,7 +1,9 @@
 //! The call of `ssbroker.send` (`sql/16-send.sql`).
 
+use crate::client::statements::packed::{BODY, READ_RUN, VARIABLES};
+use crate::client::statements::template::template;
 use crate::client::statements::{Argument, Statement};
-use crate::client::values::{OutgoingMessage, SqlValue};
+use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 
 /// The arguments of `ssbroker.send` that all messages of a command share.
 #[derive(Clone, Debug)]
@@ -14,26 +16,22 @@ pub(crate) struct ProcedureCall {
 }
 
 impl ProcedureCall {
-    /// Sends one message in the open transaction.
-    pub(crate) fn statement<'a>(&'a self, message: &'a OutgoingMessage) -> Statement<'a> {
+    /// Sends the messages in the open transaction. Returns the `position` and the `reason` of each rejected one.
+    pub(crate) fn statement<'a>(&'a self, messages: &[&OutgoingMessage]) -> Statement<'a> {
         let optional = |text: &'a Option<String>| {
             text.as_deref().map_or(Argument::Value(SqlValue::Null), Argument::Text)
         };
-        let body = if message.body.is_empty() {
-            Argument::NoBytes
-        } else {
-            Argument::Bytes(message.body.as_bytes())
-        };
-        Statement::new(
-            "EXEC [ssbroker].[send] @from = @from, @to = @to, @body = @body, @contract = @contract, @type = @type, \
-             @key = @key, @after_seconds = @seconds;",
-        )
-        .bind("@from", "nvarchar(4000)", Argument::Text(&self.from))
-        .bind("@to", "nvarchar(4000)", Argument::Text(&self.to))
-        .bind("@body", "varbinary(max)", body)
-        .bind("@contract", "nvarchar(4000)", optional(&self.contract))
-        .bind("@type", "nvarchar(256)", Argument::Text(message.message_type.as_str()))
-        .bind("@key", "nvarchar(max)", optional(&self.key))
-        .bind_int("@seconds", self.after_seconds)
+        let no_dialog = ConversationHandle::from_uuid(uuid::Uuid::nil());
+        let sends: Vec<_> = messages.iter().map(|message| (no_dialog, *message)).collect();
+
+        let text =
+            template!("sql/call_send.sql", variables = VARIABLES, read_run = READ_RUN, body = BODY).text();
+        Statement::new(text)
+            .bind_sends(&sends)
+            .bind("@from", "nvarchar(4000)", Argument::Text(&self.from))
+            .bind("@to", "nvarchar(4000)", Argument::Text(&self.to))
+            .bind("@contract", "nvarchar(4000)", optional(&self.contract))
+            .bind("@key", "nvarchar(max)", optional(&self.key))
+            .bind_int("@seconds", self.after_seconds)
     }
 }

@@ -7,9 +7,9 @@ use super::template::{Template, template};
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 
-pub(super) static VARIABLES: &Template = template!("sql/variables.sql");
-pub(super) static READ_RUN: &Template = template!("sql/read_run.sql");
-pub(super) static BODY: &Template = template!("sql/body.sql");
+pub(crate) static VARIABLES: &Template = template!("sql/variables.sql");
+pub(crate) static READ_RUN: &Template = template!("sql/read_run.sql");
+pub(crate) static BODY: &Template = template!("sql/body.sql");
 pub(super) static SEND_NEXT: &Template = template!("sql/send_next.sql", body = BODY);
 
 impl Statement<'_> {
@@ -24,7 +24,7 @@ impl Statement<'_> {
     }
 
     /// Adds `@count`, `@runs`, `@spans` and `@bodies`, which `sql/variables.sql` describes.
-    pub(super) fn bind_sends(self, sends: &[(ConversationHandle, &OutgoingMessage)]) -> Self {
+    pub(crate) fn bind_sends(self, sends: &[(ConversationHandle, &OutgoingMessage)]) -> Self {
         let (mut runs, mut run_end, mut last_type) = (Vec::with_capacity(1_024), 0, None);
         for run in
             sends.chunk_by(|left, right| (left.0, &left.1.message_type) == (right.0, &right.1.message_type))
