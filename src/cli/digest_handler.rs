@@ -46,7 +46,7 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
     let broker = Broker::with_options(options).await?;
     let queue = QueueName::in_schema(arguments.schema.as_str(), arguments.queue.as_str())?;
     let stop = stop_on_signal()?;
-    let mut receiver = broker.receive(queue).max_messages(BATCH).open().await?;
+    let mut receiver = broker.receive(queue).target_warning(None).max_messages(BATCH).open().await?;
     let mut next = None;
     loop {
         let batch = match next.take() {

@@ -4,6 +4,7 @@
 use std::sync::{Arc, OnceLock};
 
 use super::broker::Broker;
+use super::receive::TargetWarning;
 use super::request::PlainRequesters;
 use super::send::dialog_pool::{Attachment, DialogPool};
 
@@ -13,6 +14,7 @@ use super::send::dialog_pool::{Attachment, DialogPool};
 pub(super) struct OpenedOnDemand {
     dialogs: OnceLock<DialogPool>,
     pub(super) requesters: PlainRequesters,
+    pub(super) target_warning: TargetWarning,
 }
 
 impl OpenedOnDemand {

@@ -1174,6 +1174,14 @@ pub const CHECKS: &[Check] = &[
         AT_SENDER,
     ),
     check(
+        "target-unknown",
+        Warning,
+        "An unknown target leaves a dialog open for each message",
+        "sql/15-pump.sql",
+        targets::unknown,
+        HARMLESS,
+    ),
+    check(
         "sender-has-procedure",
         Warning,
         "A procedure reads the replies of shared dialogs",

@@ -10,7 +10,7 @@ use crate::client::inspect::snapshot::{Backlog, CONVERSATIONS, Conversations, QU
 use crate::printable::{shell_option, shell_word};
 
 /// This many conversations show a pattern.
-const MANY: i64 = 100;
+pub(super) const MANY: i64 = 100;
 /// This many open conversations without a message are more than a dialog pool keeps.
 const NEVER_ENDED: i64 = 1_000;
 
@@ -198,7 +198,7 @@ pub(super) fn one_message_each(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 /// How many messages wait in a queue, if that is known. Retained messages do not count.
-fn waiting_in(facts: &Facts<'_>, queue: &Queue) -> Option<i64> {
+pub(super) fn waiting_in(facts: &Facts<'_>, queue: &Queue) -> Option<i64> {
     let contents = facts.contents(queue);
     let is_counted = queue.can_select && (queue.is_retention_enabled || queue.depth.is_none());
     match is_counted && (contents.ready == 0 || contents.seen < i64::from(QUEUED_MESSAGES)) {

@@ -2,10 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use super::conversations::{MANY, Unread, unread_in, waiting_in};
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
 use super::{fix, wrong_targets};
-use crate::client::inspect::snapshot::{Conversations, Target};
+use crate::client::inspect::snapshot::{Backlog, Conversations, PumpPair, Service, Target};
+
+/// Before this schema version, a target without a setting was shared.
+const UNKNOWN_SINCE: i32 = 6;
 
 pub(super) fn ended_shared(facts: &Facts<'_>, found: &mut Sightings) {
     ended_with_backlog(facts, found);
@@ -116,6 +120,59 @@ pub(super) fn keys_shared(facts: &Facts<'_>, found: &mut Sightings) {
             );
         }
     }
+}
+
+pub(super) fn unknown(facts: &Facts<'_>, found: &mut Sightings) {
+    if facts.seen.installed.iter().map(|it| it.version).max().is_some_and(|version| version < UNKNOWN_SINCE) {
+        return;
+    }
+
+    for service in facts.services().filter(|it| find(facts, &it.name).is_none_or(Target::is_unknown)) {
+        let Some(count) = read_and_open(facts, service).filter(|count| *count >= MANY) else { continue };
+        let name = &service.name;
+        found.add(
+            Subject::service(name),
+            format!(
+                "{count} dialogs to {name} were read and not ended; the target is unknown, so each message without a key \
+                 costs a dialog and a RECEIVE of its own"
+            ),
+            "ssbroker_internal.separate_dialogs whose target is in state CO, less the unread messages",
+            fix::after_note(
+                "Choose N'shared', which removes that cost, only if the queue's readers never end conversations before the \
+                 sender does. Ending a shared dialog deletes its unread messages. Otherwise run this, which keeps the cost.",
+                &set_target(facts, name, "separate"),
+            ),
+        );
+    }
+}
+
+/// At least this many separate dialogs to a service are open although their only message has been received. `None` if this
+/// login cannot count the queue.
+fn read_and_open(facts: &Facts<'_>, service: &Service) -> Option<i64> {
+    let pairs: Vec<&PumpPair> =
+        facts.seen.pump_pairs.iter().filter(|it| it.service == service.name && it.separate > 0).collect();
+    let open_of = |pair: &&PumpPair| {
+        let incoming = facts.conversations("CO").filter(|it| !it.is_initiator && it.service == service.id);
+        let count: i64 = incoming.filter(|it| it.far_service == pair.from_service).map(|it| it.count).sum();
+        count.min(pair.separate)
+    };
+    let open: i64 = pairs.iter().map(open_of).sum();
+
+    let queue = facts.seen.queue_of(service.id)?;
+    let is_theirs = |it: &Backlog| {
+        !it.is_initiator
+            && it.service == service.id
+            && pairs.iter().any(|pair| pair.from_service == it.far_service)
+    };
+    let at_least = |unread: Unread| match unread {
+        Unread::Exactly(count) | Unread::AtLeast(count) => count,
+        Unread::Unknown => 0,
+    };
+    let theirs = at_least(unread_in(facts, Some(queue), is_theirs));
+    let others = at_least(unread_in(facts, Some(queue), |it| !is_theirs(it)));
+
+    // The depth is read before the conversations, and the backlog after them. The larger one allows for traffic in between.
+    Some(open - theirs.max(waiting_in(facts, queue)? - others))
 }
 
 pub(super) fn sender_has_procedure(facts: &Facts<'_>, found: &mut Sightings) {

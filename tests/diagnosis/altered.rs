@@ -32,6 +32,16 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
         it["targets"] = json!([{"service": "//far", "rule": "separate by end"}]);
         it["pump_pairs"] = json!([{"service": "//far", "keyed": 1}]);
     }),
+    ("target-unknown", |it| {
+        push(it, "queues", json!({"id": 7, "schema": "dbo", "name": "Read", "depth": 0}));
+        push(it, "services", json!({"id": 70_000, "name": "//read", "queue": 7}));
+        push(
+            it,
+            "conversations",
+            json!({"service": 70_000, "state": "CO", "far_service": "//orders", "count": 100}),
+        );
+        it["pump_pairs"] = json!([{"from_service": "//orders", "service": "//read", "separate": 100}]);
+    }),
     ("sender-has-procedure", |it| {
         push(it, "queues", json!({"id": 7, "schema": "dbo", "name": "Tidy", "procedure": "[dbo].[tidy]"}));
         push(it, "services", json!({"id": 70_000, "name": "//tidy", "queue": 7}));

@@ -111,7 +111,7 @@ impl Scratch {
 
     pub(super) async fn inbox(&self, broker: &Broker, queue: &str) -> Outcome<Inbox> {
         let queue = self.name(queue);
-        Ok(Inbox { receiver: broker.receive(queue.as_str()).open().await?, queue })
+        Ok(Inbox { receiver: broker.receive(queue.as_str()).target_warning(None).open().await?, queue })
     }
 
     /// Receives at least `count` texts.

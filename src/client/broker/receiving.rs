@@ -24,6 +24,7 @@ impl Broker {
         Error: From<Q::Error>,
     {
         Receive::new(self.sessions().clone(), queue.try_into().map_err(Error::from))
+            .target_warning(Some(self.opened.target_warning.clone()))
     }
 
     /// Receives up to `most` messages from a queue, waiting up to `wait` for the first. They are then gone

@@ -19,6 +19,7 @@ mod stream;
 mod task;
 mod transaction;
 mod transaction_state;
+mod unknown_target;
 
 pub(crate) use at_most_once::receive_at_most_once;
 pub use batch::Batch;
@@ -32,3 +33,4 @@ pub use receiver::{Receive, Receiver};
 pub(crate) use shorten::Shortener;
 pub use stream::BatchStream;
 pub(crate) use transaction::{Requests, Transaction};
+pub(crate) use unknown_target::TargetWarning;

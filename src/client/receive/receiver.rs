@@ -11,6 +11,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::batch::{Batch, BatchLimits};
 use super::connection::{Connectivity, Connector, ReceiverConnection};
 use super::task::{Ask, ReceiverTask, Waiting};
+use super::unknown_target::TargetWarning;
 use crate::client::connect::{Arrival, SessionPool};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{Bodies, ReceiveSpec, Selection};
@@ -33,6 +34,7 @@ pub struct Receive {
     spec: Result<ReceiveSpec>,
     times: Times,
     owned_group: Option<ConversationGroup>,
+    target_warning: Option<TargetWarning>,
 }
 
 /// The timeouts of a receiver.
@@ -51,7 +53,7 @@ impl Receive {
     /// A receiver of this queue with the default settings. An invalid name is reported when it is opened.
     pub(crate) fn new(sessions: SessionPool, queue: Result<QueueName>) -> Self {
         let times = Times { wait: DEFAULT_WAIT, hold: DEFAULT_HOLD, statement: None };
-        Self { sessions, spec: queue.map(ReceiveSpec::new), times, owned_group: None }
+        Self { sessions, spec: queue.map(ReceiveSpec::new), times, owned_group: None, target_warning: None }
     }
 
     /// The maximum number of messages in a batch, at least 1. Default: 100. A batch never has more than one
@@ -105,6 +107,11 @@ impl Receive {
     /// Opens a connection of its own and starts the receiver. Nothing is received before [`Receiver::next`]
     /// is called.
     ///
+    /// Unlike a worker, a receiver does not make its queue a shared target, because your program may end each
+    /// conversation. While the target is unknown, each message without a key arrives on its own dialog and in its own
+    /// batch, and the broker logs one warning. Choose with the procedure `ssbroker.set_target`: `shared` only if the
+    /// queue's readers never end conversations, other than with [`Batch::end_if_finished`], and otherwise `separate`.
+    ///
     /// # Errors
     /// An invalid name; the errors of [`Broker::connect`](crate::Broker::connect). Cancelling closes the
     /// connection.
@@ -122,12 +129,28 @@ impl Receive {
         let spec = self.spec?;
         let connector =
             Connector { sessions: self.sessions, wait: self.times.wait, owned_group: self.owned_group };
-        let connection = ReceiverConnection::open(connector, spec.queue.quoted()).await?;
+        let mut connection = ReceiverConnection::open(connector, spec.queue.quoted()).await?;
+
+        // The batches of a single conversation or group do not depend on the target's setting.
+        let mut pending_warning = None;
+        if let Some(warning) = self.target_warning.filter(|_| spec.selection == Selection::NextGroup) {
+            let needs_message = warning.check(&mut connection, None).await;
+            pending_warning = needs_message.then_some(warning);
+        }
+
         let (stop, connectivity) = (CancellationToken::new(), connection.connectivity());
         let (asks, queue) = mpsc::channel(1);
         let arrival = Arrival::default();
-        tokio::spawn(ReceiverTask::new(connection, self.times, arrival.clone(), stop.clone()).run(queue));
+        tokio::spawn(
+            ReceiverTask::new(connection, self.times, arrival.clone(), stop.clone())
+                .run(queue, pending_warning),
+        );
         Ok(Receiver { asks, spec, connectivity, arrival, _stop: stop.drop_guard() })
+    }
+
+    /// Sets the warning of an unknown target. Only the receivers of a user's program need it.
+    pub(crate) fn target_warning(self, target_warning: Option<TargetWarning>) -> Self {
+        Self { target_warning, ..self }
     }
 
     /// Receives exactly what `spec` describes.

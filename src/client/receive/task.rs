@@ -22,6 +22,7 @@ use super::connection::ReceiverConnection;
 use super::overdue::noticed;
 use super::received::Received;
 use super::receiver::Times;
+use super::unknown_target::TargetWarning;
 use crate::client::connect::{Arrival, CANCEL_TIMEOUT, RESET_AFTER_IDLE, Session};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::statements::{self, ReceiveSpec, Selection};
@@ -68,7 +69,8 @@ impl ReceiverTask {
         Self { connection, times, arrival, stop }
     }
 
-    pub(super) async fn run(mut self, mut asks: mpsc::Receiver<Ask>) {
+    /// `warning` is checked after the first batch, whose messages name their service.
+    pub(super) async fn run(mut self, mut asks: mpsc::Receiver<Ask>, mut warning: Option<TargetWarning>) {
         let mut held = None;
         let mut untaken = None;
         while let Some(ask) = self.next_ask(&mut asks, &mut held).await {
@@ -84,7 +86,14 @@ impl ReceiverTask {
                 Ok(received) if received.is_empty() => {
                     let _ = ask.answer.send(Ok(None));
                 }
-                Ok(received) => held = self.hand_out(received, ask).await,
+                Ok(received) => {
+                    let first = received.messages.first().filter(|_| warning.is_some());
+                    let first = first.map(|message| (message.service.clone(), message.conversation));
+                    held = self.hand_out(received, ask).await;
+                    if let Some(warning) = warning.take_if(|_| held.is_none()) {
+                        warning.check(&mut self.connection, first).await;
+                    }
+                }
                 Err(Failure::Stopped) => return self.cancel().await,
                 Err(Failure::Error(error)) => untaken = answer(ask, error),
             }

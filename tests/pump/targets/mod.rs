@@ -4,6 +4,7 @@ mod commands;
 mod cost;
 mod library;
 mod peers;
+mod receivers;
 mod rule;
 mod unknown;
 

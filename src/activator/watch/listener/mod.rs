@@ -154,7 +154,7 @@ impl Listener {
     async fn open(&self) -> client::Result<(Receiver, QueueName)> {
         let broker = self.link.broker().await?;
         let queue = broker.queue_of(&ServiceName::new(&*self.service)?).await?;
-        let receiver = broker.receive(queue.clone()).max_messages(BATCH).open().await?;
+        let receiver = broker.receive(queue.clone()).target_warning(None).max_messages(BATCH).open().await?;
         Ok((receiver, queue))
     }
 

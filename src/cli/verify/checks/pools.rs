@@ -108,7 +108,7 @@ pub(super) async fn in_table(scratch: &Scratch) -> Outcome<String> {
     scratch.expect_messages("qb_#", &["first", "second"]).await?;
 
     scratch.run(END_TARGETS).await?;
-    let mut receiver = scratch.broker.receive(scratch.name("qa_#")).open().await?;
+    let mut receiver = scratch.broker.receive(scratch.name("qa_#")).target_warning(None).open().await?;
     let mut batch = next_batch(&mut receiver).await?;
     for end in batch.take_messages() {
         let repair = first.pool().on_error(&mut batch, &end).await?;

@@ -31,6 +31,10 @@ impl Target {
         self.rule.starts_with("separate")
     }
 
+    pub(crate) fn is_unknown(&self) -> bool {
+        self.rule == "unknown"
+    }
+
     /// Whether its reader is known to keep the messages of a shared dialog.
     pub(crate) fn has_safe_reader(&self) -> bool {
         matches!(self.rule.as_str(), "shared by record" | "shared by upgrade")
