@@ -127,3 +127,22 @@ async fn the_pump_keeps_the_unread_message_of_an_expired_dialog() {
     stage.sql("EXEC dbo.target_ends;").await;
     assert_eq!(stage.count(HANDLED).await, 2);
 }
+
+#[tokio::test(start_paused = true)]
+async fn unsent_messages_that_were_never_on_a_dialog_do_not_share_one_when_they_are_resent() {
+    let stage = with_pump().await;
+    stage.sql("ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (STATUS = OFF);").await;
+    orders(&stage.broker).delay(Duration::from_secs(1)).send_all(messages(3)).await.unwrap();
+    stage.sql("DROP SERVICE web;").await;
+    let pool = stage.broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
+    stage.sql("UPDATE ssbroker.delayed_messages SET due = '20000101';").await;
+    pool.send_due().await.unwrap();
+    stage.has(3, "ssbroker.unsent WHERE conversation_handle IS NULL").await;
+
+    stage.sql("CREATE SERVICE web ON QUEUE dbo.Replies;").await;
+    for unsent in stage.broker.unsent().list(0, 10).await.unwrap() {
+        assert!(pool.send_unsent(unsent.id).await.unwrap());
+    }
+    stage.sql("EXEC dbo.target_ends;").await;
+    assert_eq!(stage.count(HANDLED).await, 3);
+}
