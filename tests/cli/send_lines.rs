@@ -95,6 +95,29 @@ async fn an_interrupted_pipe_reports_how_far_it_came() {
     assert!(errors.contains("stopped at line 101 after 99 messages were sent on conversation"), "{errors}");
 }
 
+#[cfg(unix)]
+#[tokio::test]
+async fn at_a_signal_a_line_without_its_line_break_is_sent_or_reported() {
+    use nix::sys::signal::{Signal, kill};
+    use nix::unistd::Pid;
+
+    let server = AtServer::start(SHOP).await;
+    for (rest, sent, report) in [
+        (r#"{"body":"b"}"#, 2, "stopped at line 3 after 2 messages"),
+        (r#"{"body":"b"#, 1, "interrupted: line 2 is not a valid message"),
+    ] {
+        let mut child = server.command(&SEND).stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut stdin = child.stdin.take().unwrap();
+        stdin.write_all(format!("{{}}\n{rest}").as_bytes()).await.unwrap();
+        until_number(&server.owner, QUEUED, |count| count == 1).await;
+
+        kill(Pid::from_raw(child.id().unwrap().cast_signed()), Signal::SIGTERM).unwrap();
+        let ended = Ended::from(within(child.wait_with_output()).await.unwrap());
+        assert!(ended.code == Some(5) && ended.err.contains(report), "{ended:?}");
+        assert_eq!(queued(&server).await.len(), sent);
+    }
+}
+
 #[tokio::test]
 async fn the_lines_of_peek_are_sent_byte_for_byte() {
     let server = AtServer::start(SHOP).await;

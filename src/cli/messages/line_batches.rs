@@ -4,10 +4,10 @@
 //! nowhere else. So after a stop, the batches go on until they have returned all such lines.
 
 use std::cell::Cell;
-use std::fs::File;
 use std::io::{self, Read};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
@@ -48,7 +48,7 @@ impl Batch {
 struct State {
     batch: Batch,
     /// Set while the thread waits for input. It has then handed over every complete line.
-    waiting_since: Option<Instant>,
+    is_waiting: bool,
     /// No further batch is taken, so the thread must read no more.
     is_closed: bool,
 }
@@ -74,7 +74,7 @@ impl Batches {
         let shared = Arc::new(Shared { stop, ..Shared::default() });
         let is_regular_file = source.is_regular_file();
         let for_thread = Arc::clone(&shared);
-        let reading = tokio::task::spawn_blocking(move || for_thread.read(&source));
+        let reading = tokio::task::spawn_blocking(move || for_thread.read(&Arc::new(source)));
         Self { shared, reading, is_regular_file }
     }
 
@@ -90,15 +90,13 @@ impl Batches {
             if let Some(batch) = shared.take_if_ready(has_lingered && !self.is_regular_file) {
                 return Ok(Some(batch));
             }
-            let is_stopping = shared.stop.is_cancelled();
-            let lingers = is_stopping || !shared.state().batch.lines.is_empty();
+            let lingers = !shared.state().batch.lines.is_empty();
             tokio::select! {
                 ended = &mut self.reading => {
                     ended.map_err(|error| CliError::usage("cannot read the lines").because(error))?;
                     shared.state().is_closed = true;
                 }
                 () = shared.filled.notified() => {}
-                () = shared.stop.cancelled(), if !is_stopping => {}
                 () = tokio::time::sleep(LINGER), if lingers => has_lingered = true,
             }
         }
@@ -119,10 +117,7 @@ impl Shared {
 
     fn take_if_ready(&self, has_lingered: bool) -> Option<Batch> {
         let mut state = self.state();
-        let silence = state.waiting_since.filter(|_| has_lingered).map(|since| since.elapsed());
-        state.is_closed |= self.stop.is_cancelled() && silence >= Some(LAST_WAIT);
-
-        let is_all_for_now = silence.is_some() && !state.batch.lines.is_empty();
+        let is_all_for_now = has_lingered && state.is_waiting && !state.batch.lines.is_empty();
         (state.is_closed || state.batch.is_full() || is_all_for_now).then(|| {
             self.taken.notify_one();
             std::mem::take(&mut state.batch)
@@ -130,10 +125,9 @@ impl Shared {
     }
 
     /// Reads lines until the input ends or fails, or until a stop. Blocks.
-    fn read(&self, source: &Source) {
+    fn read(&self, source: &Arc<Source>) {
         let is_last_line = Cell::new(false);
-        let mut reader =
-            source.reader(Input { file: &source.file, shared: self, is_last_line: &is_last_line });
+        let mut reader = source.reader(Input { source, shared: self, is_last_line: &is_last_line });
         while !is_last_line.get() {
             let next = source.next(&mut reader);
             let mut state = self.state();
@@ -161,34 +155,53 @@ impl Shared {
         }
     }
 
-    /// Runs a call that blocks until there is input. Fails if the last batch has been taken meanwhile.
-    fn wait_for<T>(&self, input: impl FnOnce() -> T) -> io::Result<T> {
-        self.state().waiting_since = Some(Instant::now());
-        let result = input();
+    /// Runs a call that blocks until there is input. Returns `None` if the input stays silent after a stop, or if no
+    /// further batch is taken.
+    fn wait_for<T: Send + 'static>(&self, input: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+        // The call cannot be cancelled, so another thread makes it.
+        let (sender, receiver) = mpsc::channel();
+        tokio::task::spawn_blocking(move || drop(sender.send(input())));
+
+        self.state().is_waiting = true;
+        let result = loop {
+            match receiver.recv_timeout(LAST_WAIT) {
+                Err(RecvTimeoutError::Timeout) if !self.stop.is_cancelled() => {}
+                result => break result.ok(),
+            }
+        };
+
         let mut state = self.state();
-        state.waiting_since = None;
-        if state.is_closed { Err(io::ErrorKind::BrokenPipe.into()) } else { Ok(result) }
+        state.is_waiting = false;
+        result.filter(|_| !state.is_closed)
     }
 }
 
-/// A file from which nothing is read that could no longer be sent.
+/// A file from which nothing is read that could no longer be sent. Silence after a stop counts as its end, so a line
+/// without a line break is still sent or reported.
 struct Input<'a> {
-    file: &'a File,
+    source: &'a Arc<Source>,
     shared: &'a Shared,
     is_last_line: &'a Cell<bool>,
 }
 
 impl Read for Input<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let shared = self.shared;
-        let is_readable = shared.wait_for(|| platform::wait_until_readable(self.file))?.is_ok();
+        let source = Arc::clone(self.source);
+        let waited = self.shared.wait_for(move || platform::wait_until_readable(&source.file).is_ok());
+        let Some(is_readable) = waited else { return Ok(0) };
 
         // After a stop, single bytes complete the current line and leave the next one in the pipe.
-        self.is_last_line.set(shared.stop.is_cancelled());
+        self.is_last_line.set(self.shared.stop.is_cancelled());
         let length = if self.is_last_line.get() { buffer.len().min(1) } else { buffer.len() };
-        let mut read = || self.file.read(&mut buffer[..length]);
+        if is_readable {
+            return (&self.source.file).read(&mut buffer[..length]);
+        }
 
         // Windows cannot wait for input without reading it.
-        if is_readable { read() } else { shared.wait_for(read)? }
+        let (source, mut bytes) = (Arc::clone(self.source), vec![0; length]);
+        let waited = self.shared.wait_for(move || ((&source.file).read(&mut bytes), bytes));
+        let Some((count, bytes)) = waited else { return Ok(0) };
+        buffer[..length].copy_from_slice(&bytes);
+        count
     }
 }

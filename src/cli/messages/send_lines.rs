@@ -120,8 +120,9 @@ async fn send_batches(
         {
             terminal::complain(&undelivered);
         }
-        return Err(failure
-            .map_or_else(CliError::interrupted, |(_, error)| error.with_status(ExitStatus::Interrupted)));
+        return Err(failure.map_or_else(CliError::interrupted, |(_, error)| {
+            error.after("interrupted").with_status(ExitStatus::Interrupted)
+        }));
     }
 
     progress.next_line = failure.as_ref().map(|(line, _)| *line);

@@ -108,7 +108,7 @@ impl LineDialogs {
         };
         match &self.failed_before {
             Some(failed_before) if !matches!(trouble, Some(Trouble::Failed(_))) => {
-                self.check_separate(failed_before).await
+                Ok(self.check_separate(failed_before).await?.or(trouble))
             }
             _ => Ok(trouble),
         }
