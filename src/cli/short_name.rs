@@ -35,6 +35,10 @@ impl ShortName {
         }
     }
 
+    pub(super) fn as_str(&self) -> &str {
+        &self.0
+    }
+
     /// Fails if a message would wait for a target that does not exist. The procedures check the sending service.
     pub(super) async fn expand(&self, broker: &Broker) -> Result<JobNames, CliError> {
         let (name, names) = (&self.0, JobNames::of(&self.0));

@@ -63,6 +63,22 @@ async fn a_wrong_name_stores_nothing_and_gets_the_nearest_one() {
 }
 
 #[tokio::test]
+async fn a_login_that_can_only_call_the_procedure_adds_no_job_for_a_dropped_target() {
+    let project = Project::new().await;
+    project.init("--jobs").await;
+    project.server.batch("CREATE USER shop; GRANT EXECUTE ON ssbroker.send TO shop;").await;
+    project.run_as("shop", "jobs add mail ann", 0).await;
+    until_queued(&project, 1).await;
+
+    project.server.batch("DROP SERVICE [//mail/service]").await;
+    for options in ["", "--key 7", "--delay 1h"] {
+        let ended = project.run_as("shop", &format!("jobs add mail lost {options}"), 1).await;
+        assert!(ended.err.contains("no service \"//mail/service\""), "{ended:?}");
+    }
+    assert_eq!(project.run_as("sa", "find lost", 0).await.out, "");
+}
+
+#[tokio::test]
 async fn only_commands_that_remove_nothing_accept_the_short_name() {
     let project = with_mail().await;
     project.run_as("sa", "jobs add mail ann", 0).await;

@@ -10,6 +10,8 @@ use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 pub(crate) struct ProcedureCall {
     pub(crate) from: String,
     pub(crate) to: String,
+    /// The queue of jobs to which these services belong. The procedure then checks that the target exists.
+    pub(crate) queue: Option<String>,
     pub(crate) contract: Option<String>,
     pub(crate) key: Option<String>,
     pub(crate) after_seconds: i32,
@@ -30,7 +32,8 @@ impl ProcedureCall {
             .bind_sends(&sends)
             .bind("@from", "nvarchar(4000)", Argument::Text(&self.from))
             .bind("@to", "nvarchar(4000)", Argument::Text(&self.to))
-            .bind("@contract", "nvarchar(4000)", optional(&self.contract))
+            .bind("@job_queue", "nvarchar(4000)", optional(&self.queue))
+        .bind("@contract", "nvarchar(4000)", optional(&self.contract))
             .bind("@key", "nvarchar(max)", optional(&self.key))
             .bind_int("@seconds", self.after_seconds)
     }

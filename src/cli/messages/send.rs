@@ -124,6 +124,7 @@ pub(in crate::cli) async fn send(
 pub(in crate::cli) async fn send_job(
     arguments: &JobArguments,
     broker: Broker,
+    queue: &str,
     from: &str,
     to: &str,
 ) -> Result<ExitStatus, CliError> {
@@ -135,6 +136,7 @@ pub(in crate::cli) async fn send_job(
     let call = ProcedureCall {
         from: from.to_owned(),
         to: to.to_owned(),
+        queue: Some(queue.to_owned()),
         contract: arguments.contract.clone(),
         key: arguments.key.clone(),
         after_seconds: arguments.delay.unwrap_or(0),
@@ -235,6 +237,7 @@ impl SendArguments {
             let call = ProcedureCall {
                 from: from.to_owned(),
                 to: to.to_owned(),
+                queue: None,
                 contract: self.dialog.contract.clone(),
                 key: self.key.clone(),
                 after_seconds: self.delay.unwrap_or(0),

@@ -3,14 +3,22 @@
 -- $(variables), $(read_run) and $(body) are files in src/client/statements/packed/sql.
 $(variables)
 DECLARE @body varbinary(max);
+-- Before schema version 7, the procedure takes only the names of services.
+IF @job_queue IS NOT NULL
+    IF NOT EXISTS (SELECT 1 FROM sys.parameters WHERE object_id = OBJECT_ID(N'ssbroker.send') AND name = N'@queue')
+        SET @job_queue = NULL;
 WHILE @position < @count
 BEGIN
     $(read_run)
     SET @position += 1;
     SET @body = $(body);
     BEGIN TRY
-        EXEC [ssbroker].[send] @from = @from, @to = @to, @body = @body, @contract = @contract, @type = @type, @key = @key,
-            @after_seconds = @seconds;
+        IF @job_queue IS NULL
+            EXEC [ssbroker].[send] @from = @from, @to = @to, @body = @body, @contract = @contract, @type = @type,
+                @key = @key, @after_seconds = @seconds;
+        ELSE
+            EXEC [ssbroker].[send] @queue = @job_queue, @body = @body, @contract = @contract, @type = @type,
+                @key = @key, @after_seconds = @seconds;
     END TRY
     BEGIN CATCH
         -- The procedure rejects its arguments with this number, before it has changed anything.
