@@ -2,7 +2,7 @@
 Name: ssbroker
 Version: %{version}
 Release: 1
-Summary: SQL Server Service Broker from outside the server
+Summary: External activator and command line for SQL Server Service Broker
 License: MIT OR Apache-2.0
 Requires: /usr/sbin/useradd
 Recommends: ca-certificates
@@ -20,8 +20,9 @@ Suggests: krb5-libs
 %global _rpmfilename %%{NAME}-%%{VERSION}-%%{RELEASE}.%%{ARCH}.rpm
 
 %description
-An external activator, which launches handlers when messages arrive and reads
-the configuration of Microsoft's; and an embedded broker to try all of it on.
+The activator launches handlers when messages arrive, and runs background jobs.
+It also reads the configuration of Microsoft's External Activator. The included
+emulator lets you try it without SQL Server.
 
 %install
 mkdir -p %{buildroot}

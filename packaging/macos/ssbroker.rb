@@ -1,5 +1,5 @@
 class Ssbroker < Formula
-  desc "SQL Server Service Broker from outside the server"
+  desc "External activator and command line for SQL Server Service Broker"
   version "@VERSION@"
   license any_of: ["MIT", "Apache-2.0"]
 

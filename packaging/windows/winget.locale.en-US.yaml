@@ -5,7 +5,7 @@ PackageLocale: en-US
 Publisher: the ssbroker authors
 PackageName: ssbroker
 License: MIT OR Apache-2.0
-ShortDescription: "SQL Server Service Broker from outside the server: external activator, command line, embedded broker"
+ShortDescription: "External activator and command line for SQL Server Service Broker, which also run background jobs"
 Tags:
 - queue
 - service-broker

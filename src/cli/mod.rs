@@ -57,7 +57,7 @@ pub use exit::{CliError, ExitStatus};
 use crate::activator::config::{LogLevel, LogSettings};
 use arguments::Words;
 
-/// Run background jobs from your SQL Server database, with Service Broker.
+/// A client and external activator for SQL Server Service Broker, which also run background jobs.
 #[derive(Debug, Parser)]
 #[command(name = "ssbroker", version, max_term_width = 100)]
 pub struct Arguments {

@@ -11,7 +11,7 @@ fn every_command_has_a_man_page_and_what_the_program_starts_for_itself_has_none(
     let folder = tempfile::tempdir().unwrap();
     assert!(ssbroker(&["manual", folder.path().to_str().unwrap()]).status.success());
     let page = |name: &str| std::fs::read_to_string(folder.path().join(name));
-    assert!(page("ssbroker.1").unwrap().contains("Run background jobs from your SQL Server"));
+    assert!(page("ssbroker.1").unwrap().contains("external activator for SQL Server"));
     assert!(page("ssbroker-activator-run.1").unwrap().contains("EAService.config"));
     assert!(page("ssbroker-launch-handler.1").is_err() && page("ssbroker-guard-handlers.1").is_err());
 }
