@@ -1,13 +1,14 @@
 //! Connections: their options, logins, sessions, and the session pool.
 //!
 //! `options` reads connection strings, `session` holds one connection and is the only folder that uses the driver,
-//! `session_pool` lends sessions, `login_gate` paces logins during an outage, and `entra` gets access tokens.
-//! Dialogs, queues and messages belong to higher layers.
+//! `session_pool` and `job_sessions` lend sessions, `login_gate` paces logins during an outage, and `entra` gets access
+//! tokens. Dialogs, queues and messages belong to higher layers.
 
 mod disruptions;
 #[cfg(feature = "entra")]
 mod entra;
 mod instance;
+mod job_sessions;
 mod known_conversations;
 mod login_gate;
 mod login_pace;
@@ -20,6 +21,7 @@ mod validations;
 
 pub use instance::BrokerInstance;
 pub(crate) use instance::instance_of;
+pub(crate) use job_sessions::JobSessions;
 pub(crate) use known_conversations::KnownConversations;
 #[cfg(feature = "activator")]
 pub(crate) use login_gate::LoginGate;

@@ -4,7 +4,7 @@
 //! back. One that has run a user's SQL is reset. After a failover all older sessions are discarded.
 //! The pool is independent of what the sessions are used for.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use bb8::{ManageConnection, RunError};
@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::disruptions::Disruptions;
+use super::job_sessions::JobSessions;
 use super::known_conversations::KnownConversations;
 use super::login_gate::{LoginGate, Purpose};
 use super::options::BrokerOptions;
@@ -50,6 +51,7 @@ struct PoolState {
     /// Whether this is the broker's main pool, which keeps idle connections ready and which the metrics show.
     is_main: bool,
     siblings: Mutex<[Option<SessionPool>; 2]>,
+    for_jobs: Mutex<Weak<JobSessions>>,
 }
 
 /// The bb8 pool. bb8 opens connections in tasks, and still counts those whose task ended with its runtime. So the pool
@@ -83,8 +85,8 @@ impl SessionPool {
         let size = manager.options.max_pool_size as usize;
         let permits = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
         let (turns, detached) = (permits(size), permits(size.saturating_mul(DETACHED_PER_CONNECTION)));
-        let (connections, siblings) = Default::default();
-        Self(Arc::new(PoolState { connections, turns, detached, manager, is_main, siblings }))
+        let (connections, siblings, for_jobs) = Default::default();
+        Self(Arc::new(PoolState { connections, turns, detached, manager, is_main, siblings, for_jobs }))
     }
 
     /// A separate pool for open transactions, whose owners may also need connections from this pool.
@@ -96,6 +98,14 @@ impl SessionPool {
     /// transaction's locks.
     pub(crate) fn beside_transactions(&self) -> Self {
         self.sibling(1)
+    }
+
+    /// The connections that the queues of jobs share. They close when the last of those drops them.
+    pub(crate) fn for_jobs(&self) -> Arc<JobSessions> {
+        let mut in_use = lock(&self.0.for_jobs);
+        let shared = in_use.upgrade().unwrap_or_else(|| Arc::new(JobSessions::new(self.clone())));
+        *in_use = Arc::downgrade(&shared);
+        shared
     }
 
     /// Another pool of this size, which is empty at first.

@@ -43,7 +43,7 @@ pub(crate) struct ReceiverConnection {
     connector: Connector,
     queue: String,
     instance: BrokerInstance,
-    /// `None` while the connection is lost.
+    /// `None` while the connection is lost or detached.
     session: Option<Session>,
     /// Whether a failover error ended the last connection. The server's name may still lead to the old primary.
     has_failed_over: bool,
@@ -84,33 +84,54 @@ impl ReceiverConnection {
     /// Dropping the future leaves it disconnected.
     pub(crate) async fn connected(&mut self) -> Result<&mut Session> {
         if self.session.is_none() {
-            let (session, instance) = self.reconnect().await?;
+            let opened = self.reconnect().await?;
+            self.attach(opened)?;
+        }
+        Ok(self.session.as_mut().expect("the session was made above"))
+    }
+
+    /// Continues on this session, which has to lead to the same broker as the last one.
+    pub(crate) fn attach(&mut self, (session, instance): (Session, BrokerInstance)) -> Result<()> {
+        if self.is_lost() {
             if !instance.is_enabled {
                 return Err(Error::new(
                     ErrorKind::BrokerDisabled,
                     format!("service broker is disabled in database {}", instance.database),
                 ));
             }
-            self.session = Some(session);
             self.connectivity.send_replace(Connectivity::Connected);
             telemetry::reconnected(&self.queue);
             tracing::info!(queue = self.queue, "the receiver is connected again");
-            let before = std::mem::replace(&mut self.instance, instance);
-            if before.id != self.instance.id {
-                return Err(changed(&before, &self.instance));
-            }
         }
-        Ok(self.session.as_mut().expect("the session was made above"))
+
+        self.session = Some(session);
+        let before = std::mem::replace(&mut self.instance, instance);
+        if before.id == self.instance.id { Ok(()) } else { Err(changed(&before, &self.instance)) }
+    }
+
+    /// Hands the session to others. The receiver still counts as connected.
+    pub(crate) fn detach(&mut self) -> Option<(Session, BrokerInstance)> {
+        self.session.take().map(|session| (session, self.instance.clone()))
+    }
+
+    /// Whether the next session has to prove that it leads to the primary, as those of `connected` do.
+    pub(crate) fn seeks_primary(&self) -> bool {
+        self.has_failed_over && self.is_lost()
     }
 
     /// Closes the connection and records it as lost.
     pub(crate) fn lose(&mut self, error: &Error) {
-        if self.session.take().is_some() {
+        self.session = None;
+        if !self.is_lost() {
             self.has_failed_over = error.is_failover();
             telemetry::connection_lost(&self.queue);
             tracing::warn!(queue = self.queue, %error, "the receiver lost its connection");
             self.connectivity.send_replace(Connectivity::Reconnecting(error.clone()));
         }
+    }
+
+    fn is_lost(&self) -> bool {
+        matches!(*self.connectivity.borrow(), Connectivity::Reconnecting(_))
     }
 
     async fn reconnect(&self) -> Result<(Session, BrokerInstance)> {

@@ -32,10 +32,6 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 bytes: usize::try_from(row.get::<i64>("bytes")?).unwrap_or(usize::MAX),
                 message: Message::from_row(row)?,
             }),
-            Some("has_work") => {
-                answer.has_rows = flag(&row, "has_work")?;
-                answer.schema = read_schema(&row)?;
-            }
             _ => {
                 answer.has_rows = flag(&row, "has_rows")?;
                 answer.wait = span(&row, "wait")?;
@@ -54,7 +50,7 @@ pub(super) fn read_schema(row: &Row) -> Result<Option<JobSchema>> {
     Ok(row.get::<Option<i32>>("job_schema")?.map(JobSchema::from_number))
 }
 
-fn flag(row: &Row, column: &'static str) -> Result<bool> {
+pub(super) fn flag(row: &Row, column: &'static str) -> Result<bool> {
     Ok(number(row, column)? > 0)
 }
 
@@ -62,7 +58,7 @@ fn number(row: &Row, column: &'static str) -> Result<u32> {
     Ok(row.get::<i32>(column)?.max(0).unsigned_abs())
 }
 
-fn span(row: &Row, column: &'static str) -> Result<Option<Duration>> {
+pub(super) fn span(row: &Row, column: &'static str) -> Result<Option<Duration>> {
     Ok(row.get::<Option<i64>>(column)?.map(milliseconds))
 }
 

@@ -12,6 +12,9 @@ use crate::client::runtime::Instant;
 use crate::client::statements::jobs::{Change, JobSchema, LeaseKey, MAX_TAKEN_BYTES, Release, SUSPECT_AFTER};
 use crate::client::values::{Backoff, Message};
 
+/// How far ahead a request looks for the next due job. That is beyond the next such request, so retries start on time,
+/// and short of the ends of leases that are being renewed.
+pub(super) const HORIZON: Duration = Duration::from_secs(10);
 /// A job that has not started within this time is released for other replicas.
 const START_WITHIN: Duration = Duration::from_secs(1);
 /// The process prefetches as many jobs as it has finished within this time, so it prefetches none for slow handlers.
@@ -51,7 +54,8 @@ pub(crate) struct LeasedRow {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Terms {
     pub(super) span: Duration,
-    /// How often the table is checked for rows that other processes have added or released.
+    /// How often the table is checked for rows that other processes have added or released. For jobs that causes no
+    /// request: the next take does it, or else the end of the wait for messages.
     pub(super) poll: Duration,
     /// Jobs come from the queue and from the table. The items of a long worker come only from the table, and leasing
     /// one counts an attempt.
@@ -78,8 +82,6 @@ pub(super) struct Request<N> {
 pub(super) enum Purpose {
     /// It only ends leases.
     End,
-    /// It only asks whether a take could find anything, which is far shorter than a take.
-    Poll,
     /// It ends leases, and takes new ones.
     Take(Wanted),
 }
@@ -118,7 +120,7 @@ enum Phase {
     Idle,
     /// It only ends leases.
     Ending,
-    /// It takes jobs, or polls for them.
+    /// It takes jobs.
     Taking,
 }
 
@@ -149,6 +151,8 @@ pub(super) struct Board<N> {
     pub(super) readers: usize,
     pub(super) waiting: usize,
     pub(super) starved: usize,
+    /// The error with which a wait for messages has lost its connection, until the next request reports it.
+    pub(super) lost_wait: Option<Error>,
     /// The jobs that have not started, each with the time at which it arrived.
     ready: VecDeque<(Instant, LeasedRow)>,
     endings: Vec<(LeaseKey, Change, Option<N>)>,
@@ -185,6 +189,7 @@ impl<N> Board<N> {
             readers: 0,
             waiting: 0,
             starved: 0,
+            lost_wait: None,
             ready: VecDeque::new(),
             endings: Vec::new(),
             finished: VecDeque::new(),
@@ -255,6 +260,29 @@ impl<N> Board<N> {
         }
     }
 
+    /// Records that a wait has found no message. `next_row` is the time until a row is due, if that is soon.
+    pub(super) fn note_empty_wait(&mut self, next_row: Option<Duration>, now: Instant) {
+        self.poll_due = Some(now + self.terms.poll);
+        if let Some(wait) = next_row {
+            self.expect_rows(now + wait);
+        }
+    }
+
+    /// Records that a wait has failed, so that a take has to check the queue.
+    pub(super) fn note_failed_wait(&mut self, error: Error, now: Instant) {
+        self.lost_wait = Some(error).filter(Error::is_connection_lost);
+        self.expect_messages(now);
+    }
+
+    /// Asks for a take unless the table has just been checked, and returns whether it has asked.
+    pub(super) fn poll_if_due(&mut self, now: Instant) -> bool {
+        let is_due = self.poll_due.is_some_and(|due| due <= now);
+        if is_due {
+            self.expect_rows(now);
+        }
+        is_due
+    }
+
     /// Starts or ends the limit of one retry for each reader and `PACE`.
     pub(super) fn pace_retries(&mut self, is_paced: bool, now: Instant) {
         self.retries_from = is_paced.then(|| self.retries_from.unwrap_or(now));
@@ -314,7 +342,8 @@ impl<N> Board<N> {
         let may_take = self.readers > 0 && self.starved == 0 && now >= self.takes_from && !has_unseen_error;
         // A request that ends leases may as well ask for their places.
         let is_held_back = self.limited_until.is_some_and(|until| until > now) && self.endings.is_empty();
-        let has_work = self.takes_rows(now) || self.messages_due.is_some_and(|due| due <= now);
+        let has_rows = self.next_rows().is_some_and(|due| due <= now) && self.takes_rows(now);
+        let has_work = has_rows || self.messages_due.is_some_and(|due| due <= now);
         if !may_take || is_held_back || !has_work {
             return 0;
         }
@@ -335,13 +364,7 @@ impl<N> Board<N> {
         if now < self.paused_until || (count == 0 && self.endings.is_empty()) {
             return None;
         }
-        let purpose = if count == 0 {
-            Purpose::End
-        } else if self.only_polls(now) {
-            Purpose::Poll
-        } else {
-            Purpose::Take(self.want(count, now))
-        };
+        let purpose = if count == 0 { Purpose::End } else { Purpose::Take(self.want(count, now)) };
         let (changes, notices) =
             self.endings.drain(..).map(|(key, change, notice)| ((key, change), notice)).unzip();
         self.phase = if purpose == Purpose::End { Phase::Ending } else { Phase::Taking };
@@ -366,14 +389,11 @@ impl<N> Board<N> {
                 settled.push((notice, missed.is_none()));
             }
             if let Change::Release(release) = change {
-                self.expect_rows(now + release.delay.min(self.terms.poll));
+                self.expect_rows(now + release.delay.min(HORIZON));
             }
         }
-        match purpose {
-            Purpose::End => {}
-            Purpose::Poll if answer.has_rows => self.expect_rows(now),
-            Purpose::Poll => self.poll_due = Some(now + self.terms.poll),
-            Purpose::Take(wanted) => self.note_take(wanted, answer, begun, now),
+        if let Purpose::Take(wanted) = purpose {
+            self.note_take(wanted, answer, begun, now);
         }
         settled
     }
@@ -407,9 +427,8 @@ impl<N> Board<N> {
         // The times for a take matter only while a reader waits. A reader that begins to wait wakes the dispatcher.
         if self.waiting > 0 {
             times.extend([
-                self.rows_due,
+                self.next_rows(),
                 self.messages_due,
-                self.poll_due,
                 self.retries_from,
                 Some(self.takes_from),
                 self.limited_until,
@@ -419,7 +438,7 @@ impl<N> Board<N> {
     }
 
     fn is_anything_due(&self, now: Instant) -> bool {
-        [self.rows_due, self.messages_due, self.poll_due].into_iter().flatten().any(|due| due <= now)
+        [self.next_rows(), self.messages_due].into_iter().flatten().any(|due| due <= now)
     }
 
     /// Whether a take would look into the table.
@@ -428,10 +447,10 @@ impl<N> Board<N> {
         is_due && self.retries_from.is_none_or(|from| from <= now)
     }
 
-    /// Whether the time for a poll is the only reason for a request.
-    fn only_polls(&self, now: Instant) -> bool {
-        let expects_jobs = self.messages_due.is_some() || self.rows_due.is_some_and(|due| due <= now);
-        self.terms.are_jobs && self.endings.is_empty() && !expects_jobs
+    /// When the table is a reason for a take.
+    fn next_rows(&self) -> Option<Instant> {
+        let poll_due = self.poll_due.filter(|_| !self.terms.are_jobs);
+        self.rows_due.into_iter().chain(poll_due).min()
     }
 
     fn want(&mut self, count: usize, now: Instant) -> Wanted {
@@ -474,7 +493,7 @@ impl<N> Board<N> {
             self.poll_due = Some(now + self.terms.poll);
             if let Some(wait) = answer.wait {
                 // A row that is due but was not taken is locked.
-                self.expect_rows(now + if wait.is_zero() { WHILE_LOCKED } else { wait.min(self.terms.poll) });
+                self.expect_rows(now + if wait.is_zero() { WHILE_LOCKED } else { wait.min(HORIZON) });
             }
         }
         if answer.has_messages {

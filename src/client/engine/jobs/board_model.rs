@@ -8,8 +8,9 @@ use std::time::Duration;
 use fastrand::Rng;
 use uuid::Uuid;
 
-use super::board::{Answer, Board, LeasedRow, Purpose, Request, Terms, Wanted};
+use super::board::{Answer, Board, HORIZON, LeasedRow, Purpose, Request, Terms, Wanted};
 use super::held::Missed;
+use super::watcher::WAIT;
 use crate::client::error::{Error, ErrorKind};
 use crate::client::runtime::Instant;
 use crate::client::statements::jobs::{Change, LeaseKey, Release, SUSPECT_AFTER};
@@ -74,6 +75,8 @@ struct Model {
     unconfirmed: BTreeSet<LeaseKey>,
     in_flight: Option<Request<LeaseKey>>,
     wake_at: Option<Instant>,
+    /// When the current wait for messages times out.
+    wait_ends: Option<Instant>,
     sent: Vec<Purpose>,
     /// Since when a reader has waited although the server had a job for it.
     neglected_since: Option<Instant>,
@@ -97,6 +100,7 @@ impl Model {
             unconfirmed: BTreeSet::new(),
             in_flight: None,
             wake_at: Some(now),
+            wait_ends: None,
             sent: Vec::new(),
             neglected_since: None,
         }
@@ -119,16 +123,35 @@ impl Model {
             {
                 self.respond(request);
             }
-            if self.board.awaits_messages() && self.jobs.values().any(|place| *place == Place::Queue) {
-                self.board.expect_messages(self.now);
-                self.wake();
-            }
+            self.watch();
             self.finish_jobs();
             self.start_jobs();
             if self.in_flight.is_none() && self.wake_at.is_some_and(|at| at <= self.now) {
                 self.dispatch();
             }
         }
+    }
+
+    fn watch(&mut self) {
+        if self.wait_ends.is_none() && self.board.awaits_messages() {
+            self.wait_ends = Some(self.now + WAIT);
+        }
+        let Some(end) = self.wait_ends else { return };
+
+        if self.jobs.values().any(|place| *place == Place::Queue) {
+            self.board.expect_messages(self.now);
+        } else if end <= self.now {
+            let waits = self.jobs.values().filter_map(|place| match place {
+                Place::Table { due } => Some(due.saturating_duration_since(self.now)),
+                _ => None,
+            });
+            let next_row = waits.min().filter(|wait| *wait <= HORIZON);
+            self.board.note_empty_wait(next_row, self.now);
+        } else {
+            return;
+        }
+        self.wait_ends = None;
+        self.wake();
     }
 
     fn dispatch(&mut self) {
@@ -173,7 +196,12 @@ impl Model {
         }
         assert!(self.running.keys().filter(|key| is_suspect(key.0)).count() <= 1, "two suspects run at once");
 
-        let has_job = self.jobs.iter().any(|(id, place)| !is_suspect(*id) && is_free(*place, self.now));
+        // Only a row that another replica has freed may have to wait for the end of a wait for messages.
+        let has_job = self.jobs.iter().any(|(id, place)| {
+            let is_own = || self.started.iter().any(|key| key.0 == *id);
+            let is_overdue = !matches!(place, Place::Table { due } if self.now < *due + WAIT);
+            !is_suspect(*id) && is_free(*place, self.now) && (is_overdue || is_own())
+        });
         if has_job && self.board.waiting > 0 && !self.has_faults {
             let since = *self.neglected_since.get_or_insert(self.now);
             assert!(self.now - since < 2 * SECOND, "a job waits for longer than a poll");
@@ -208,12 +236,8 @@ impl Model {
                 self.jobs.remove(id);
             }
         }
-        match request.purpose {
-            Purpose::End => {}
-            Purpose::Poll => {
-                answer.has_rows = self.jobs.values().any(|place| is_free(*place, self.now + TERMS.poll))
-            }
-            Purpose::Take(wanted) => self.take(wanted, &mut answer),
+        if let Purpose::Take(wanted) = request.purpose {
+            self.take(wanted, &mut answer);
         }
         for (key, is_made) in self.board.succeed(request, answer, self.now) {
             assert!(is_made && self.unconfirmed.remove(&key), "an end is confirmed twice");
@@ -233,7 +257,7 @@ impl Model {
                 Place::Queue => wanted.has_messages,
                 Place::Table { due } if due > self.now => {
                     let wait = due - self.now;
-                    if wait <= answer.wait.unwrap_or(TERMS.poll) {
+                    if wait <= answer.wait.unwrap_or(HORIZON) {
                         answer.wait = Some(wait);
                     }
                     false
@@ -293,8 +317,7 @@ fn play(seed: u64) {
     model.run_for(30 * SECOND);
     model.sent.clear();
     model.run_for(10 * SECOND);
-    let is_cheap = model.sent.iter().all(|purpose| *purpose == Purpose::Poll);
-    assert!(is_cheap && (9..=10).contains(&model.sent.len()), "an idle board sends {:?}", model.sent);
+    assert!(model.sent.is_empty(), "an idle board sends {:?}", model.sent);
 }
 
 #[test]

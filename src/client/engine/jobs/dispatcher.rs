@@ -1,5 +1,5 @@
-//! The task that manages the leases of one consumer. One connection polls, takes and ends leases (`exchanges.rs`), and
-//! one waits for the queue to have a message. A third is open while leases need renewing (`renewal.rs`).
+//! The task that manages the leases of one consumer. It takes and ends leases (`exchanges.rs`) and waits for messages
+//! (`watcher.rs`) on connections that the queues of a broker share. Renewals have their own (`renewal.rs`).
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -13,19 +13,18 @@ use super::super::shared::Engine;
 use super::board::Terms;
 use super::exchanges::Exchanges;
 use super::lease::Leases;
-use super::maintenance;
+use super::maintenance::{self, NextReport};
 use super::renewal::Renewer;
 use super::transaction::Connections;
+use super::watcher::Watcher;
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::receive::{DEFAULT_WAIT, ReceiverConnection};
-use crate::client::runtime::{Instant, random_fraction};
-use crate::client::statements::jobs;
-use crate::client::values::Backoff;
+use crate::client::receive::ReceiverConnection;
+use crate::client::runtime::Instant;
 
 /// The length of a job's lease. It is renewed three times as often.
 const JOB_LEASE: Duration = Duration::from_secs(30);
-/// How often the table is checked for jobs that other replicas have released, and for the items of a long worker.
+/// How often a busy consumer checks the table for jobs that other replicas have released, and a long worker for items.
 const JOB_POLL: Duration = Duration::from_secs(1);
 const ITEM_POLL: Duration = Duration::from_secs(5);
 
@@ -88,52 +87,22 @@ impl Task {
     async fn run(&self, for_takes: ReceiverConnection) {
         let Self { engine, leases, sessions, connections } = self;
         let renewer = Renewer { engine, leases, sessions, session: None };
+        let shared = sessions.for_jobs();
+        let next_report = NextReport::new(Instant::now());
+        let watcher = Watcher { engine, leases, shared: &shared, next_report: &next_report };
+        let exchanges = Exchanges::new(engine, leases, for_takes, &shared);
+
         let beside_jobs = async {
             if engine.settings.runs_jobs() {
                 tokio::join!(
                     biased;
-                    self.watch_queue(),
+                    watcher.run(),
                     maintenance::run(engine, leases, sessions),
-                    maintenance::report(engine, leases, sessions),
+                    maintenance::report(engine, leases, sessions, &next_report),
                     connections.end_idle_transactions()
                 );
             }
         };
-        tokio::join!(biased; renewer.run(), Exchanges::new(engine, leases, for_takes).run(), beside_jobs);
-    }
-
-    /// Notifies the board when the queue has a message. After an error it does so too, and the next take reports the
-    /// cause.
-    async fn watch_queue(&self) {
-        let Self { engine, leases, sessions, .. } = self;
-        let mut connection = None;
-        let mut failures = 0;
-        loop {
-            let answered = leases.answered.notified();
-            if !leases.board().awaits_messages() {
-                answered.await;
-                continue;
-            }
-            let waited = async {
-                let mut session = match connection.take() {
-                    Some(session) => session,
-                    None => sessions.dedicated().await?,
-                };
-                session.set_request_timeout(Some(2 * DEFAULT_WAIT));
-                let results =
-                    session.batch(&jobs::wait_for_messages(&engine.settings.queue, DEFAULT_WAIT)).await;
-                connection = Some(session).filter(|session| session.is_clean());
-                results?.first_row().map_or(Ok(0), |row| row.get::<i32>("is_ready"))
-            };
-            let waited = waited.await;
-            if !matches!(waited, Ok(0)) {
-                leases.change(|board| board.expect_messages(Instant::now()));
-            }
-            failures = if waited.is_ok() { 0 } else { failures + 1 };
-            if let Err(error) = waited {
-                tracing::debug!(queue = &*engine.queue, %error, "waiting for messages failed and is repeated");
-                tokio::time::sleep(Backoff::reconnect().delay(failures, random_fraction())).await;
-            }
-        }
+        tokio::join!(biased; renewer.run(), exchanges.run(), beside_jobs);
     }
 }

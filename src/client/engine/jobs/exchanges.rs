@@ -1,4 +1,5 @@
-//! Takes and ends the leases of one consumer, on a connection that no handler uses.
+//! Takes and ends the leases of one consumer, on a connection that no handler uses. A consumer of jobs borrows it for
+//! each request, and keeps it only while its requests fail.
 //!
 //! A request does not wait for messages, and waits at most two seconds for a lock. So it takes exactly as many jobs as
 //! can run at that moment, and a shutdown has no RECEIVE to cancel.
@@ -13,9 +14,10 @@ use super::super::shared::Engine;
 use super::super::state::NextItem;
 use super::super::stats::count;
 use super::answer::{read_answer, read_schema};
-use super::board::{Answer, Purpose, Request, Terms, Wanted};
+use super::board::{Answer, HORIZON, Purpose, Request, Terms, Wanted};
 use super::lease::{Leases, Notice};
 use super::requesters;
+use crate::client::connect::JobSessions;
 use crate::client::error::{Error, Result, server_codes};
 use crate::client::receive::ReceiverConnection;
 use crate::client::runtime::{Instant, random_fraction, random_uuid};
@@ -35,6 +37,8 @@ pub(super) struct Exchanges {
     engine: Arc<Engine>,
     leases: Arc<Leases>,
     connection: ReceiverConnection,
+    /// `None` for a long worker, which keeps its connection.
+    shared: Option<Arc<JobSessions>>,
     terms: Terms,
     /// `None` until the session is prepared, at the start and after an error.
     rows: Option<Rows>,
@@ -47,12 +51,19 @@ pub(super) struct Exchanges {
 }
 
 impl Exchanges {
-    pub(super) fn new(engine: &Arc<Engine>, leases: &Arc<Leases>, connection: ReceiverConnection) -> Self {
+    pub(super) fn new(
+        engine: &Arc<Engine>,
+        leases: &Arc<Leases>,
+        connection: ReceiverConnection,
+        shared: &Arc<JobSessions>,
+    ) -> Self {
+        let terms = leases.board().terms;
         Self {
             engine: Arc::clone(engine),
             leases: Arc::clone(leases),
             connection,
-            terms: leases.board().terms,
+            shared: terms.are_jobs.then(|| Arc::clone(shared)),
+            terms,
             rows: None,
             unanswered: None,
             was_blocked: false,
@@ -120,15 +131,48 @@ impl Exchanges {
                 self.leases.board().fail(request, error, random_fraction(), Instant::now());
             }
         }
+
+        // Other queues rely on the lock timeout of a prepared session.
+        if let Some(shared) = &self.shared
+            && self.rows.is_some()
+            && let Some(loan) = self.connection.detach()
+        {
+            shared.give_back(loan);
+        }
         self.leases.answered.notify_waiters();
+    }
+
+    /// Borrows a shared connection if the consumer has none. If that fails, `prepare` keeps trying to connect.
+    async fn borrow_connection(&mut self) -> Result<()> {
+        let lost_wait = self.leases.board().lost_wait.take();
+        let Some(shared) = &self.shared else { return Ok(()) };
+        if self.connection.session().is_some() {
+            return Ok(());
+        }
+
+        if let Some(error) = lost_wait {
+            count(&self.engine.counters.troubles);
+            self.connection.lose(&error);
+        }
+        if !self.connection.seeks_primary() {
+            match shared.lend().await {
+                Ok(loan) => return self.connection.attach(loan),
+                Err(error) => self.connection.lose(&error),
+            }
+        }
+        self.rows = None;
+        Ok(())
     }
 
     /// Connects if necessary, and finds out which objects the consumer can use.
     async fn prepare(&mut self) -> Result<Rows> {
+        self.borrow_connection().await?;
         let session = self.connection.connected().await?;
         session.set_silence_timeout((self.terms.span / 3).max(MIN_SILENCE));
         let rows = match self.rows {
-            Some(rows) => rows,
+            Some(Rows::Items) => Rows::Items,
+            // A wait for messages may have noticed an upgrade.
+            Some(Rows::Jobs(_)) => Rows::Jobs(self.leases.board().schema),
             None => {
                 let results = session.batch(&jobs::prepare_for_takes()).await?;
                 let schema = results.first_row().map_or(Ok(None), read_schema)?.unwrap_or_default();
@@ -155,10 +199,6 @@ impl Exchanges {
             session.execute(&jobs::release_unanswered(queue, lease, rows)).await?;
             self.unanswered = None;
         }
-        if request.purpose == Purpose::Poll {
-            let response = session.execute_directly(&jobs::poll(queue, rows, terms.poll)).await?;
-            return read_answer(response.into_results()?, Uuid::nil());
-        }
         let mut take = None;
         if let Purpose::Take(Wanted { count, has_rows, is_turn_of_rows, takes_suspect, has_messages }) =
             request.purpose
@@ -173,7 +213,7 @@ impl Exchanges {
             } else {
                 Claim::InOrder(order)
             };
-            let horizon = if has_rows { terms.poll } else { Duration::ZERO };
+            let horizon = if has_rows { HORIZON } else { Duration::ZERO };
             take = Some(Take { lease: random_uuid(), count, claim, horizon, process: std::process::id() });
         }
         let statement = jobs::exchange(queue, (terms.span, rows), &request.changes, take.as_ref());
@@ -229,6 +269,9 @@ impl Exchanges {
         let Some(session) = self.connection.session() else { return Some(error) };
         if !session.is_clean() || session.rollback_if_open().await.is_err() {
             self.connection.lose(&error);
+            if let Some(shared) = &self.shared {
+                shared.note_loss(&error);
+            }
         }
         if error.is_connection_lost() {
             count(&self.engine.counters.troubles);
@@ -245,7 +288,7 @@ impl Exchanges {
 }
 
 /// Records which objects the consumer can use, and warns once if a database of version 4 withholds some.
-fn note_schema(engine: &Engine, leases: &Leases, schema: JobSchema) -> Rows {
+pub(super) fn note_schema(engine: &Engine, leases: &Leases, schema: JobSchema) -> Rows {
     let is_new = std::mem::replace(&mut leases.board().schema, schema) != schema;
     let lacking = match schema {
         JobSchema::Columns => {

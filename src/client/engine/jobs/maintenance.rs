@@ -1,5 +1,6 @@
 //! The periodic work beside jobs: turning retries and requeued dead letters into jobs, ending conversations that
-//! have nothing left, recording that the consumer lives and removing expired history. It uses pooled connections, so that no lease waits for it.
+//! have nothing left, recording that the consumer lives and removing expired history. It uses pooled connections, so
+//! that no lease waits for it. While the queue is idle, `watcher.rs` runs the frequent checks in its own requests.
 
 use std::time::Duration;
 
@@ -9,15 +10,22 @@ use super::lease::Leases;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::runtime::Instant;
-use crate::client::statements::Selection;
 use crate::client::statements::jobs::{
     JobSchema, MAX_ADOPTED, MAX_REMOVED, adopt_waiting_rows, note_consumer,
 };
+use crate::client::statements::{Selection, Statement};
+use crate::client::values::Results;
 
 /// The shortest pause between two rounds.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 /// How often a consumer reports that it lives. The server records that at most every ten seconds.
-const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+pub(super) const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+/// How long a check waits for a full pool before it uses a connection for takes. The checks of locked queues may be
+/// what fills the pool.
+const POOL_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// When the consumer has to report next. The task that is reporting holds the lock.
+pub(super) type NextReport = tokio::sync::Mutex<Instant>;
 
 /// Does each task when it is due. This never returns.
 pub(super) async fn run(engine: &Engine, leases: &Leases, sessions: &SessionPool) {
@@ -40,10 +48,11 @@ pub(super) async fn run(engine: &Engine, leases: &Leases, sessions: &SessionPool
 
 /// Moves the rows that are due in the retries and the dead letters. Returns whether any row waited there, due or not.
 pub(super) async fn adopt(engine: &Engine, leases: &Leases, sessions: &SessionPool) -> Result<bool> {
-    let (due, is_waiting) = engine.due_tables(sessions).await?;
+    let checked = execute(sessions, &engine.table_check()).await?;
+    let (due, is_waiting) = engine.due_tables(checked.first_row())?;
     for table in due {
         let statement = adopt_waiting_rows(&engine.settings.receive_spec(), table == Selection::DueRetries);
-        let results = pooled_session(sessions).await?.execute(&statement).await?;
+        let results = execute(sessions, &statement).await?;
         let moved = results.first_row().map_or(Ok(0), |row| row.get::<i32>("moved"))?;
         leases.change(|board| board.expect_rows(Instant::now()));
         if moved.unsigned_abs() == MAX_ADOPTED {
@@ -54,7 +63,7 @@ pub(super) async fn adopt(engine: &Engine, leases: &Leases, sessions: &SessionPo
 }
 
 /// Keeps the queue's row of `ssbroker.job_queues` and its history up to date. This never returns.
-pub(super) async fn report(engine: &Engine, leases: &Leases, sessions: &SessionPool) {
+pub(super) async fn report(engine: &Engine, leases: &Leases, sessions: &SessionPool, next: &NextReport) {
     loop {
         let answered = leases.answered.notified();
         let schema = leases.board().schema;
@@ -62,18 +71,28 @@ pub(super) async fn report(engine: &Engine, leases: &Leases, sessions: &SessionP
             answered.await;
             continue;
         }
-        let mut pause = REPORT_INTERVAL;
-        let reported = async {
-            let results = pooled_session(sessions)
-                .await?
-                .execute(&note_consumer(&engine.settings.queue, schema))
-                .await?;
-            if results.first_row().map_or(Ok(0), |row| row.get::<i32>("removed"))? == MAX_REMOVED {
-                pause = MIN_PAUSE;
-            }
-            Ok(())
-        };
-        engine.log_failure(reported.await);
-        tokio::time::sleep(pause).await;
+
+        let mut next = next.lock().await;
+        if *next <= Instant::now() {
+            let removed = execute(sessions, &note_consumer(&engine.settings.queue, schema, MAX_REMOVED))
+                .await
+                .and_then(|results| results.first_row().map_or(Ok(0), |row| row.get::<i32>("removed")));
+            let pause = if matches!(removed, Ok(MAX_REMOVED)) { MIN_PAUSE } else { REPORT_INTERVAL };
+            *next = Instant::now() + pause;
+            engine.log_failure(removed.map(drop));
+        }
+        let due = *next;
+        drop(next);
+        tokio::time::sleep_until(due).await;
+    }
+}
+
+async fn execute(sessions: &SessionPool, statement: &Statement<'_>) -> Result<Results> {
+    if sessions.free_connections() > 0 {
+        return pooled_session(sessions).await?.execute(statement).await;
+    }
+    match tokio::time::timeout(POOL_TIMEOUT, sessions.get()).await {
+        Ok(session) => session?.execute(statement).await,
+        Err(_elapsed) => sessions.for_jobs().execute(statement).await,
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! 1. `dispatcher.rs` starts the task that manages the leases of a process. `exchanges.rs` takes and ends them as
 //!    `board.rs` asks, `answer.rs` reads the responses, and `requesters.rs` keeps it away from the replies to running
-//!    requesters. `renewal.rs` renews the leases on a second connection, when `held.rs` says that they are due.
+//!    requesters. `watcher.rs` waits while the queue is empty. `renewal.rs` renews the leases on a connection of its own,
+//!    when `held.rs` says that they are due.
 //! 2. Each handler has a reader (`reader.rs`), which takes a job with its lease (`lease.rs`) from the board. The readers
 //!    run in the engine's usual loop.
 //! 3. `run.rs` calls the handler. Its first statement begins a transaction (`transaction.rs`), and `commit.rs` commits
@@ -36,6 +37,7 @@ mod run;
 mod single_job;
 mod slowdown;
 mod transaction;
+mod watcher;
 
 pub(super) use dispatcher::Dispatcher;
 pub(crate) use lease::Job;

@@ -15,8 +15,8 @@ use crate::client::connect::{PooledSession, Session, SessionPool};
 use crate::client::conversation::guard::EndRule;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::statements::{Selection, consuming};
-use crate::client::values::ConversationHandle;
+use crate::client::statements::{Selection, Statement, consuming};
+use crate::client::values::{ConversationHandle, Row};
 
 /// How often an idle consumer searches for finished conversations.
 const SWEEP: Duration = Duration::from_secs(60);
@@ -78,23 +78,38 @@ impl Engine {
         take_turn(&mut self.state().schedule.sweep, SWEEP, now)
     }
 
-    /// The tables that have a due row, and whether any row waits, due or not.
-    pub(in super::super) async fn due_tables(
-        &self,
-        sessions: &SessionPool,
-    ) -> Result<(Vec<Selection>, bool)> {
+    /// Whether the tables have to be checked by this time.
+    pub(in super::super) fn is_table_check_due_by(&self, time: Instant) -> bool {
+        self.settings.takes_requeued && self.state().schedule.tables.is_some_and(|due| due <= time)
+    }
+
+    /// The statement that checks the tables.
+    pub(in super::super) fn table_check(&self) -> Statement<'static> {
         let settings = &self.settings;
         let is_first = !self.state().schedule.has_checked_tables;
-        let statement = consuming::next_due(
+        consuming::next_due(
             &settings.receive_spec(),
             is_first,
             settings.leasing.is_none(),
             !settings.runs_jobs(),
-        );
-        let results = pooled_session(sessions).await?.execute(&statement).await?;
+        )
+    }
+
+    /// Lets a check that was part of another request replace the next one, unless it has found a due row.
+    pub(in super::super) fn note_early_table_check(&self, row: &Row) -> Result<()> {
+        self.state().schedule.tables = Some(Instant::now() + self.settings.table_check_interval);
+        let (due, _) = self.due_tables(Some(row))?;
+        if !due.is_empty() {
+            self.check_tables_in(Duration::ZERO);
+        }
+        Ok(())
+    }
+
+    /// Reads the result of a check: the tables that have a due row, and whether any row waits, due or not.
+    pub(in super::super) fn due_tables(&self, row: Option<&Row>) -> Result<(Vec<Selection>, bool)> {
         let mut due = Vec::new();
         let mut is_waiting = false;
-        let Some(row) = results.first_row() else { return Ok((due, is_waiting)) };
+        let Some(row) = row else { return Ok((due, is_waiting)) };
         self.state().schedule.has_checked_tables = row.get::<Option<i64>>("requeued")?.is_none();
         let tables = [
             ("retry", Selection::DueRetries),
@@ -259,7 +274,9 @@ impl Reader {
 
     /// Offers the tables that have a due row to this reader. Returns whether any row waits, due or not.
     async fn check_tables(&mut self) -> Result<bool> {
-        let (due, is_waiting) = self.engine.due_tables(&self.sessions).await?;
+        let statement = self.engine.table_check();
+        let results = pooled_session(&self.sessions).await?.execute(&statement).await?;
+        let (due, is_waiting) = self.engine.due_tables(results.first_row())?;
         for selection in due {
             self.offer(selection);
         }

@@ -36,11 +36,16 @@ impl JobSchema {
     }
 }
 
-/// Records that a queue has a consumer of jobs. With history it also removes expired rows, and returns one row: `removed`.
-pub(crate) fn note_consumer(queue: &QueueName, schema: JobSchema) -> Statement<'static> {
+/// Records that a queue has a consumer of jobs. With history it also removes up to `most` expired rows. Returns one
+/// row: `removed`.
+pub(crate) fn note_consumer(queue: &QueueName, schema: JobSchema, most: i32) -> Statement<'static> {
     let note = template!("sql/note_consumer.sql").fill(&[("job_queues", JOB_QUEUES)]);
-    let remove = if schema == JobSchema::History { template!("sql/remove_finished.sql").text() } else { "" };
-    Statement::look(format_args!("{note} {remove}")).bind_queue(queue).bind_int("@most", MAX_REMOVED)
+    let remove = if schema == JobSchema::History {
+        template!("sql/remove_finished.sql").text()
+    } else {
+        "SELECT 0 AS removed;"
+    };
+    Statement::look(format_args!("{note} {remove}")).bind_queue(queue).bind_int("@most", most)
 }
 
 /// Like `note_consumer`, for queues of any database. It does nothing without the table or the permissions on it.

@@ -118,17 +118,28 @@ pub(crate) fn exchange(
     changes: &[(LeaseKey, Change)],
     take: Option<&Take>,
 ) -> Statement<'static> {
+    // Most requests of a busy consumer only delete finished jobs and take new messages. They get a shorter text.
+    let is_short = take.is_some_and(|take| matches!(take.claim, Claim::Jobs { has_rows: false, .. }))
+        && changes.iter().all(|(_, change)| *change == Change::Delete);
+    let apply_changes = if is_short {
+        template!("sql/delete_leased.sql").fill(&[("delete", &delete_row(rows))])
+    } else {
+        change_leases(rows)
+    };
+
     let (claim, report) = match take.map(|take| &take.claim) {
         None => Default::default(),
         Some(Claim::InOrder(order)) => (take_items(*order), report_items()),
-        Some(Claim::Jobs { groups, .. }) => (take_jobs(queue, rows, groups.is_some()), report_jobs(rows)),
+        Some(Claim::Jobs { groups, .. }) => {
+            (take_jobs(queue, rows, groups.is_some(), !is_short), report_jobs(rows))
+        }
     };
     let settings = read_settings(rows, take.is_some());
     let uses_procedure = if take.is_some() { "0" } else { template!("sql/uses_procedure.sql").text() };
     let parts = [
         ("uses_procedure", uses_procedure),
         ("settings", &settings),
-        ("changes", &change_leases(rows)),
+        ("changes", &apply_changes),
         ("take", &claim),
         ("report", &report),
     ];
@@ -141,13 +152,6 @@ pub(crate) fn exchange(
     .bind_length(changes.len())
     .bind_binary("@data", pack(changes));
     take.into_iter().fold(statement, bind_take)
-}
-
-/// Asks whether the queue has a message, or a row is due within `horizon`. Returns one row: `has_work` and `job_schema`.
-pub(crate) fn poll(queue: &QueueName, rows: Rows, horizon: Duration) -> Statement<'static> {
-    let text =
-        template!("sql/poll.sql").fill(&[("queue", &queue.quoted()), ("job_schema", check_schema(rows))]);
-    Statement::new(text).bind_queue(queue).bind_millis("@horizon", horizon)
 }
 
 /// Reads the column `missed`: the index of each change that was not made, and whether its row was only locked.
@@ -228,20 +232,23 @@ fn change_leases(rows: Rows) -> String {
             format!("{OF_JOBS}{}", if schema >= JobSchema::Columns { SINCE_VERSION_4 } else { "" }),
         ),
     };
-    let delete_row = template!("sql/delete_row.sql").text();
-    let delete = if rows.has(JobSchema::History) {
-        template!("sql/delete_with_history.sql")
-            .fill(&[("delete_row", delete_row), ("record_finished", &record_finished("@held", true))])
-    } else {
-        delete_row.to_owned()
-    };
     template!("sql/change_leases.sql").fill(&[
         ("may_record", bit(rows.has(JobSchema::History))),
         ("is_job", bit(rows != Rows::Items)),
-        ("delete", &delete),
+        ("delete", &delete_row(rows)),
         ("when_renewed", renewed),
         ("when_released", &released),
     ])
+}
+
+fn delete_row(rows: Rows) -> String {
+    let delete = template!("sql/delete_row.sql").text();
+    if rows.has(JobSchema::History) {
+        template!("sql/delete_with_history.sql")
+            .fill(&[("delete_row", delete), ("record_finished", &record_finished("@held", true))])
+    } else {
+        delete.to_owned()
+    }
 }
 
 fn take_items(order: ItemOrder) -> String {
@@ -255,7 +262,7 @@ fn take_items(order: ItemOrder) -> String {
     template!("sql/take_items.sql").fill(&[("filter", filter), ("order", order)])
 }
 
-fn take_jobs(queue: &QueueName, rows: Rows, is_by_name: bool) -> String {
+fn take_jobs(queue: &QueueName, rows: Rows, is_by_name: bool, takes_rows: bool) -> String {
     let receive = if is_by_name {
         template!("sql/receive_groups.sql")
     } else {
@@ -267,22 +274,29 @@ fn take_jobs(queue: &QueueName, rows: Rows, is_by_name: bool) -> String {
         ("is_for_requester", &GroupMark::is_for_requests_in_sql("conversation_group_id")),
     ]);
     let holder: &[_] = if rows.has(JobSchema::Columns) { &HOLDER } else { &[] };
-    let assignments =
-        holder.iter().map(|(column, value)| format!(", {column} = {value}")).collect::<Vec<_>>().concat();
-    let lease_job = template!("sql/lease_job.sql").fill(&[("set_holder", &assignments)]);
-    let suspect_after = SUSPECT_AFTER.to_string();
-    let leasing = [("lease_job", &*lease_job), ("suspect_after", &suspect_after)];
+    let (take_suspect, take_due_jobs) = if takes_rows { take_rows(holder) } else { Default::default() };
     let (apply_limits, spend_tokens) =
         if rows.has(JobSchema::Settings) { limits(queue) } else { Default::default() };
     let parts = [
         ("received_table", RECEIVED_TABLE.text()),
         ("apply_limits", &apply_limits),
-        ("take_due_jobs", &template!("sql/take_due_jobs.sql").fill(&leasing)),
+        ("take_suspect", &take_suspect),
+        ("take_due_jobs", &take_due_jobs),
         ("receive", &receive),
         ("insert_received", &insert_leased(holder)),
         ("spend_tokens", &spend_tokens),
     ];
-    template!("sql/take_jobs.sql").fill(&[&leasing[..], &parts].concat())
+    template!("sql/take_jobs.sql").fill(&parts)
+}
+
+/// The steps that lease a suspect job and the other due rows. They also set the columns of `holder`.
+fn take_rows(holder: &[(&str, &str)]) -> (String, String) {
+    let assignments =
+        holder.iter().map(|(column, value)| format!(", {column} = {value}")).collect::<Vec<_>>().concat();
+    let lease_job = template!("sql/lease_job.sql").fill(&[("set_holder", &assignments)]);
+    let suspect_after = SUSPECT_AFTER.to_string();
+    let leasing = [("lease_job", &*lease_job), ("suspect_after", &suspect_after)];
+    (template!("sql/take_suspect.sql").fill(&leasing), template!("sql/take_due_jobs.sql").fill(&leasing))
 }
 
 /// The steps before and after a take that keep it within the limits of its queue.
@@ -315,7 +329,7 @@ fn report_jobs(rows: Rows) -> String {
 }
 
 /// Lets a running consumer notice an upgrade.
-fn check_schema(rows: Rows) -> &'static str {
+pub(super) fn check_schema(rows: Rows) -> &'static str {
     if rows.has(JobSchema::History) { "CAST(NULL AS int)" } else { template!("sql/job_schema.sql").text() }
 }
 

@@ -27,7 +27,6 @@ pub(crate) use control::note_idle_consumers;
 pub(crate) use control::{JobSchema, MAX_REMOVED, note_consumer};
 pub(crate) use exchange::{
     Change, Claim, ItemOrder, MAX_TAKEN_BYTES, Release, Rows, SUSPECT_AFTER, Take, exchange, missed_changes,
-    poll,
 };
 
 /// A row and the lease on it.
@@ -38,6 +37,9 @@ pub(super) const HAS_JOB_COLUMNS: &str = "COL_LENGTH(N'ssbroker.work_items', N'l
 
 /// The columns of schema version 4 that say who runs a job, with their values in a take.
 const HOLDER: [(&str, &str); 3] = [("started", "@now"), ("host", "HOST_NAME()"), ("process_id", "@process")];
+
+/// The lock timeout of takes. It is set for the session, so that it also covers the compilation of a RECEIVE.
+pub(crate) const SET_LOCK_TIMEOUT: &str = "SET LOCK_TIMEOUT 2000;";
 
 /// The most rows that one request moves from the retries or the dead letters.
 pub(crate) const MAX_ADOPTED: u32 = 200;
@@ -100,16 +102,34 @@ pub(crate) fn earlier_job(conversation: ConversationHandle, id: i64) -> Statemen
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
-/// The batch that prepares the connection which takes leases. The lock timeout is set for the session, so that it also
-/// covers the compilation of a RECEIVE. Returns one row: `job_schema`.
+/// The batch that prepares a connection for taking leases. Returns one row: `job_schema`.
 pub(crate) fn prepare_for_takes() -> String {
-    format!("SET LOCK_TIMEOUT 2000; SELECT {} AS job_schema;", template!("sql/job_schema.sql").text())
+    format!("{SET_LOCK_TIMEOUT} SELECT {} AS job_schema;", template!("sql/job_schema.sql").text())
 }
 
-/// Waits until the queue has a message, without receiving it. Returns one row: `is_ready`.
-pub(crate) fn wait_for_messages(queue: &QueueName, wait: Duration) -> String {
-    template!("sql/wait_for_messages.sql")
-        .fill(&[("queue", &queue.quoted()), ("milliseconds", &millis(wait).to_string())])
+/// Waits until the queue has a message, without receiving it. The last row has `is_ready`, `wait` and `job_schema`.
+///
+/// If no message comes, it runs the `checks`, which then wait for no lock, and returns the rows of those that succeed.
+pub(crate) fn wait_for_messages(
+    queue: &QueueName,
+    schema: JobSchema,
+    (wait, horizon): (Duration, Duration),
+    checks: Vec<Statement<'static>>,
+) -> Statement<'static> {
+    let mut statement = Statement::new("").bind_queue(queue).bind_millis("@horizon", horizon);
+    let mut calls = Vec::new();
+    for (number, check) in checks.into_iter().enumerate() {
+        let call = statement.call(&check.with_lock_timeout(Duration::ZERO), &format!("check{number}"));
+        calls.push(template!("sql/try_check.sql").fill(&[("call", &call)]));
+    }
+
+    let text = template!("sql/wait_for_messages.sql").fill(&[
+        ("queue", &queue.quoted()),
+        ("milliseconds", &millis(wait).to_string()),
+        ("checks", &calls.join("\n")),
+        ("job_schema", exchange::check_schema(Rows::Jobs(schema))),
+    ]);
+    Statement { text: text.into(), ..statement }
 }
 
 /// Releases the rows that were leased by a request whose response was lost.

@@ -486,15 +486,19 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
     use jobs::{Change, Claim, Completion, JobSchema, Rows, Take};
     let (queue, key, second) =
         (QueueName::new("it's] q").unwrap(), (1, uuid::Uuid::from_u128(4)), Duration::from_secs(1));
-    let of_jobs = |groups| Claim::Jobs {
-        has_rows: true,
+    let of_jobs = |has_rows, groups| Claim::Jobs {
+        has_rows,
         is_turn_of_rows: true,
         takes_suspect: true,
         has_messages: true,
         groups,
     };
-    let claims =
-        [of_jobs(None), of_jobs(Some(Vec::new())), Claim::InOrder(ItemOrder::Untried { is_newest: true })];
+    let claims = [
+        of_jobs(true, None),
+        of_jobs(true, Some(Vec::new())),
+        Claim::InOrder(ItemOrder::Untried { is_newest: true }),
+        of_jobs(false, None),
+    ];
     let takes = claims.map(|claim| Take { lease: key.1, count: 2, claim, horizon: second, process: 1 });
     let exchange = |rows, take| jobs::exchange(&queue, (second, rows), &[(key, Change::Delete)], take);
     let mut completion = Completion::new(key);
@@ -504,9 +508,10 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
     completion.end((&queue, received.conversation), &rule, true);
     let mut recorded = Completion::new(key);
     recorded.record(&queue);
+    let report = || jobs::note_consumer(&queue, JobSchema::History, 1);
     vec![
         slots::committing::send_and_commit((&[], false), None, Some(&recorded)),
-        jobs::note_consumer(&queue, JobSchema::History),
+        report(),
         jobs::note_idle_consumers("it's] db", std::slice::from_ref(&queue)),
         Statement::new(jobs::overview::counts()),
         Statement::new(jobs::overview::PROBE),
@@ -514,15 +519,16 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
         exchange(Rows::Jobs(JobSchema::History), Some(&takes[0])),
         exchange(Rows::Jobs(JobSchema::Version3), Some(&takes[1])),
         exchange(Rows::Items, Some(&takes[2])),
+        exchange(Rows::Jobs(JobSchema::History), Some(&takes[3])),
         Statement::new(jobs::prepare_for_takes()),
         Statement::new(END_LEFT_TRANSACTION),
         Statement::new(delay_support()),
         slots::rule::unknown_targets("[dbo].[q]", None),
         slots::committing::send_and_commit((&[], false), None, Some(&completion)),
-        Statement::new(jobs::wait_for_messages(&queue, second)),
+        jobs::wait_for_messages(&queue, JobSchema::History, (second, second), vec![report()]),
         jobs::release_unanswered(&queue, key.1, Rows::Items),
         jobs::any_work_item(&queue),
-        jobs::poll(&queue, Rows::Jobs(JobSchema::Version3), second),
+        jobs::wait_for_messages(&queue, JobSchema::Version3, (second, second), Vec::new()),
         jobs::earlier_job(received.conversation, key.0),
         jobs::lease_conversation(&queue, received.conversation, (key.1, second)),
         jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), true),

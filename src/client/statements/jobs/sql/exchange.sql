@@ -15,7 +15,7 @@ SAVE TRANSACTION ssb_before_changes;
 BEGIN TRY
     -- read_settings.sql, and before a take lock_limits.sql; nothing if the database has no settings
     $(settings)
-    -- change_leases.sql
+    -- change_leases.sql or delete_leased.sql
     $(changes)
     -- take_jobs.sql, take_items.sql or nothing
     $(take)
