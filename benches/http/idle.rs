@@ -36,7 +36,8 @@ pub(super) async fn run() -> Result<ExitCode> {
     let queues = measure(1, MANY).await?;
     let databases = measure(MANY, 1).await?;
     let targets = [
-        (queues.connections <= 110, "50 queues hold at most 110 connections"),
+        (queues.requests <= 1_500, "50 queues send at most 1,500 requests a minute"),
+        (queues.connections <= 65, "50 queues hold at most 65 connections"),
         (queues.bytes <= 7_000_000, "50 queues send at most 7 MB a minute"),
         (databases.requests <= MANY * one.requests, "50 databases need at most 50 times the requests of one"),
     ];

@@ -4,8 +4,10 @@
 //! connection is opened on first use, and reconnects by itself.
 
 mod health;
+mod pools;
 
 pub(crate) use health::Health;
+pub(crate) use pools::{Pool, Pools};
 
 use crate::activator::config::{Config, ConnectionString, NotificationService};
 use crate::client::connect::LoginGate;

@@ -37,6 +37,7 @@ pub(crate) use header::{Header, rfc3339};
 pub(super) use records::{is_excused, log_broker_error};
 
 use crate::activator::config::{ConnectionString, DeadLetter, FeedSettings};
+use crate::activator::connections::Pools;
 use crate::activator::launch::LaunchId;
 use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::text::lines::readable;
@@ -69,6 +70,7 @@ pub(crate) struct FeedResources {
     /// By application, server and database.
     engines: Mutex<HashMap<[String; 3], KeptEngine>>,
     spool: Spool,
+    pub(super) pools: Pools,
 }
 
 /// The engine of an application on one server, which outlives its handler processes.
@@ -83,7 +85,7 @@ impl FeedResources {
     /// Loads what an earlier daemon left in the state folder.
     pub(crate) fn open(state_dir: &Path) -> std::io::Result<Self> {
         let (deliveries, spool) = (Deliveries::open(state_dir)?, Spool::open(state_dir)?);
-        Ok(Self { deliveries, engines: Mutex::default(), spool })
+        Ok(Self { deliveries, engines: Mutex::default(), spool, pools: Pools::default() })
     }
 
     /// The engine of an application. A reload that changes its settings, or the connection of its jobs, replaces it.

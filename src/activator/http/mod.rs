@@ -4,8 +4,8 @@
 //! client's delivery engine waits in RECEIVE, and up to `max` readers work when there are messages.
 //!
 //! - This file starts and stops a run of each application, as the supervisor directs.
-//! - `run.rs` finds the queue and starts its readers (`reader.rs`), and `poster.rs` is their consumer. `pools.rs` has
-//!   the connections that runs share, and `slots.rs` their limit of requests.
+//! - `run.rs` finds the queue and starts its readers (`reader.rs`), and `poster.rs` is their consumer. `slots.rs` has
+//!   their limit of requests.
 //! - `request.rs` turns a message into a request, `endpoint.rs` sends it, and `response.rs` interprets the result.
 //!   Both read `Content-Type` with `media_type.rs`.
 //!
@@ -13,7 +13,6 @@
 
 mod endpoint;
 mod media_type;
-mod pools;
 mod poster;
 mod reader;
 mod request;
@@ -25,7 +24,6 @@ use crate::activator::config::{Application, Config, ConnectionString};
 use crate::activator::feed::FeedResources;
 use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::status::Board;
-use pools::Pools;
 use run::Run;
 use slots::InFlight;
 use std::collections::HashMap;
@@ -39,7 +37,6 @@ struct Resources {
     records: Arc<FeedResources>,
     events: EventSender,
     board: Board,
-    pools: Pools,
     /// The daemon is shutting down, so running jobs have only `stop_grace` left.
     shutdown: CancellationToken,
 }
@@ -78,8 +75,7 @@ pub(crate) struct HttpApps {
 
 impl HttpApps {
     pub(crate) fn new(records: Arc<FeedResources>, events: EventSender, board: Board) -> Self {
-        let resources =
-            Resources { records, events, board, pools: Pools::default(), shutdown: CancellationToken::new() };
+        let resources = Resources { records, events, board, shutdown: CancellationToken::new() };
         Self { resources, latest: HashMap::new(), cancel: CancellationToken::new(), tasks: JoinSet::new() }
     }
 

@@ -6,11 +6,11 @@
 //! Each reader needs a connection. So only the first one stays open, and the others open when there is work.
 
 use super::endpoint::Endpoint;
-use super::pools::Pool;
 use super::reader::keep_reading;
 use super::slots::{InFlight, Slots};
 use super::{Resources, Signals};
 use crate::activator::config::{Application, ConnectionString, FeedSettings};
+use crate::activator::connections::Pool;
 use crate::activator::feed::{UNREACHABLE, engine_settings};
 use crate::activator::inbox::Receipt;
 use crate::activator::launch::LaunchId;
@@ -221,7 +221,7 @@ impl Run {
 
     /// Without a choice of logins the permission is not checked, because the reader's own error says more.
     async fn look_up(&self, connection: &ConnectionString, has_choice: bool) -> client::Result<Lookup> {
-        let (on, server) = (&self.app.on, self.resources.pools.get(connection, None));
+        let (on, server) = (&self.app.on, self.resources.records.pools.get(connection, None));
         let Some(database) = server.broker().await?.inspect_database(Some(&on.database)).await? else {
             return Ok(Lookup::Elsewhere(format!("the server has no database {}", on.database)));
         };
@@ -240,7 +240,7 @@ impl Run {
         if has_choice && !database.is_accessible && database.state == "ONLINE" {
             return Ok(Lookup::Denied);
         }
-        let pool = self.resources.pools.get(connection, Some(&database.database));
+        let pool = self.resources.records.pools.get(connection, Some(&database.database));
         let queue = QueueName::in_schema(&*on.schema, &*on.queue)?;
         let broker = pool.broker().await?;
         let queue = as_in_catalog(broker.sessions(), queue).await?;

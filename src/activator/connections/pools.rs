@@ -1,4 +1,5 @@
-//! The connection pools for short queries, which all applications on one database share.
+//! The brokers that HTTP applications and feeds with jobs share, one for each connection string and database. Each has
+//! a pool for short queries, and the connections for taking jobs.
 
 use crate::activator::config::ConnectionString;
 use crate::client::connect::LoginGate;
@@ -9,13 +10,13 @@ use tokio::sync::OnceCell;
 /// A reader receives and commits on a connection of its own, so a few of these are enough.
 const POOL_SIZE: u32 = 4;
 
-/// The pools that are in use. Cheap to clone.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Pools(Arc<Mutex<Vec<Weak<Pool>>>>);
+/// The pools that are in use.
+#[derive(Debug, Default)]
+pub(crate) struct Pools(Mutex<Vec<Weak<Pool>>>);
 
 /// One pool. Its connections close when its last user drops it.
 #[derive(Debug)]
-pub(super) struct Pool {
+pub(crate) struct Pool {
     connection: ConnectionString,
     database: Option<String>,
     broker: OnceCell<Broker>,
@@ -25,7 +26,7 @@ pub(super) struct Pool {
 
 impl Pools {
     /// The pool for a database, or for the database of the connection string.
-    pub(super) fn get(&self, connection: &ConnectionString, database: Option<&str>) -> Arc<Pool> {
+    pub(crate) fn get(&self, connection: &ConnectionString, database: Option<&str>) -> Arc<Pool> {
         let mut pools = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         pools.retain(|pool| pool.strong_count() > 0);
         let is_wanted =
@@ -42,7 +43,7 @@ impl Pools {
 
 impl Pool {
     /// Connects at the first call, and again after a failure to do so.
-    pub(super) async fn broker(&self) -> client::Result<&Broker> {
+    pub(crate) async fn broker(&self) -> client::Result<&Broker> {
         let connect = async || {
             let options = BrokerOptions::from_connection_string(self.connection.expose())?;
             let options = self.database.iter().fold(options, |options, name| options.with_database(name));
