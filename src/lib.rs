@@ -158,38 +158,18 @@ mod pages {
     struct Readme;
     #[doc = include_str!("../samples/recipes.md")]
     struct Recipes;
-    #[doc = include_str!("../docs/getting-started.md")]
-    struct GettingStarted;
+    #[doc = include_str!("../docs/library/first-program.md")]
+    struct FirstProgram;
     #[doc = include_str!("../docs/jobs.md")]
     struct Jobs;
-    #[doc = include_str!("../docs/retries.md")]
-    struct Retries;
     #[doc = include_str!("../docs/database/schedules.md")]
     struct Schedules;
-    #[doc = include_str!("../docs/activator/handlers.md")]
-    struct Handlers;
-    #[doc = include_str!("../docs/library/connecting.md")]
-    struct Connecting;
     #[doc = include_str!("../docs/library/sending.md")]
     struct Sending;
-    #[doc = include_str!("../docs/library/transactions.md")]
-    struct Transactions;
-    #[doc = include_str!("../docs/library/values.md")]
-    struct Values;
     #[doc = include_str!("../docs/library/receiving.md")]
     struct Receiving;
     #[doc = include_str!("../docs/library/workers.md")]
     struct Workers;
-    #[doc = include_str!("../docs/library/failure-handling.md")]
-    struct FailureHandling;
-    #[doc = include_str!("../docs/library/rejecting.md")]
-    struct Rejecting;
-    #[doc = include_str!("../docs/library/request-reply.md")]
-    struct RequestReply;
-    #[doc = include_str!("../docs/library/creating-objects.md")]
-    struct CreatingObjects;
     #[doc = include_str!("../docs/library/testing.md")]
     struct Testing;
-    #[doc = include_str!("../docs/library/observability.md")]
-    struct Observability;
 }

@@ -1,4 +1,4 @@
-//! The support matrix of `docs/reference/emulator.md`, checked by running its examples.
+//! The support matrix of the README, checked by running its examples.
 
 use std::sync::Arc;
 
@@ -46,7 +46,7 @@ async fn errors(session: &mut Session, batch: &str) -> Vec<i32> {
 
 /// Family, example and level of every row.
 fn rows() -> Vec<[&'static str; 3]> {
-    let rows = include_str!("../../docs/reference/emulator.md")
+    let rows = include_str!("../README.md")
         .lines()
         .skip_while(|line| !line.starts_with("| Family | Example |"))
         .take_while(|line| line.starts_with('|'))

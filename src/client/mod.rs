@@ -80,6 +80,8 @@ pub mod test_hooks {
 }
 
 /// Connecting: server addresses, logins, the broker instance, and limits.
+///
+#[doc = include_str!("connect/reference.md")]
 pub mod connection {
     pub use super::connect::{BrokerInstance, DEFAULT_PORT, Encryption, TokenProvider};
     pub use super::error::ServerError;
@@ -89,6 +91,8 @@ pub mod connection {
 
 /// Sending beyond a [`Sender`]: dialog pools, single dialogs, deduplicated and delayed sends, envelopes, and delivery
 /// status.
+///
+#[doc = include_str!("send/reference.md")]
 pub mod sending {
     pub use super::conversation::SendOutcome;
     pub use super::send::{
@@ -99,6 +103,8 @@ pub mod sending {
 }
 
 /// Receiving and handling messages: receivers, handler traits, workers for long-running work, and their handles.
+///
+#[doc = include_str!("work/reference.md")]
 pub mod workers {
     pub use super::conversation::Ending;
     pub use super::engine::{WorkerHealth, WorkerStats};
@@ -121,6 +127,8 @@ pub mod workers {
 }
 
 /// Failure handling: attempts, retries and dead letters.
+///
+#[doc = include_str!("engine/failure/reference.md")]
 pub mod dead_letters {
     pub use super::engine::{DeadLetterCause, PoisonAction, PoisonPolicy, RetrySchedule};
     pub use super::work::{DeadLetter, DeadLetters};
@@ -128,6 +136,8 @@ pub mod dead_letters {
 
 /// Requests beyond [`Broker::request`](crate::Broker::request): requesters that survive a restart or pass late
 /// replies to a handler.
+///
+#[doc = include_str!("request/reference.md")]
 pub mod requests {
     pub use super::request::{
         DiscardReplies, FurtherMessage, PendingReply, Requester, RequesterBuilder, RequesterStats,
@@ -151,6 +161,8 @@ pub mod leases {
 }
 
 /// The parameters and results of statements.
+///
+#[doc = include_str!("values/sql/reference.md")]
 pub mod sql {
     pub use super::values::{
         ColumnIndex, FromSqlValue, ResultSet, Results, Row, SqlDateTime, SqlType, SqlValue,

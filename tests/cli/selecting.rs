@@ -110,8 +110,7 @@ async fn the_recipe_for_erasing_previews_and_spares_a_longer_address() {
     .await;
     expect(&server, "sa", "jobs cancel 2 3", 0).await;
 
-    let page = include_str!("../../docs/job-control.md");
-    let recipe = page.split("\n## ").find(|section| section.starts_with("Erasing")).unwrap();
+    let recipe = include_str!("../../docs/operations/erasing.md");
     let mut has_previewed = false;
     for line in recipe.lines().filter_map(|line| line.trim().strip_prefix("ssbroker ")) {
         assert!(has_previewed || !line.contains("--yes"), "{line}");

@@ -45,7 +45,7 @@ fn page_commands() -> Vec<String> {
     let page =
         std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/commands.md")).unwrap();
     let block = page.split("```sh\n").nth(1).unwrap().split("```").next().unwrap();
-    // The page has the message type of "Getting started", and `SHOP` has a shorter one.
+    // The page has the message type of "A first Rust program", and `SHOP` has a shorter one.
     let block = block.replace("//shop/new-order", "//shop/new");
     block.lines().filter(|line| line.starts_with("ssbroker ")).map(str::to_owned).collect()
 }

@@ -128,11 +128,12 @@ fn spans_stand_around_sending_receiving_and_handling_with_stable_fields() {
 
 /// The table in the manual documents the metric names, so it must be up to date.
 #[test]
-fn the_manual_names_every_metric() {
+fn the_api_reference_names_every_metric() {
     let source =
         std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/src/client/telemetry/mod.rs")).unwrap();
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/library/observability.md"))
-        .unwrap();
+    let page =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/src/client/telemetry/reference.md"))
+            .unwrap();
     let metrics: Vec<&str> = source.split('"').filter(|text| text.starts_with("ssbroker_")).collect();
     assert!(metrics.len() > 10);
     let unnamed: Vec<&&str> = metrics.iter().filter(|name| !page.contains(&format!("`{name}`"))).collect();

@@ -1,4 +1,4 @@
-//! The example of "Getting started", and each of its three parts as a program, run together as one application.
+//! The example of "A first Rust program", and each of its three parts as a program, run together as one application.
 //!
 //! `documented` holds its statements unchanged, and a test compares them with the page. Three names mean something
 //! else there: `Broker::connect` returns the application's connection to the emulator, `ctrl_c` is a signal of the
@@ -31,7 +31,7 @@ const LATE_ORDERS: i32 = 50;
 /// Orders of a sender that stays open while requests are made from the same service.
 const BULK_ORDERS: i32 = 400;
 const REQUESTS: i32 = 20;
-/// The tour in "Getting started" sends one order and one request.
+/// The tour in "A first Rust program" sends one order and one request.
 const TOUR_ORDERS: i32 = 2;
 
 /// What the examples get in place of a server, a terminal and Ctrl-C.
@@ -143,9 +143,9 @@ fn examples_of(page: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_tour_here_is_that_of_getting_started() {
+fn the_tour_here_is_that_of_the_first_program() {
     let copies: String = include_str!("examples.rs").lines().map(str::trim).collect();
-    let examples = examples_of(include_str!("../../docs/getting-started.md"));
+    let examples = examples_of(include_str!("../../docs/library/first-program.md"));
     assert_eq!(
         examples.len(),
         1,

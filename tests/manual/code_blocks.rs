@@ -61,7 +61,9 @@ fn every_rust_block_is_a_doctest_without_hidden_lines() {
     let mut problems = Vec::new();
     for page in pages() {
         for block in page.blocks.iter().filter(|block| block.language() == "rust") {
-            if !doctests.contains(&format!("include_str!(\"../{}\")", page.path)) {
+            if !page.is_in_api_reference()
+                && !doctests.contains(&format!("include_str!(\"../{}\")", page.path))
+            {
                 problems
                     .push(format!("{}: add the page to the doctests at the end of src/lib.rs", page.path));
             }

@@ -6,8 +6,17 @@ use std::path::Path;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
 /// Directories whose pages are checked, besides those in the root of the repository.
-const DIRECTORIES: [&str; 8] =
-    ["docs", "contributing", "samples", "sql", "activator-config", "emulator", "kerberos", "packaging"];
+const DIRECTORIES: [&str; 9] = [
+    "docs",
+    "contributing",
+    "samples",
+    "sql",
+    "activator-config",
+    "emulator",
+    "kerberos",
+    "packaging",
+    "src/client",
+];
 
 #[derive(Default)]
 pub(super) struct Page {
@@ -83,6 +92,11 @@ impl Page {
     /// The code of the blocks in one language, in order.
     pub(super) fn code(&self, language: &str) -> Vec<&str> {
         self.blocks.iter().filter(|block| block.language() == language).map(|block| &*block.code).collect()
+    }
+
+    /// Whether a module includes the page in its documentation, which makes its examples doctests.
+    pub(super) fn is_in_api_reference(&self) -> bool {
+        self.path.starts_with("src/") && self.path.ends_with("/reference.md")
     }
 
     pub(super) fn is_in_book(&self) -> bool {

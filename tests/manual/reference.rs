@@ -57,7 +57,7 @@ fn every_cargo_feature_is_listed() {
 fn every_sql_script_is_listed() {
     let mut scripts = files_below("sql");
     scripts.retain(|path| path.ends_with(".sql"));
-    assert_documented("docs/database/objects.md", &scripts);
+    assert_documented("sql/README.md", &scripts);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Follows "Getting started" and "Installing and running" as printed, with the handler of "Feed protocol".
+//! Follows the README and the first steps of the manual as printed, with the handler of "Feed protocol".
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -18,7 +18,7 @@ fn run_script(script: &str) -> String {
     let directory = tempfile::tempdir().unwrap();
     let file = |name: &str| directory.path().join(name);
     fs::write(file("handler.py"), Page::read("docs/activator/feed-protocol.md").code("python")[0]).unwrap();
-    fs::write(file("activator.toml"), Page::read("docs/activator/installing.md").code("toml")[0]).unwrap();
+    fs::write(file("activator.toml"), Page::read("docs/activator/handlers.md").code("toml")[0]).unwrap();
     let programs = Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
     let mut shell = Command::new("sh");
     // The trap stops what a failed script leaves running. The shell has a process group of its own.
@@ -37,6 +37,12 @@ fn start_emulator() -> String {
     Page::read("docs/getting-started.md").code("sh")[0].replace(":14330", ":0").replace(",14330", CHOSEN_PORT)
 }
 
+/// The shell blocks of a page, which must have exactly that many.
+fn shell_blocks<const COUNT: usize>(path: &str) -> [String; COUNT] {
+    let blocks: Vec<String> = Page::read(path).code("sh").into_iter().map(str::to_owned).collect();
+    blocks.try_into().unwrap_or_else(|_| panic!("{path} has other blocks"))
+}
+
 fn json_lines<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Value> {
     lines.map(|line| serde_json::from_str(line).unwrap()).collect()
 }
@@ -49,17 +55,13 @@ fn sample_exchange(direction: &str) -> Vec<Value> {
 
 #[test]
 fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
-    let (first, second) = (Page::read("docs/getting-started.md"), Page::read("docs/activator/installing.md"));
-    let [_start, create, send, stop_emulator] = first.code("sh")[..] else {
-        panic!("{} has other blocks", first.path)
-    };
-    let [notify, run, control, stop, _systemd] = second.code("sh")[..] else {
-        panic!("{} has other blocks", second.path)
-    };
+    let [_start, stop_emulator] = shell_blocks("docs/getting-started.md");
+    let [create, send] = shell_blocks("docs/library/first-program.md");
+    let [notify, run] = shell_blocks("docs/activator/handlers.md");
+    let [control, stop, _systemd] = shell_blocks("docs/activator/installing.md");
     let start = start_emulator();
-    let wait = "wait \"$(cat activator.pid)\"\n";
-    let stdout =
-        run_script(&[&start, create, send, notify, run, control, stop, wait, stop_emulator].concat());
+    let wait = "wait \"$(cat activator.pid)\"\n".to_owned();
+    let stdout = run_script(&[start, create, send, notify, run, control, stop, wait, stop_emulator].concat());
 
     let printed = json_lines(stdout.lines().filter(|line| line.starts_with('{')));
     let [_sent, received, reply] = &printed[..] else { panic!("{stdout}") };

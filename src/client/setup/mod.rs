@@ -4,6 +4,8 @@
 //! A [`Topology`] goes to [`Broker::ensure_objects`](crate::Broker::ensure_objects), which alters no existing object,
 //! but reports the statement that would. [`Broker::install`](crate::Broker::install) creates, upgrades and repairs
 //! ssbroker's own objects, and [`Broker::ensure_tables`](crate::Broker::ensure_tables) does so for some of them.
+//!
+#![doc = include_str!("reference.md")]
 
 // `declaration` holds the objects that a program declares, and `catalog` those that the server has. `compare` finds the
 // differences without I/O, and `verification` presents them. `create` runs their requests.

@@ -1,11 +1,13 @@
 //! The spans and metrics that the library reports to `tracing` and the `metrics` facade.
 //!
-//! The names below are stable, and "Metrics and tracing" in the manual lists them. Without the feature `metrics`
+//! The names below are stable. Without the feature `metrics`
 //! nothing is recorded. With it, each update costs an atomic addition once a recorder is installed. The labels are
 //! only queue names and outcomes, so their number is bounded.
 //!
 //! The SQL driver logs every server error at ERROR, including those that ssbroker handles. The filter
 //! `info,tiberius=off` silences it.
+//!
+#![doc = include_str!("reference.md")]
 
 #[cfg(feature = "opentelemetry")]
 mod propagation;

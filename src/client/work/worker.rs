@@ -25,7 +25,7 @@ use crate::client::values::QueueName;
 ///
 /// It retries failed messages, pauses during an outage, and ends conversations once they are finished. It keeps the
 /// order of each conversation. If the order does not matter, use [`jobs`](Self::jobs), so that a failing message holds
-/// up no other. Delivery is at least once, and [`skip_repeated`](Self::skip_repeated) adds deduplication. "Jobs" and
+/// up no other. Delivery is at least once, and [`skip_repeated`](Self::skip_repeated) adds deduplication. "Retries" and
 /// "Failure handling" in the manual have the rules.
 ///
 /// The handler is a function, a closure or a [`Handler`]. [`with_state`](crate::with_state) and

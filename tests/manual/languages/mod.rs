@@ -1,4 +1,4 @@
-//! Runs the Python tests in this folder, which follow "Jobs in Python" and "Jobs in Node.js" and edit the generated
+//! Runs the Python tests in this folder, which follow the tutorials of the manual and edit the generated
 //! handlers. They need the packages of `.ci/install languages`.
 
 use std::process::Command;

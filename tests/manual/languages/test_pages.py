@@ -1,4 +1,7 @@
-"""Follows docs/python.md and docs/node.md from top to bottom. Only the ports and the source of the packages differ."""
+"""Follows the tutorials for Python, Node.js and launching from top to bottom.
+
+Only the ports and the source of the packages differ.
+"""
 
 import re
 from pathlib import Path
@@ -21,12 +24,16 @@ await db.pool.close();'""",
 }
 
 
+def read_page(name: str) -> str:
+    return (ROOT / f"docs/{name}.md").read_text()
+
+
 class Reader:
-    def __init__(self, desk: Desk, language: str) -> None:
+    def __init__(self, desk: Desk, language: str, page: str) -> None:
         self.desk = desk
         self.language = language
-        ports = {"14330": desk.reserve_port(), "8000": desk.reserve_port()}
-        self.page = re.sub("14330|8000", lambda port: ports[port[0]], (ROOT / f"docs/{language}.md").read_text())
+        self.ports = {port: desk.reserve_port() for port in ["14330", "8000", "8001"]}
+        self.page = re.sub("|".join(self.ports), lambda port: self.ports[port[0]], page)
         self.blocks = re.findall(r"(?ms)^```(\w+)\n(.*?)^```", self.page)
         self.tasks = "tasks.py" if language == "python" else "tasks.mjs"
         desk.environment["SSBROKER_CONNECTION"] = re.search("SSBROKER_CONNECTION='(.*)'", self.page)[1]
@@ -119,10 +126,18 @@ class Reader:
         self.run("jobs add batch")
         self.activator.expect("Customers: 1")
 
+    def go_to_production(self) -> None:
+        """A user can sign up while the instance for jobs answers nothing."""
+        self.app.stop()
+        for_jobs, for_users = self.next_commands(self.ports["8001"]).split("&\n")
+        self.desk.start(for_users).expect(self.ports["8001"])
+        assert '"user"' in self.desk.run(self.sign_up.replace(self.ports["8000"], self.ports["8001"]))
+        self.desk.start(for_jobs).expect("Welcome, ann@example.com")
+
 
 @pytest.mark.parametrize("language", ["python", "node"])
 def test_every_block_works(desk: Desk, language: str) -> None:
-    reader = Reader(desk, language)
+    reader = Reader(desk, language, read_page(language))
     reader.set_up()
     reader.run_first_jobs()
 
@@ -139,4 +154,20 @@ def test_every_block_works(desk: Desk, language: str) -> None:
     assert re.search("2 passed|pass 2", reader.run("test"))
     reader.restart_emulator()
     reader.add_feed()
+    reader.go_to_production()
+    assert reader.blocks == []
+
+
+def test_a_python_program_is_launched_for_an_existing_queue(desk: Desk) -> None:
+    first_steps = read_page("getting-started").split("## 3.")[0]
+    reader = Reader(desk, "python", first_steps + read_page("activator/launching").split("## Concurrency")[0])
+    desk.start(reader.next_commands("emulator") + "cat emulator.out; wait").expect("listening on")
+    reader.next_commands("install")
+    (desk.folder / ".venv").symlink_to(TOOLS / "python")
+
+    reader.run("--kind launch")
+    reader.start("activator run", "handling invoice 7")
+
+    desk.expect("ssbroker activator status --history invoices", "exit 0")
+    assert desk.run("ssbroker peek dbo.InvoiceQueue") == ""
     assert reader.blocks == []
