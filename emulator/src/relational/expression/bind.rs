@@ -78,13 +78,11 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
     /// Name and type errors; 40510 for unsupported features.
     pub(crate) fn expression(&mut self, expr: &Expr) -> Op<Bound> {
         let bound = self.without_collation(expr)?;
-        if let CollationSource::Conflict(other) = bound.collating.source {
-            return Err(errors::collation_conflict(bound.collating.collation.name(), other.name()).into());
-        }
+        bound.collating.resolved()?;
         Ok(bound)
     }
 
-    /// Binds an expression that needs no collation, because it is concatenated, assigned or followed by COLLATE.
+    /// Binds an expression that may lack a collation, because it is assigned, or a COLLATE nearby can give it one.
     pub(crate) fn without_collation(&mut self, expr: &Expr) -> Op<Bound> {
         let bound = with_room(|| self.bind_level(expr))?;
         if matches!(bound.ty, SqlType::Decimal { .. }) && self.ctx.has_option(NUMERIC_ROUNDABORT) {

@@ -76,7 +76,7 @@ impl Binder<'_, '_, '_> {
     }
 
     fn compare(&mut self, op: CompareOp, left: &Expr, right: &Expr) -> Op<Predicate> {
-        let (left, right) = (self.expression(left)?, self.expression(right)?);
+        let (left, right) = (self.without_collation(left)?, self.without_collation(right)?);
         Ok(comparison(op, left, right)?)
     }
 
@@ -151,7 +151,7 @@ fn comparable(op: CompareOp, left: SqlType, right: SqlType) -> Result<SqlType, S
 }
 
 fn collation_of(ty: SqlType, left: Collating, right: Collating) -> Result<NamedCollation, SqlError> {
-    if ty.is_text() { Ok(left.with(right)?.collation) } else { Ok(NamedCollation::DEFAULT) }
+    if ty.is_text() { left.with(right)?.resolved() } else { Ok(NamedCollation::DEFAULT) }
 }
 
 fn as_text(bound: Bound) -> Result<Bound, SqlError> {

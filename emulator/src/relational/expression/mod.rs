@@ -241,6 +241,16 @@ impl Collating {
         Err(errors::collation_conflict(self.collation.name(), other.collation.name()))
     }
 
+    /// The collation, or error 468 if a conflict has left the text without one.
+    fn resolved(self) -> Result<NamedCollation, SqlError> {
+        match self.source {
+            CollationSource::Conflict(other) => {
+                Err(errors::collation_conflict(self.collation.name(), other.name()))
+            }
+            _ => Ok(self.collation),
+        }
+    }
+
     /// The collation of a concatenation of Unicode text. A conflict between columns is not an error yet.
     fn concatenated(self, other: Collating) -> Result<Collating, SqlError> {
         match self.with(other) {
