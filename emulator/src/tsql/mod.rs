@@ -12,7 +12,9 @@ mod error;
 mod keywords;
 mod lexer;
 mod parser;
+mod text_cache;
 
 pub(crate) use error::ParseError;
 pub(crate) use lexer::has_more_tokens_than;
 pub(crate) use parser::{ParseOptions, parse_batch, parse_parameter_declarations};
+pub(crate) use text_cache::TextCache;

@@ -8,7 +8,6 @@ pub(super) mod compile;
 mod layout;
 mod receives;
 pub(super) mod shared;
-mod text_cache;
 mod unsupported;
 
 use std::sync::Arc;

@@ -3,11 +3,11 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::Program;
-use super::text_cache::TextCache;
 use crate::error::SqlError;
 use crate::interpreter::procedures::{Parameter, Procedure, declared};
 use crate::relational::{Declared, Types};
 use crate::size_limit::SizeLimit;
+use crate::tsql::TextCache;
 use crate::tsql::has_more_tokens_than;
 
 /// Batches, procedures and declarations of parameters by their text.

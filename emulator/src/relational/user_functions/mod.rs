@@ -1,6 +1,6 @@
 //! User-defined functions: lookup, binding and calls.
 //!
-//! A function is stored as text and parsed again for each statement that calls it. Its body runs inside the operation
+//! A function is stored as text and bound again for each statement that calls it. Its body runs inside the operation
 //! of that statement, with its own variables.
 //!
 //! | module | contents |
@@ -13,6 +13,7 @@ mod body;
 mod check;
 mod locals;
 
+use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -30,7 +31,7 @@ use crate::relational::types::declared::{DatabaseTypes, Declared, TableType, Typ
 use crate::relational::types::type_name;
 use crate::tsql::ast::ddl::{DdlStatement, FunctionDefinition, FunctionResult};
 use crate::tsql::ast::{Expr, ObjectName, StatementKind};
-use crate::tsql::{ParseOptions, parse_batch};
+use crate::tsql::{ParseOptions, TextCache, parse_batch};
 use crate::value::{Column, SqlType, Value};
 use locals::Locals;
 
@@ -40,7 +41,7 @@ pub(crate) use check::check_function;
 #[derive(Debug, PartialEq)]
 pub(crate) struct UserFunction {
     key: ObjectKey,
-    definition: FunctionDefinition,
+    definition: Arc<FunctionDefinition>,
     parameters: Vec<(String, Declared)>,
     /// The return type; `None` for a table-valued function.
     result: Option<Declared>,
@@ -89,7 +90,7 @@ impl UserFunction {
         else {
             return Ok(None);
         };
-        let definition = definition(&module.text, module.quoted_identifier)?;
+        let definition = cached_definition(&module.text, module.quoted_identifier)?;
         let types = DatabaseTypes(ctx.tx, key.database);
         let parameters = parameters(&definition, &types)?;
         let result = match &definition.result {
@@ -245,6 +246,19 @@ impl FunctionRows {
             FunctionResult::Value(_) => Ok(Vec::new()),
         })
     }
+}
+
+fn cached_definition(text: &str, quoted_identifier: bool) -> Result<Arc<FunctionDefinition>, SqlError> {
+    thread_local! {
+        static PARSED: RefCell<TextCache<FunctionDefinition>> = RefCell::default();
+    }
+    if let Some(parsed) = PARSED.with_borrow(|cache| cache.get(text, quoted_identifier)) {
+        return Ok(parsed);
+    }
+
+    let parsed = Arc::new(definition(text, quoted_identifier)?);
+    PARSED.with_borrow_mut(|cache| cache.insert(text, quoted_identifier, Arc::clone(&parsed)));
+    Ok(parsed)
 }
 
 /// Reads the text of a function.

@@ -1,4 +1,4 @@
-//! A cache of parse results keyed by source text, so that a reused batch or procedure is not parsed again.
+//! A cache of parse results keyed by source text, so that a reused batch or module is not parsed again.
 //!
 //! The number of entries and the size of each text are limited. The oldest entry is evicted first.
 
