@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::acceptor::Acceptor;
 use crate::clock::Clock;
-use crate::engine::{BrokerCounters, CoreOptions, IdSource, Secret};
+use crate::engine::{BrokerCounters, CoreOptions, IdSource, Secret, WorkCounters};
 use crate::error::SqlError;
 use crate::faults::Faults;
 use crate::instance::Instance;
@@ -131,6 +131,13 @@ impl Emulator {
     /// The broker's counters: dialogs begun, messages sent, delivered, received.
     pub fn broker_counters(&self) -> BrokerCounters {
         self.instance.call(|core| core.broker_counters())
+    }
+
+    /// The work of the sessions with this application name, for ssbroker's own benchmarks. Activated procedures have
+    /// the name `internal activation`.
+    #[doc(hidden)]
+    pub fn work_counters(&self, application: &str) -> WorkCounters {
+        self.instance.call(|core| core.work_counters(application))
     }
 
     /// The handle for injecting faults.

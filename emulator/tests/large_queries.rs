@@ -10,11 +10,14 @@ use tokio_util::compat::{Compat, TokioAsyncReadCompatExt};
 
 type Connection = Client<Compat<TcpStream>>;
 
+const APPLICATION: &str = "queries";
+
 async fn connect(emulator: &Emulator) -> Connection {
     let mut config = Config::new();
     config.authentication(AuthMethod::sql_server("sa", emulator.password()));
     config.encryption(EncryptionLevel::NotSupported);
     config.database("msdb");
+    config.application_name(APPLICATION);
     let stream = TcpStream::connect(emulator.address()).await.expect("the emulator listens");
     Client::connect(config, stream.compat()).await.expect("the login succeeds")
 }
@@ -195,4 +198,149 @@ async fn a_new_key_ignores_duplicates_that_its_transaction_has_deleted() {
     rows(connection, "CREATE TABLE t (id int NOT NULL, b int); INSERT t VALUES (1, 1), (1, 2)").await;
     let repair = "BEGIN TRANSACTION; DELETE t WHERE b = 2; ALTER TABLE t ADD PRIMARY KEY (id); COMMIT";
     assert_eq!(rows(connection, &format!("{repair}; SELECT b FROM t")).await, ["[I32(Some(1))]"]);
+}
+
+/// `{t}` is the table with its hints. None of these can use a seek by equality alone.
+const SHORTCUTS: &[&str] = &[
+    "SELECT MIN(a) FROM {t}",
+    "SELECT MAX(a) FROM {t} WHERE a < {n} AND id % 3 = 0",
+    "SELECT MIN(a) FROM {t} WHERE a <= NULL",
+    "SELECT MIN(b) FROM {t}",
+    "SELECT MIN(a), COUNT(*) FROM {t}",
+    "SELECT id FROM {t} WHERE a <= {n}",
+    "SELECT id FROM {t} WHERE id < 0 AND a < 1 / 0",
+    "SELECT id FROM {t} WHERE b IN ({n}, NULL, -1, {n})",
+    "SELECT id FROM {t} WHERE a IN (b, {n})",
+    "SELECT id FROM {t} WHERE a NOT IN (1, {n})",
+    "SELECT id FROM {t} WHERE flag = 1 AND a = {n} UNION ALL SELECT id FROM {t} WHERE flag = 0 OR flag = 2",
+    "SELECT id FROM {t} WHERE flag = 0 UNION ALL SELECT id FROM {t} WHERE flag = 2",
+    "SELECT TOP ({n}) id FROM {t} ORDER BY a",
+    "SELECT TOP ({n}) id FROM {t} WHERE id % 2 = 0 ORDER BY b",
+    "SELECT TOP ({n}) id FROM {t} WHERE a <= 3 ORDER BY a DESC, id DESC",
+    "SELECT TOP ({n}) id FROM {t} ORDER BY a, id DESC",
+];
+
+#[tokio::test]
+async fn extremes_lists_and_limits_find_the_rows_of_a_scan() {
+    let emulator = Emulator::start().await.unwrap();
+    let (writer, other) = (&mut connect(&emulator).await, &mut connect(&emulator).await);
+    let columns = "id int NOT NULL, a int NOT NULL, b int, flag bit";
+    let indexes = "PRIMARY KEY (a, id), INDEX by_b (b), INDEX by_flag (flag, a)";
+    rows(writer, &format!("CREATE TABLE plain ({columns}); CREATE TABLE indexed ({columns}, {indexes})"))
+        .await;
+
+    let mut random = StdRng::seed_from_u64(17);
+    for id in (0..30).rev() {
+        let (a, n) = (random.random_range(-3..6), random.random_range(0..7));
+        let change = format!(
+            "INSERT {{t}} VALUES ({id}, {a}, NULLIF({n}, 0), {id} % 2); \
+             UPDATE {{t}} SET a -= {a}, b += {a} WHERE id % 7 = {n}; DELETE {{t}} WHERE id = 30 - {n} * {a}"
+        );
+        rows(writer, "BEGIN TRANSACTION").await;
+        for table in ["plain", "indexed"] {
+            rows(writer, &change.replace("{t}", table)).await;
+        }
+
+        for query in SHORTCUTS.iter().map(|it| it.replace("{n}", &n.to_string())) {
+            let hint = ["NOLOCK", "READPAST"].choose(&mut random).unwrap();
+            for (reader, hint) in [(&mut *writer, "ROWLOCK"), (&mut *other, hint)] {
+                let on = |table: &str| query.replace("{t}", &format!("{table} WITH ({hint})"));
+                assert_eq!(
+                    rows(reader, &on("indexed")).await,
+                    rows(reader, &on("plain")).await,
+                    "{query}, {hint}"
+                );
+            }
+        }
+        rows(writer, "COMMIT").await;
+    }
+}
+
+#[tokio::test]
+async fn extremes_lists_and_limits_wait_for_every_locked_row() {
+    let emulator = Emulator::start().await.unwrap();
+    let (holder, reader) = (&mut connect(&emulator).await, &mut connect(&emulator).await);
+    rows(holder, "CREATE TABLE t (a int NOT NULL, INDEX i (a)); INSERT t VALUES (1), (9)").await;
+    rows(holder, "BEGIN TRANSACTION; DELETE t WHERE a = 9").await;
+
+    for query in ["MIN(a) FROM t", "a FROM t WHERE a IN (1, 2)", "a FROM t WHERE a < 2"] {
+        let sql = format!(
+            "SET LOCK_TIMEOUT 0; DECLARE @a int; \
+             BEGIN TRY SELECT @a = {query} END TRY BEGIN CATCH SELECT ERROR_NUMBER() END CATCH"
+        );
+        assert_eq!(rows(reader, &sql).await, ["[I32(Some(1222))]"], "{query}");
+    }
+}
+
+/// A read of one conversation leaves out most of its uncommitted messages, and a read of all conversations does not.
+#[tokio::test]
+async fn a_transaction_sees_the_same_endpoints_by_a_seek_and_by_a_scan() {
+    let emulator = Emulator::start().await.unwrap();
+    let connection = &mut connect(&emulator).await;
+    let objects = "CREATE MESSAGE TYPE m VALIDATION = WELL_FORMED_XML; CREATE CONTRACT c (m SENT BY ANY); \
+                   CREATE QUEUE q; CREATE SERVICE s ON QUEUE q (c)";
+    rows(connection, objects).await;
+    let steps = [
+        (12, "SEND ON CONVERSATION @near MESSAGE TYPE m ('<a/>')"),
+        (1, "SEND ON CONVERSATION @near MESSAGE TYPE m ('<a')"),
+        (4, "IF @far IS NOT NULL SEND ON CONVERSATION @far MESSAGE TYPE m ('<a/>')"),
+        (2, "SAVE TRANSACTION step"),
+        (2, "ROLLBACK TRANSACTION step; SAVE TRANSACTION step"),
+    ];
+    let read = "SELECT is_initiator, state, send_sequence, receive_sequence FROM sys.conversation_endpoints WHERE conversation_id = @id";
+    let (seek, scan) = (format!("({read})"), format!("({read} OR 1 = 0)"));
+
+    let mut random = StdRng::seed_from_u64(3);
+    for round in 0..20 {
+        let mut sql = format!(
+            "DECLARE @near uniqueidentifier, @far uniqueidentifier, @id uniqueidentifier;
+            BEGIN DIALOG @near FROM SERVICE s TO SERVICE 's' ON CONTRACT c WITH ENCRYPTION = OFF;
+            SELECT @id = conversation_id FROM sys.conversation_endpoints WHERE conversation_handle = @near;
+            IF {round} % 2 = 0 SEND ON CONVERSATION @near MESSAGE TYPE m;
+            RECEIVE @far = conversation_handle FROM q;
+            BEGIN TRANSACTION; SAVE TRANSACTION step;"
+        );
+        for _ in 0..25 {
+            let (_, step) = steps.choose_weighted(&mut random, |(weight, _)| *weight).unwrap();
+            sql += &format!("{step}; {scan} EXCEPT {seek}; {seek} EXCEPT {scan};\n");
+        }
+        assert_eq!(rows(connection, &format!("{sql} ROLLBACK")).await, [""; 0], "round {round}");
+    }
+}
+
+#[tokio::test]
+async fn work_is_counted_for_each_statement_that_uses_stored_data() {
+    let emulator = Emulator::start().await.unwrap();
+    let connection = &mut connect(&emulator).await;
+    rows(connection, "CREATE TABLE t (n int); CREATE QUEUE q; CREATE SERVICE s ON QUEUE q ([DEFAULT])").await;
+    let function = "CREATE FUNCTION f() RETURNS int AS BEGIN \
+                    IF EXISTS (SELECT 1 FROM t) RETURN (SELECT COUNT(*) FROM t); RETURN 0 END";
+    rows(connection, function).await;
+    let send = "DECLARE @h uniqueidentifier; BEGIN TRANSACTION; \
+                BEGIN DIALOG @h FROM SERVICE s TO SERVICE 's' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h; COMMIT";
+
+    for (sql, expected) in [
+        (
+            "DECLARE @t TABLE (n int); INSERT @t VALUES (1); BEGIN TRANSACTION; SELECT n FROM @t; COMMIT",
+            [0, 0, 0],
+        ),
+        ("INSERT t VALUES (1), (2); UPDATE t SET n = 3 WHERE n = 1", [2, 3, 2]),
+        ("BEGIN TRANSACTION; DELETE t; ROLLBACK", [1, 0, 0]),
+        ("SELECT 1 FROM t, sys.services; IF 1 = 0 SELECT 1 FROM t", [1, 0, 0]),
+        ("SELECT dbo.f()", [2, 0, 0]),
+        (send, [2, 1, 1]),
+        ("RECEIVE status FROM q", [1, 1, 1]),
+        ("WAITFOR (RECEIVE status FROM q), TIMEOUT 1", [1, 0, 0]),
+    ] {
+        let before = emulator.work_counters(APPLICATION);
+        rows(connection, sql).await;
+        let after = emulator.work_counters(APPLICATION);
+        let counted = [
+            after.statements - before.statements,
+            after.row_writes - before.row_writes,
+            after.commits - before.commits,
+        ];
+        assert_eq!(counted, expected, "{sql}");
+    }
+    assert_eq!(emulator.work_counters("another").statements, 0);
 }

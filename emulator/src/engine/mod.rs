@@ -63,6 +63,7 @@ pub use instance::sessions::{LoginInfo, SessionInfo};
 pub use instance::statement::{Call, Interrupt, Op, Step, Wait, WaitOn};
 pub use instance::tx::{Principal, Tx};
 pub use instance::wait_statistics::WaitCount;
+pub use instance::work::WorkCounters;
 pub use security::certificates::{CertificateChange, KeySource, NewCertificate};
 pub use security::grants::GrantAction;
 pub use security::logins::LoginChange;

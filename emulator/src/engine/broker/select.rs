@@ -12,7 +12,8 @@ use uuid::Uuid;
 use crate::engine::instance::locks::{LockDuration, LockMode, Resource};
 use crate::engine::instance::tx::{Op, Tx};
 use crate::engine::state::State;
-use crate::engine::state::definitions::{Effect, Endpoint, Group, PendingSend, TransmissionRow};
+use crate::engine::state::definitions::{Effect, Endpoint, Group, TransmissionRow};
+use crate::engine::state::effect_index::{Affects, Series};
 use crate::engine::state::ids::{DatabaseId, QueueKey, TxnId};
 use crate::engine::state::undo::{Mark, Undo};
 use crate::engine::tables::rows::ReadHint;
@@ -79,8 +80,8 @@ impl Tx<'_> {
         self.read_conversation(rows, None, hint, read)
     }
 
-    /// Like [`read_broker`](Self::read_broker). If `read` accesses only the endpoints of one conversation, the effects
-    /// of this transaction's SEND and END CONVERSATION on other conversations are not applied first.
+    /// Like [`read_broker`](Self::read_broker). If `read` accesses only the endpoints of one conversation, only the
+    /// effects that show in them are applied first.
     pub(crate) fn read_conversation<T>(
         &mut self,
         rows: BrokerRows,
@@ -97,28 +98,9 @@ impl Tx<'_> {
                 Others::AsTheyAre
             }
         };
-        let endpoints = &self.state().endpoints;
-        let sides =
-            conversation.map(|id| [true, false].map(|side| endpoints.side(id, side).map(|it| it.handle)));
-        let is_relevant = |effect: &&Effect| match (effect, sides) {
-            (
-                Effect::Send(PendingSend { handle, .. })
-                | Effect::DropPending(handle)
-                | Effect::Settle(handle),
-                Some(sides),
-            ) => sides.contains(&Some(*handle)),
-            (Effect::Received(..), Some(_)) => false,
-            _ => true,
-        };
-        // A transaction that begins thousands of dialogs reads each new one, which none of its messages can affect.
-        let log = &self.transaction.log;
-        let initiator = conversation.and_then(|id| endpoints.side(id, true));
-        let is_unaffected =
-            log.only_moves_messages() && initiator.is_some_and(|it| it.own.send_sequence == 0);
-        let effects: Vec<Effect> = if is_unaffected {
-            Vec::new()
-        } else {
-            log.effects().iter().filter(is_relevant).cloned().collect()
+        let effects = match conversation {
+            Some(id) if self.has_effects() => self.effects_on_endpoints(id),
+            _ => self.transaction.log.effects().to_vec(),
         };
         if effects.is_empty() && others == Others::AsTheyAre {
             return read(self);
@@ -128,6 +110,32 @@ impl Tx<'_> {
             tx.apply_own(&effects);
             read(tx)
         })
+    }
+
+    /// The effects of this transaction that show in the endpoints of a conversation.
+    fn effects_on_endpoints(&mut self, conversation: Uuid) -> Vec<Effect> {
+        let indexed = self.transaction.log.effect_index().resume(self.core.state.catalog_version());
+        for position in indexed..self.transaction.log.effects().len() {
+            let affects = self.affected_by(&self.transaction.log.effects()[position]);
+            self.transaction.log.effect_index().push(affects);
+        }
+
+        let positions = self.transaction.log.effect_index().positions(conversation);
+        positions.into_iter().map(|position| self.transaction.log.effects()[position].clone()).collect()
+    }
+
+    fn affected_by(&self, effect: &Effect) -> Affects {
+        let (handle, series) = match effect {
+            Effect::Send(send) => {
+                (send.handle, self.is_valid_for_any_peer(send).then_some(Series::ValidMessages(send.handle)))
+            }
+            Effect::SetTimer(handle, _) => (*handle, Some(Series::Timers(*handle))),
+            Effect::DropPending(handle) | Effect::Settle(handle) => (*handle, None),
+            Effect::Received(..) => return Affects::Nothing,
+            _ => return Affects::Anything,
+        };
+        let endpoint = self.state().endpoints.get(handle);
+        endpoint.map_or(Affects::Nothing, |it| Affects::Conversation(it.conversation_id, series))
     }
 
     /// Whether this transaction will change the broker's rows when it commits.

@@ -3,6 +3,7 @@
 //! Everything runs synchronously under the one lock that the caller holds around [`Core`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use foldhash::HashMap;
@@ -15,6 +16,7 @@ use super::statement::{Call, WaitOn};
 use super::system_objects;
 use super::transaction::Transaction;
 use super::wait_statistics::WaitStatistics;
+use super::work::WorkCounters;
 use crate::engine::broker::runtime_state::BrokerState;
 use crate::engine::errors;
 use crate::engine::security::certificates::CertificateFiles;
@@ -84,6 +86,8 @@ pub struct Core {
     /// Sessions that must retry their operation.
     pub(super) wakes: BTreeSet<SessionId>,
     pub(super) wait_statistics: WaitStatistics,
+    /// By the name of the application.
+    pub(super) work: HashMap<Arc<str>, WorkCounters>,
     /// The state that a reset restores.
     pub(super) saved: Box<SavedState>,
     last_session: u64,
@@ -108,6 +112,7 @@ impl Core {
             certificate_files: CertificateFiles::default(),
             wakes: BTreeSet::new(),
             wait_statistics: WaitStatistics::default(),
+            work: HashMap::default(),
             saved: Box::default(),
             last_session: 0,
             last_transaction: 0,

@@ -19,3 +19,4 @@ pub(super) mod system_objects;
 mod transaction;
 pub(super) mod tx;
 pub(super) mod wait_statistics;
+pub(super) mod work;

@@ -102,6 +102,11 @@ impl Core {
             outcome = Err(error.into());
         }
         let receives = tx.take_receives();
+        // A blocked statement counts when it runs again.
+        if !matches!(outcome, Err(Interrupt::Blocked(_))) {
+            let uses_data = tx.has_read || !receives.is_empty() || tx.transaction.log.mark() != mark;
+            tx.core.count_statements(call.session, u64::from(uses_data) + tx.inner_statements);
+        }
         let transaction = tx.finish();
         let outcome = match outcome {
             Ok(value) => {

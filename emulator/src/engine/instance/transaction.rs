@@ -228,6 +228,7 @@ impl Core {
             hooks::apply_effects(&mut tx, &effects);
             transaction = tx.finish();
         }
+        self.count_commit(call.session, transaction.log.records());
         hooks::committing(self, call, transaction.log.records());
         self.publish_changes(transaction.log.take_changes(), call.now);
         self.settle_rows(&transaction);

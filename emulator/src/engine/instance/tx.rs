@@ -62,6 +62,10 @@ pub struct Tx<'a> {
     pub(in crate::engine) first_own_temporary: ObjectId,
     /// Whether a hint of the statement says NOWAIT.
     no_wait: Cell<bool>,
+    /// Whether the running statement has read stored data.
+    pub(super) has_read: bool,
+    /// How many statements in the functions that it called have read stored data.
+    pub(super) inner_statements: u64,
 }
 
 impl<'a> Tx<'a> {
@@ -89,6 +93,8 @@ impl<'a> Tx<'a> {
             change_context: None,
             first_own_temporary: ObjectId(0),
             no_wait: Cell::new(false),
+            has_read: false,
+            inner_statements: 0,
         }
     }
 

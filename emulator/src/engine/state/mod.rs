@@ -7,6 +7,7 @@
 mod catalog;
 pub(super) mod change_history;
 pub(super) mod definitions;
+pub(super) mod effect_index;
 mod endpoints;
 mod entities;
 pub(super) mod ids;

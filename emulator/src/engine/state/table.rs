@@ -54,11 +54,11 @@ impl RowKey {
 
     /// The key made of these values.
     pub(super) fn of_values<'a>(values: impl Iterator<Item = &'a Value>) -> RowKey {
-        let mut bytes = Vec::with_capacity(16);
+        let mut bytes = Vec::with_capacity(96);
         for value in values {
             push_value(&mut bytes, value);
         }
-        RowKey(bytes.into())
+        RowKey(bytes.as_slice().into())
     }
 }
 
@@ -96,8 +96,7 @@ impl TableData {
     /// An empty table of that shape.
     pub fn new(def: &TableDef) -> TableData {
         let indexes = def.keys.iter().filter(|key| key.unique).map(|key| (key.clone(), HashMap::new()));
-        let complete = def.keys.iter().filter(|key| key.covers_all_rows());
-        let ordered = complete.filter(|key| !key.unique || key.columns.len() > 1);
+        let ordered = def.keys.iter().filter(|key| key.is_ordered());
         let ordered = ordered.map(|key| (key.clone(), BTreeSet::new())).collect();
         let simple_keys = def.keys.iter().filter(|key| key.unique && key.columns.len() == 1);
         let rising = simple_keys.map(|key| key.columns[0]).collect();
@@ -185,7 +184,7 @@ impl TableData {
         let Some((_, entries)) = self.entries(name, values, limit) else {
             return self.find(name, values).map(<[RowId]>::to_vec);
         };
-        let mut rows: Vec<RowId> = entries.collect();
+        let mut rows: Vec<RowId> = entries.map(|(_, id)| *id).collect();
         rows.sort_unstable();
         rows.dedup();
         Some(rows)
@@ -201,7 +200,8 @@ impl TableData {
         position: usize,
     ) -> Option<&Value> {
         let (key, entries) = self.entries(name, values, limit)?;
-        let mut unmoved = entries.filter_map(|id| self.rows.get(&id)).filter(|row| row.superseded.is_none());
+        let mut unmoved =
+            entries.filter_map(|(_, id)| self.rows.get(id)).filter(|row| row.superseded.is_none());
         unmoved.nth(position)?.values.get(*key.columns.get(values.len())?)
     }
 
@@ -213,27 +213,44 @@ impl TableData {
         index.iter().rev().take(count).map(|(_, id)| Some(*id).filter(is_unmoved)).collect()
     }
 
+    /// The first or, if `backwards`, the last `count` rows that [`seek`](TableData::seek) finds, in the order of their
+    /// present keys. `None` without such an ordered index.
+    pub(in crate::engine) fn first_in_index(
+        &self,
+        (name, values, limit): (&str, &[Value], Option<&Value>),
+        backwards: bool,
+        count: usize,
+    ) -> Option<Vec<RowId>> {
+        let (key, entries) = self.entries(name, values, limit)?;
+        let ids = entries.filter_map(|(listed, id)| {
+            let row = self.rows.get(id)?;
+            (row.superseded.is_none() || RowKey::of(key, &row.values).as_ref() == Some(listed)).then_some(*id)
+        });
+        Some(if backwards { ids.rev().take(count).collect() } else { ids.take(count).collect() })
+    }
+
     /// An ordered index and the part of it that a seek reads.
     fn entries(
         &self,
         name: &str,
         values: &[Value],
         limit: Option<&Value>,
-    ) -> Option<(&KeyDef, impl Iterator<Item = RowId>)> {
+    ) -> Option<(&KeyDef, impl DoubleEndedIterator<Item = &(RowKey, RowId)>)> {
         let is_wanted =
             |key: &KeyDef| *key.name == *name && (!key.unique || values.len() < key.columns.len());
         let (key, index) = self.ordered.iter().find(|(key, _)| is_wanted(key))?;
         let prefix = RowKey::of_values(values.iter());
         let last = RowKey::of_values(values.iter().chain(limit));
-        let entries = index
-            .range((prefix, RowId(0))..)
-            .take_while(move |(key, _)| *key <= last || key.0.starts_with(&last.0));
-        Some((key, entries.map(|(_, id)| *id)))
+        // No value begins with this byte, so the end follows every key that begins with `last`.
+        let end = RowKey([&last.0[..], &[u8::MAX]].concat().into());
+        Some((key, index.range((prefix, RowId(0))..(end, RowId(0)))))
     }
 
     /// Whether a change from `before` to `after` moves a row in an index that [`seek`](TableData::seek) reads.
     pub(in crate::engine) fn is_moved(&self, before: &[Value], after: &[Value]) -> bool {
-        self.ordered.iter().any(|(key, _)| RowKey::of(key, before) != RowKey::of(key, after))
+        self.ordered.iter().any(|(key, _)| {
+            !has_same_columns(key, before, after) && RowKey::of(key, before) != RowKey::of(key, after)
+        })
     }
 
     /// The last identity value generated; `None` before the first.
@@ -267,16 +284,25 @@ impl TableData {
             Some(row) => self.rows.insert(id, row),
             None => self.rows.remove(&id),
         };
-        for (key, index) in &mut self.indexes {
+
+        // A delete, and an update of other columns, leave a row where it is in an index.
+        let stays = |key: &KeyDef| match (&before, &value) {
+            (Some(old), Some(new)) if old.superseded.is_none() && new.superseded.is_none() => {
+                key.covers_all_rows() && has_same_columns(key, &old.values, &new.values)
+            }
+            _ => false,
+        };
+        for (key, index) in self.indexes.iter_mut().filter(|(key, _)| !stays(key)) {
             let keys = [&before, &value].map(|row| RowKey::of(key, &row.as_ref()?.values));
             reindex(index, id, keys);
         }
-        for (key, index) in &mut self.ordered {
+        for (key, index) in self.ordered.iter_mut().filter(|(key, _)| !stays(key)) {
             for old in before.iter().flat_map(|row| row.keys(key)) {
                 index.remove(&(old, id));
             }
             index.extend(value.iter().flat_map(|row| row.keys(key)).map(|new| (new, id)));
         }
+
         if value.is_some() && !self.rising.is_empty() {
             self.check_order(id);
         }
@@ -286,6 +312,10 @@ impl TableData {
             Writes { total: total + 1, last: last.filter(|(row, _)| *row == id).or(Some((id, total))) };
         before
     }
+}
+
+fn has_same_columns(key: &KeyDef, one: &[Value], other: &[Value]) -> bool {
+    key.columns.iter().all(|column| one[*column] == other[*column])
 }
 
 fn reindex(index: &mut HashMap<RowKey, Vec<RowId>>, id: RowId, [before, after]: [Option<RowKey>; 2]) {

@@ -14,6 +14,7 @@ use super::definitions::{
     SchemaCollection, Service, StoredMessage, SymmetricKey, TcpEndpoint, TransmissionRow, User, UserType,
 };
 use super::definitions::{Property, PropertyOwner};
+use super::effect_index::EffectIndex;
 use super::ids::FoldedName;
 use super::ids::{
     BindingId, CertificateId, ContractId, DatabaseId, KeyId, LoginId, MessageTypeId, ObjectId, PrincipalId,
@@ -159,8 +160,8 @@ pub(in crate::engine) struct Mark {
 pub(in crate::engine) struct Log {
     undo: Vec<Undo>,
     effects: Vec<Effect>,
-    /// Whether it has ever had an effect other than a SEND or a RECEIVE.
-    has_other_effects: bool,
+    /// Few transactions need it.
+    effect_index: Option<Box<EffectIndex>>,
     changes: Vec<(TableKey, TrackedChange)>,
 }
 
@@ -182,13 +183,12 @@ impl Log {
 
     /// Adds something to do at commit.
     pub(in crate::engine) fn push_effect(&mut self, effect: Effect) {
-        self.has_other_effects |= !matches!(effect, Effect::Send(_) | Effect::Received(..));
         self.effects.push(effect);
     }
 
-    /// Whether all its effects are those of SEND and RECEIVE.
-    pub(in crate::engine) fn only_moves_messages(&self) -> bool {
-        !self.has_other_effects
+    /// The index of the effects, which its reader must bring up to date.
+    pub(in crate::engine) fn effect_index(&mut self) -> &mut EffectIndex {
+        self.effect_index.get_or_insert_default()
     }
 
     /// Adds a change to a tracked table, to be published at commit.
@@ -218,6 +218,7 @@ impl Log {
 
     /// Takes the effects to apply at commit.
     pub(in crate::engine) fn take_effects(&mut self) -> Vec<Effect> {
+        self.effect_index = None;
         std::mem::take(&mut self.effects)
     }
 
@@ -230,8 +231,7 @@ impl Log {
                 record => record.revert(state),
             }
         }
-        self.effects.truncate(mark.effects);
-        self.changes.truncate(mark.changes);
+        self.discard_deferred(mark);
     }
 
     /// Undoes all changes since `mark`, latest first, and discards the effects added since.
@@ -239,7 +239,15 @@ impl Log {
         for record in self.undo.drain(mark.undo..).rev() {
             record.revert(state);
         }
+        self.discard_deferred(mark);
+    }
+
+    /// Discards the work for the commit that was added since `mark`.
+    fn discard_deferred(&mut self, mark: Mark) {
         self.effects.truncate(mark.effects);
+        if let Some(index) = &mut self.effect_index {
+            index.truncate(mark.effects);
+        }
         self.changes.truncate(mark.changes);
     }
 }

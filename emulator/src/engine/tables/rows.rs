@@ -181,6 +181,26 @@ impl Tx<'_> {
         self.state().tables.get(&table)?.value_in_index(index, prefix, limit, position).cloned()
     }
 
+    /// The first or last `count` rows of a part of an index, in its order. The table is locked as the options say.
+    pub(crate) fn first_in_index(
+        &mut self,
+        table: TableKey,
+        part: (&str, &[Value], Option<&Value>),
+        backwards: bool,
+        count: usize,
+        options: ReadOptions,
+    ) -> Op<Option<Vec<RowId>>> {
+        self.lock_for_reading(table, options)?;
+        Ok(self.state().tables.get(&table).and_then(|data| data.first_in_index(part, backwards, count)))
+    }
+
+    /// Whether a reader may have to wait for a row of the table, or read an older version of it. A transaction that has
+    /// locked a row also has a lock on its table.
+    pub(crate) fn may_wait_for_rows(&self, table: TableKey, options: ReadOptions) -> bool {
+        matches!(options.hint, ReadHint::Wait | ReadHint::Version)
+            && self.core.locks.is_contended(self.transaction(), &Resource::Object(table))
+    }
+
     /// The `count` rows with the greatest values of a column, the greatest first, if an index lists them.
     pub(crate) fn last_in_index(&self, table: TableKey, column: usize, count: usize) -> Option<Vec<RowId>> {
         self.state().tables.get(&table)?.last_in_index(column, count)
@@ -303,6 +323,7 @@ impl Tx<'_> {
     }
 
     fn lock_for_reading(&mut self, table: TableKey, options: ReadOptions) -> Op<()> {
+        self.note_read();
         if options.whole_table {
             // A reader that intends to update takes U. With S, two such readers would wait for each other and deadlock.
             let mode = match options.lock {

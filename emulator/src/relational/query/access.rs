@@ -68,6 +68,14 @@ impl Restriction<'_> {
         self.op == CompareOp::Equal && self.ty != SqlType::SqlVariant
     }
 
+    /// Whether computing the value once gives the same result as computing it for each row.
+    pub(super) fn is_stable(&self) -> bool {
+        match self.operand {
+            Operand::Expression(bound) => is_stable(bound),
+            Operand::Value(_) => true,
+        }
+    }
+
     /// Whether an index on the column finds all rows that satisfy this.
     fn fits_index(&self, column: &TableColumn) -> bool {
         self.is_equality()
@@ -130,6 +138,55 @@ pub(super) fn restrictions(filter: Option<&Predicate>) -> Vec<Restriction<'_>> {
     restrictions.collect()
 }
 
+/// Sets of restrictions, of which every row matching `filter` satisfies at least one. There are several if the first
+/// column of an index is IN a list.
+pub(super) fn alternatives<'r>(table: &TableDef, filter: &'r Predicate) -> Vec<Vec<Restriction<'r>>> {
+    let parts = conjuncts(filter);
+    let mut common = restrictions(Some(filter));
+    common.extend(parts.iter().copied().filter_map(bit_equality));
+
+    let listed = parts.into_iter().find_map(|part| {
+        let Predicate::InList { operand, list, collation } = part else { return None };
+        let column =
+            own_column(operand).filter(|it| table.keys.iter().any(|key| key.columns.first() == Some(it)))?;
+        let with_item = |item: &'r Bound| {
+            let (op, operand) = (CompareOp::Equal, Operand::Expression(item));
+            let equality = Restriction { column, op, collation: *collation, ty: item.ty, operand };
+            equality.fits_index(&table.columns[column]).then(|| [&common[..], &[equality]].concat())
+        };
+        list.iter().map(with_item).collect()
+    });
+    listed.unwrap_or_else(|| vec![common])
+}
+
+/// `flag = 0` or `flag = 1`, which converts the `bit` column to `int`.
+fn bit_equality(predicate: &Predicate) -> Option<Restriction<'_>> {
+    let Predicate::Compare { op: op @ CompareOp::Equal, left, right, collation } = predicate else {
+        return None;
+    };
+    let Node::Convert(conversion) = &left.node else { return None };
+    let column = own_column(&conversion.operand).filter(|_| conversion.operand.ty == SqlType::Bit)?;
+    let operand = Operand::Value(match right.node {
+        Node::Constant(Value::Int(0)) => &Value::Bit(false),
+        Node::Constant(Value::Int(1)) => &Value::Bit(true),
+        _ => return None,
+    });
+    Some(Restriction { column, op: *op, collation: *collation, ty: SqlType::Bit, operand })
+}
+
+fn is_stable(bound: &Bound) -> bool {
+    match &bound.node {
+        Node::Constant(_) | Node::Variable(_) | Node::Column { level: 1.., .. } => true,
+        Node::Convert(conversion) => is_stable(&conversion.operand) && conversion.style.iter().all(is_stable),
+        Node::Negate(operand) => is_stable(operand),
+        Node::Binary { left, right, .. } => is_stable(left) && is_stable(right),
+        Node::Call { function, arguments } => {
+            matches!(function.name, "SYSUTCDATETIME" | "DATEADD") && arguments.iter().all(is_stable)
+        }
+        _ => false,
+    }
+}
+
 /// The pairs of columns that a join's condition requires to be equal.
 pub(super) fn equal_columns(on: &Predicate, left_width: usize) -> Vec<EqualColumns> {
     let equalities = comparisons(on).into_iter().filter(|(op, ..)| *op == CompareOp::Equal);
@@ -153,21 +210,27 @@ pub(super) struct Seek<'t, 'r> {
 impl<'t, 'r> Seek<'t, 'r> {
     /// The index that narrows the rows down most, if the restrictions fix the first column of any.
     pub(super) fn best(table: &'t TableDef, restrictions: &[Restriction<'r>]) -> Option<Seek<'t, 'r>> {
-        let on_column = |column: &usize| {
+        let narrowness = |it: &Seek<'_, '_>| Reverse((it.is_unique(), it.prefix.len(), it.limit.is_some()));
+        Seek::all(table, restrictions).filter(|it| !it.prefix.is_empty()).min_by_key(narrowness)
+    }
+
+    /// One for each index that has all rows of the table.
+    pub(super) fn all(
+        table: &'t TableDef,
+        restrictions: &[Restriction<'r>],
+    ) -> impl Iterator<Item = Seek<'t, 'r>> {
+        let on_column = move |column: &usize| {
             let fits = |it: &&Restriction<'_>| it.fits_index(&table.columns[*column]);
             restrictions.iter().filter(|it| it.column == *column).find(fits).copied()
         };
-        let keys = table.keys.iter().filter(|key| key.covers_all_rows());
-        let seeks = keys.map(|key| {
+        table.keys.iter().filter(|key| key.covers_all_rows()).map(move |key| {
             let prefix: Vec<_> = key.columns.iter().map_while(on_column).collect();
             let limits_next = |it: &&Restriction<'_>| {
                 key.columns.get(prefix.len()) == Some(&it.column)
                     && it.limits_index(&table.columns[it.column])
             };
             Seek { key, limit: restrictions.iter().find(limits_next).copied(), prefix }
-        });
-        let narrowness = |it: &Seek<'_, '_>| Reverse((it.is_unique(), it.prefix.len(), it.limit.is_some()));
-        seeks.filter(|it| !it.prefix.is_empty()).min_by_key(narrowness)
+        })
     }
 
     /// An index that begins with this column, if the restrictions give the column an upper limit.
@@ -200,9 +263,17 @@ fn own_column(bound: &Bound) -> Option<usize> {
 
 /// The comparisons that must all hold for the condition to hold.
 fn comparisons(predicate: &Predicate) -> Vec<(CompareOp, &Bound, &Bound, NamedCollation)> {
+    let comparisons = conjuncts(predicate).into_iter().filter_map(|part| match part {
+        Predicate::Compare { op, left, right, collation } => Some((*op, left, right, *collation)),
+        _ => None,
+    });
+    comparisons.collect()
+}
+
+/// The parts that must all hold for the condition to hold.
+fn conjuncts(predicate: &Predicate) -> Vec<&Predicate> {
     match predicate {
-        Predicate::And(list) => list.iter().flat_map(comparisons).collect(),
-        Predicate::Compare { op, left, right, collation } => vec![(*op, left, right, *collation)],
-        _ => Vec::new(),
+        Predicate::And(list) => list.iter().flat_map(conjuncts).collect(),
+        part => vec![part],
     }
 }

@@ -5,6 +5,7 @@
 use std::cmp::Ordering;
 use std::collections::HashSet;
 
+use super::order::SortColumn;
 use super::{SortKey, bind_sort_keys, order_of};
 use crate::engine::Op;
 use crate::error::SqlError;
@@ -12,7 +13,7 @@ use crate::relational::convert::{convert, printed};
 use crate::relational::environment::Context;
 use crate::relational::errors;
 use crate::relational::expression::scope::Frame;
-use crate::relational::expression::{Binder, Bound, Collating, coerce, value};
+use crate::relational::expression::{Binder, Bound, Collating, Node, coerce, value};
 use crate::relational::operators::arithmetic::compute;
 use crate::relational::operators::compare::{compare, write_key};
 use crate::relational::types::{declared_length, is_integer, is_number, type_name, varying_text};
@@ -94,6 +95,21 @@ impl Aggregate {
     pub(crate) fn asked_key(&self, keys: &[Bound]) -> Option<usize> {
         let argument = self.argument.as_ref().filter(|_| self.kind == AggregateKind::Grouping)?;
         keys.iter().position(|key| key == argument)
+    }
+
+    /// For MIN or MAX of a column, the order in which the first row has the result. A column that allows NULL has no such
+    /// order, because any row can cause warning 8153.
+    pub(super) fn deciding_order(&self) -> Option<SortColumn> {
+        let Some(Bound { node: Node::Column { level: 0, index }, nullable: false, .. }) = self.argument
+        else {
+            return None;
+        };
+        let descending = match self.kind {
+            AggregateKind::Min => false,
+            AggregateKind::Max => true,
+            _ => return None,
+        };
+        Some(SortColumn { index, descending, collation: self.collating.collation })
     }
 
     /// Whether this is GROUPING.

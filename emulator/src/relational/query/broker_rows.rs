@@ -34,6 +34,7 @@ pub(super) fn queue_rows(
     ctx: &mut Context<'_, '_>,
     sink: &mut Sink<'_>,
 ) -> Op<bool> {
+    ctx.tx.note_read();
     if ctx.tx.has_effects() {
         return feed(listed(ctx.tx.queue_rows(queue, hint)?), ctx, sink);
     }
@@ -67,6 +68,7 @@ pub(super) fn view_rows(
     ctx: &mut Context<'_, '_>,
     sink: &mut Sink<'_>,
 ) -> Op<bool> {
+    ctx.tx.note_read();
     let Some(all) = view.broker_rows(database) else {
         let id = view.seek_column().map(|column| reading.value_of(column, CompareOp::Equal, ctx));
         let rows = match id.transpose()?.flatten() {
@@ -104,6 +106,7 @@ pub(super) fn view_rows(
         _ => None,
     };
     let conversation = match rows {
+        BrokerRows::Endpoints(_, Some(handle)) if handle.is_nil() => Some(Uuid::nil()),
         BrokerRows::Endpoints(_, Some(handle)) => {
             ctx.tx.state().endpoints.get(handle).map(|it| it.conversation_id)
         }

@@ -5,6 +5,7 @@
 use super::access::{Seek, is_ordered_in_index, restrictions};
 use super::order::SortColumn;
 use super::rows::{KeyRange, Reading, matching_rows};
+use super::shortcuts::GROWTH;
 use super::source::Source;
 use crate::engine::{Access, Op, ReadHint, ReadOptions, TableKey};
 use crate::relational::environment::Context;
@@ -12,9 +13,6 @@ use crate::relational::expression::Predicate;
 use crate::relational::expression::scope::Frame;
 use crate::relational::operators::compare::compare;
 use crate::value::Value;
-
-/// How many times more entries of an index are read after too few of them matched.
-const GROWTH: usize = 4;
 
 /// The first `count` rows in the order of `sorted_by`, a column of the table.
 ///

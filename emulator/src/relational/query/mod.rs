@@ -12,6 +12,7 @@
 //! | `access` | which index a condition can use |
 //! | `source`, `rows`, `broker_rows`, `join`, `hashed` | the rows of FROM |
 //! | `first_rows` | TOP with ORDER BY, without reading the whole table |
+//! | `shortcuts` | further uses of indexes, for readers that cannot wait for a row |
 //! | `group` | grouping |
 //! | `window`, `other_rows`, `percentile` | window functions |
 //! | `run` | running plans |
@@ -51,6 +52,7 @@ mod recursion;
 mod rows;
 mod run;
 mod select;
+mod shortcuts;
 mod source;
 mod source_columns;
 mod statement;

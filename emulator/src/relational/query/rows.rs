@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::access::{Restriction, Seek, as_key, restrictions};
 use super::broker_rows::{ENDPOINT_CONVERSATION, QUEUE_HANDLE, VIEW_HANDLE, queue_rows, view_rows};
 use super::join::join_rows;
+use super::shortcuts;
 use super::source::Source;
 use crate::engine::{Access, Op, ReadHint, ReadOptions, RowId, RowRead, TableKey};
 use crate::relational::environment::Context;
@@ -178,7 +179,10 @@ pub(crate) fn scan(
 ) -> Op<Option<Vec<Vec<Value>>>> {
     let Source::Table { key, options, table_lock, .. } = source else { return Ok(None) };
     table_lock.map_or(Ok(()), |(mode, duration)| ctx.tx.lock_object(*key, mode, duration))?;
-    let ids = row_ids(*key, *options, &Reading::new(filter, outer), ctx)?;
+    let range = KeyRange::of(*key, &Reading::new(filter, outer), ctx)?;
+    let narrowed =
+        if range.is_none() { shortcuts::candidates((*key, *options), filter, outer, ctx)? } else { None };
+    let ids = narrowed.map_or_else(|| row_ids(*key, *options, range, ctx), Ok)?;
     matching_rows(source, ids, filter, limit, outer, ctx).map(Some)
 }
 
@@ -240,7 +244,7 @@ fn table_rows(source: &Source, reading: &Reading<'_>, ctx: &mut Context<'_, '_>)
         return Ok(rows);
     };
     table_lock.map_or(Ok(()), |(mode, duration)| ctx.tx.lock_object(*key, mode, duration))?;
-    for id in row_ids(*key, *options, reading, ctx)? {
+    for id in row_ids(*key, *options, KeyRange::of(*key, reading, ctx)?, ctx)? {
         let Some(row) = ctx.tx.read_row(*key, id, *options)? else { continue };
         if is_hidden(&row, policy.as_deref(), ctx)? {
             continue;
@@ -291,11 +295,22 @@ impl KeyRange {
         ctx: &mut Context<'_, '_>,
     ) -> Op<Option<KeyRange>> {
         let seek = ctx.tx.table_def(table).and_then(|table| Seek::best(table, &reading.restrictions));
-        let Some(Seek { key, prefix: restrictions, limit }) = seek else { return Ok(None) };
-        let (index, next_column) = (Arc::clone(&key.name), key.columns.get(restrictions.len()).copied());
+        let Some(Seek { key, prefix, limit }) = seek else { return Ok(None) };
+        let index = (Arc::clone(&key.name), key.columns.get(prefix.len()).copied());
+        KeyRange::evaluate(table, index, (prefix, limit), reading.outer, ctx)
+    }
+
+    /// Computes the values of a seek's restrictions.
+    pub(super) fn evaluate(
+        table: TableKey,
+        (index, next_column): (Arc<str>, Option<usize>),
+        (restrictions, limit): (Vec<Restriction<'_>>, Option<Restriction<'_>>),
+        outer: Option<&Frame<'_>>,
+        ctx: &mut Context<'_, '_>,
+    ) -> Op<Option<KeyRange>> {
         let mut prefix = Vec::new();
         for restriction in restrictions {
-            let Some(value) = restriction.value(reading.outer, ctx)? else { return Ok(None) };
+            let Some(value) = restriction.value(outer, ctx)? else { return Ok(None) };
             let is_null = value.is_null();
             let column = ctx.tx.table_def(table).map(|it| it.columns[restriction.column].column.ty);
             prefix.push(in_collation(as_key(value, column), restriction.collation.of_values()));
@@ -303,27 +318,35 @@ impl KeyRange {
                 return Ok(Some(KeyRange { index, prefix, next_column: None, limit: None }));
             }
         }
-        let limit = limit.map_or(Ok(None), |it| it.value(reading.outer, ctx))?;
+        let limit = limit.map_or(Ok(None), |it| it.value(outer, ctx))?;
         Ok(Some(KeyRange { index, prefix, next_column, limit }))
+    }
+
+    /// Whether it requires a column to equal NULL, which no row does.
+    pub(super) fn is_empty(&self) -> bool {
+        self.prefix.iter().any(Value::is_null)
+    }
+
+    pub(super) fn access(&self) -> Access<'_> {
+        match &self.limit {
+            None => Access::Key(&self.index, &self.prefix),
+            Some(limit) => Access::KeyUpTo(&self.index, &self.prefix, limit),
+        }
     }
 }
 
-/// The rows to look at: those that an index finds for the restrictions, or all.
+/// The rows to look at: those of the range, or all.
 fn row_ids(
     table: TableKey,
     options: ReadOptions,
-    reading: &Reading<'_>,
+    range: Option<KeyRange>,
     ctx: &mut Context<'_, '_>,
 ) -> Op<Vec<RowId>> {
-    let range = KeyRange::of(table, reading, ctx)?;
-    let access = match &range {
-        None => Access::Scan,
-        // Nothing equals NULL.
-        Some(KeyRange { prefix, .. }) if prefix.iter().any(Value::is_null) => return Ok(Vec::new()),
-        Some(KeyRange { index, prefix, limit: None, .. }) => Access::Key(index, prefix),
-        Some(KeyRange { index, prefix, limit: Some(limit), .. }) => Access::KeyUpTo(index, prefix, limit),
-    };
-    ctx.tx.row_ids(table, access, options)
+    if range.as_ref().is_some_and(KeyRange::is_empty) {
+        ctx.tx.note_read();
+        return Ok(Vec::new());
+    }
+    ctx.tx.row_ids(table, range.as_ref().map_or(Access::Scan, KeyRange::access), options)
 }
 
 fn variable_rows(name: &str, with_ids: bool, ctx: &Context<'_, '_>) -> Op<Vec<Vec<Value>>> {

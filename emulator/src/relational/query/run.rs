@@ -8,8 +8,9 @@ use super::broker_rows::VIEW_HANDLE;
 use super::first_rows;
 use super::group::grouped;
 use super::order::{SortColumn, row_order};
-use super::plan::{Body, Plan, SelectPlan, SetPlan, TopPlan};
-use super::rows::{Reading, RowOrder, Sink, each_row, feed, keep_locked, satisfies, scan};
+use super::plan::{Body, GroupPlan, Plan, SelectPlan, SetPlan, TopPlan};
+use super::rows::{Reading, RowOrder, Sink, can_seek, each_row, feed, keep_locked, satisfies, scan};
+use super::shortcuts::{self, Ties};
 use super::source::Source;
 use super::window::windowed;
 use crate::engine::{BrokerRows, Op};
@@ -251,7 +252,38 @@ impl SelectPlan {
         {
             return Ok(Some(rows));
         }
+
+        let in_table = |it: &SortColumn| match self.items[it.index].node {
+            Node::Column { level: 0, index } => Some(SortColumn { index, ..*it }),
+            _ => None,
+        };
+        if let Some(order) = order.iter().map(in_table).collect::<Option<Vec<_>>>()
+            && let Some(rows) =
+                shortcuts::first_rows(source, filter, (&order, Ties::Oldest), count, outer, ctx)?
+        {
+            return Ok(Some(rows));
+        }
         first_rows::in_index_order(source, filter, sorted_by, count, outer, ctx)
+    }
+
+    /// The row that decides a lone MIN or MAX, or no row, if an index finds it.
+    fn deciding_row(
+        &self,
+        group: &GroupPlan,
+        outer: Option<&Frame<'_>>,
+        ctx: &mut Context<'_, '_>,
+    ) -> Op<Option<Vec<Vec<Value>>>> {
+        let ([], [aggregate]) = (&group.keys[..], &group.aggregates[..]) else { return Ok(None) };
+        let Some(order) = aggregate.deciding_order().filter(|_| !self.keeps_locks()) else { return Ok(None) };
+
+        // A correlated query is faster with a hash table for the equalities that no index serves.
+        let filter = self.filter.as_ref();
+        let mut equalities = Reading::new(filter, outer).restrictions;
+        equalities.retain(|it| it.is_equality());
+        if outer.is_some() && !equalities.is_empty() && !can_seek(&self.source, &equalities, ctx) {
+            return Ok(None);
+        }
+        shortcuts::first_rows(&self.source, filter, (&[order], Ties::Any), 1, outer, ctx)
     }
 
     fn projected(
@@ -283,8 +315,11 @@ impl SelectPlan {
 
     /// Whether the rows that it returns stay locked.
     fn claims(&self) -> bool {
-        let locks = matches!(&self.source, Source::Table { options, .. } if options.lock.is_some());
-        locks && self.is_scan()
+        self.keeps_locks() && self.is_scan()
+    }
+
+    fn keeps_locks(&self) -> bool {
+        matches!(&self.source, Source::Table { options, .. } if options.lock.is_some())
     }
 
     /// Passes the rows that satisfy WHERE to `sink`, which wants no more than `limit`.
@@ -323,7 +358,10 @@ impl SelectPlan {
         ctx: &mut Context<'_, '_>,
     ) -> Op<Vec<Vec<Value>>> {
         if let Some(group) = &self.group {
-            return grouped(group, outer, ctx, |ctx, sink| self.each_match(None, order, outer, ctx, sink));
+            return grouped(group, outer, ctx, |ctx, sink| match self.deciding_row(group, outer, ctx)? {
+                Some(row) => feed(row, ctx, sink),
+                None => self.each_match(None, order, outer, ctx, sink),
+            });
         }
         let (mut rows, wanted) = (Vec::new(), limit.unwrap_or(usize::MAX));
         self.each_match(limit, order, outer, ctx, &mut |row, _| {

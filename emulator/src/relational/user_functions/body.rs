@@ -56,6 +56,13 @@ impl Runner<'_, '_, '_> {
     }
 
     fn statement(&mut self, statement: &Statement) -> Op<Flow> {
+        let caller_has_read = self.tx.begin_inner_statement();
+        let flow = self.perform(statement);
+        self.tx.end_inner_statement(caller_has_read);
+        flow
+    }
+
+    fn perform(&mut self, statement: &Statement) -> Op<Flow> {
         self.locals.note_work()?;
         self.statements += 1;
         if self.statements > MOST_STATEMENTS {

@@ -99,6 +99,20 @@ impl Tx<'_> {
         }
     }
 
+    /// Whether this is an application's message that passes [`accept`](Self::accept) in every database that has the
+    /// far service and the contract.
+    pub(in crate::engine) fn is_valid_for_any_peer(&self, send: &PendingSend) -> bool {
+        let Some(sender) = self.state().endpoints.get(send.handle) else { return false };
+        let accepts = |host: &DatabaseState| {
+            let contract = self.state().contract(host.def.id, &sender.contract_name);
+            contract.is_none_or(|contract| self.accept(host.def.id, contract.id, sender, send).is_ok())
+        };
+
+        let mut hosts =
+            self.state().databases.values().filter(|it| it.services.find(&*sender.far_service).is_some());
+        send.kind == MessageKind::User && hosts.all(accepts)
+    }
+
     fn validate(
         &self,
         database: DatabaseId,

@@ -50,6 +50,11 @@ impl fmt::Debug for IndexFilter {
 }
 
 impl KeyDef {
+    /// Whether the emulator keeps its entries in order. A unique key of one column has only a hash table.
+    pub(crate) fn is_ordered(&self) -> bool {
+        self.covers_all_rows() && (!self.unique || self.columns.len() > 1)
+    }
+
     /// Whether the index contains this row.
     pub(crate) fn covers(&self, row: &[Value]) -> bool {
         !self.options.disabled
