@@ -74,33 +74,63 @@ fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
     assert_eq!(fields(&sample_exchange("> ")[1]), expected, "the fields of a message in the sample exchange");
 }
 
+/// Shell code that waits until the file `log` has `count` lines with this text.
+fn until_logged(text: &str, count: usize) -> String {
+    let is_logged = format!("[ \"$(grep -c '{text}' log)\" -ge {count} ]");
+    format!("for try in $(seq 600); do {is_logged} && break; sleep 0.1; done\ncat log\n{is_logged}\n")
+}
+
+// The README's Rust block is a doctest.
 #[test]
-fn the_blocks_of_the_readme_run_in_an_empty_database() {
-    let (start, readme) = (start_emulator(), Page::read("README.md"));
-    // The Rust block is a doctest.
-    let [_build, _docker, jobs, steer, watch] = readme.code("sh")[..] else {
-        panic!("the README has other blocks")
-    };
-    let sql = format!(
-        "CREATE TABLE dbo.Customers (address nvarchar(200) PRIMARY KEY);\n{}",
-        readme.code("sql").concat()
+fn the_readme_runs_jobs_in_an_empty_database() {
+    let [_build, jobs, _init, _run, _docker] = shell_blocks("README.md");
+    let sql = Page::read("README.md").code("sql").concat();
+    let table = "CREATE TABLE dbo.Customers (address nvarchar(200));";
+
+    let stdout = run_script(
+        &[
+            start_emulator(),
+            format!("{{\n{jobs}}} > log 2>&1\ncat mail/activator.toml\n"),
+            format!("ssbroker setup run - <<'END'\n{table}\n{sql}END\n"),
+            until_logged("handling .*@example.com", 2),
+        ]
+        .concat(),
     );
-    let stdout = run_script(&format!(
-        "{start}mkdir jobs; cd jobs\n{{\n{jobs}}} > log 2>&1\nssbroker setup run - <<'END'\n{sql}END\n\
-         for try in $(seq 600); do [ \"$(grep -c @example.com log)\" -ge 2 ] && break; sleep 0.1; done\n\
-         cat activator.toml log\n{steer}{watch}"
-    ));
-    let event = r#"\"after\":{\"address\":\"bob@example.com\"}"#;
-    for expected in ["jobs = true", "handling ann@", "handling bob@", "digest", "rate 100/m", event] {
+    for expected in ["jobs = true", "handling ann@", "handling bob@"] {
         assert!(stdout.contains(expected), "{expected} in {stdout}");
     }
 }
 
 #[test]
+fn the_readme_launches_a_program_for_an_existing_queue() {
+    const APPLICATION: &str = "mkdir shop; cd shop; touch log
+        echo 'CREATE QUEUE OrderQueue; CREATE SERVICE orders ON QUEUE OrderQueue ([DEFAULT])' | ssbroker setup run -
+        ssbroker send orders orders teapot
+        printf '#!/bin/sh\\necho reader started\\nexec ssbroker receive dbo.OrderQueue --wait 1m\\n' > order-reader
+        chmod +x order-reader\n";
+    let [_build, _jobs, init, run, _docker] = shell_blocks("README.md");
+    let readme = Page::read("README.md");
+    let [_dependencies, app] = readme.code("toml")[..] else { panic!("the README has other blocks") };
+
+    run_script(
+        &[
+            start_emulator(),
+            format!("{APPLICATION}{init}"),
+            "sed '/^..app..$/,$d' activator.toml > beginning\n".to_owned(),
+            format!("cat beginning - > activator.toml <<'END'\n{app}END\n"),
+            format!("{} > log 2>&1 &\n", run.trim_end()),
+            until_logged("teapot", 1),
+            until_logged("reader started", 2),
+        ]
+        .concat(),
+    );
+}
+
+#[test]
 #[ignore = "slow"]
 fn the_lines_for_docker_run_on_the_emulator() {
-    let readme = Page::read("README.md");
-    let (_compose, lines) = readme.code("sh")[1].split_once('\n').unwrap();
+    let [_build, _jobs, _init, _run, docker] = shell_blocks("README.md");
+    let (_compose, lines) = docker.split_once('\n').unwrap();
     let start = start_emulator().replace(" --database Shop", "");
     run_script(&format!("{start}{}ssbroker queues -d Shop", lines.replace(",14322", CHOSEN_PORT)));
 }
