@@ -76,6 +76,10 @@ async fn a_login_that_can_only_call_the_procedure_adds_no_job_for_a_dropped_targ
         assert!(ended.err.contains("no service \"//mail/service\""), "{ended:?}");
     }
     assert_eq!(project.run_as("sa", "find lost", 0).await.out, "");
+
+    project.server.batch("GRANT EXECUTE ON ssbroker.schedule TO shop;").await;
+    let ended = project.run_as("shop", "schedule add soon --queue mail ann --delay 1h", 0).await;
+    assert!(ended.err.contains("cannot check that the target"), "{ended:?}");
 }
 
 #[tokio::test]

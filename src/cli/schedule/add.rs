@@ -134,11 +134,15 @@ async fn save(
     }
 
     let subject = Subject { from, name: &arguments.name, to: Some(to) };
-    if previous::describe(broker, subject).await.is_target_missing {
-        terminal::remark(format_args!(
+    match previous::read(broker, &[subject]).await {
+        Ok(found) if found.iter().any(|it| it.is_target_missing) => terminal::remark(format_args!(
             "the target \"{to}\" was not found among the services and routes of this database; unless it is in another \
              database, check its name, which is case-sensitive"
-        ));
+        )),
+        Ok(_) => {}
+        Err(error) => {
+            terminal::remark(format_args!("warning: cannot check that the target \"{to}\" exists: {error}"))
+        }
     }
     if let Err(error) = print_next_runs(broker, subject).await {
         terminal::remark(format_args!(

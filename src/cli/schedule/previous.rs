@@ -82,7 +82,7 @@ pub(in crate::cli) async fn is_target_missing(broker: &Broker, from: &str, to: &
     describe(broker, Subject { from, name: "", to: Some(to) }).await.is_target_missing
 }
 
-async fn read(broker: &Broker, subjects: &[Subject<'_>]) -> Result<Vec<Description>, Error> {
+pub(super) async fn read(broker: &Broker, subjects: &[Subject<'_>]) -> Result<Vec<Description>, Error> {
     let mut calls = Vec::new();
     let mut values: Vec<SqlValue> = Vec::new();
     for subject in subjects {
