@@ -465,20 +465,36 @@ END;
 GO
 -- Whether a target is shared, separate or unknown, and why. Many hand-written targets end the conversation after each message, which
 -- deletes the rest of a shared dialog. The first line that applies decides. It takes no locks, because every sender calls it.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[destination_rule] (@service nvarchar(256), @instance nvarchar(128)) RETURNS varchar(30) AS
+-- @queue is the id of the service's queue, or NULL if this database has no such service.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[rule_with_queue] (
+    @service nvarchar(256), @instance nvarchar(128), @queue int
+) RETURNS varchar(30) AS
 BEGIN
-    DECLARE @setting varchar(10), @queue int;
-    SELECT @setting = setting, @queue = queue_id FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @service;
-    IF @setting IN ('shared', 'separate') RETURN @setting + ' by setting';
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service) RETURN 'separate by end';
-    IF @setting = 'exempt' RETURN 'shared by upgrade';
-    IF [ssbroker_internal].[activation_procedure](@service) IS NOT NULL RETURN 'separate by procedure';
-    -- A service that has moved to another queue has another reader.
-    IF @setting = 'recorded'
-        IF EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = @service AND service_queue_id = @queue) RETURN 'shared by record';
+    DECLARE @rule varchar(30) = (
+        SELECT CASE
+            WHEN t.setting IN ('shared', 'separate') THEN t.setting + ' by setting'
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service)
+                THEN 'separate by end'
+            WHEN t.setting = 'exempt' THEN 'shared by upgrade'
+            WHEN EXISTS (SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue AND activation_procedure IS NOT NULL)
+                THEN 'separate by procedure'
+            -- A service that has moved to another queue has another reader.
+            WHEN t.setting = 'recorded' AND t.queue_id = @queue THEN 'shared by record'
+            END
+        FROM (VALUES (1)) AS one (n)
+        LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = @service);
+    IF @rule IS NOT NULL RETURN @rule;
+
     -- The pump could not close separate dialogs to these.
     IF [ssbroker_internal].[is_local](@service, @instance) = 0 OR [ssbroker_internal].[is_reserved](@service) = 1 RETURN 'shared by default';
     RETURN 'unknown';
+END;
+GO
+-- The rule for a caller that has not looked up the service.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[destination_rule] (@service nvarchar(256), @instance nvarchar(128)) RETURNS varchar(30) AS
+BEGIN
+    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
+    RETURN [ssbroker_internal].[rule_with_queue](@service, @instance, @queue);
 END;
 GO
 -- The rule for a sender that names no broker instance.
@@ -487,7 +503,7 @@ BEGIN
     RETURN [ssbroker_internal].[destination_rule](@service, NULL);
 END;
 GO
--- Chooses the dialog for ssbroker.send and the pump. Separate dialogs make the messages of a key wait for each other, so a key
+-- Chooses the dialog for a row of the log. Separate dialogs make the messages of a key wait for each other, so a key
 -- shares its dialog to an unknown target.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[needs_own_dialog] (@to nvarchar(256), @instance nvarchar(128), @has_key bit) RETURNS bit AS
 BEGIN
@@ -621,10 +637,11 @@ BEGIN
     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
 END;
 GO
--- Locks a working dialog that no other transaction is using, or begins one. Call it in a transaction.
+-- Locks a working dialog that no other transaction is using, or begins one. Call it in a transaction. @sent is the number of
+-- messages that were sent on it. The dialogs up to the handle @after are skipped.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[claim_dialog]
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @lane int,
-    @handle uniqueidentifier OUTPUT, @is_new bit OUTPUT
+    @handle uniqueidentifier OUTPUT, @is_new bit OUTPUT, @sent bigint = NULL OUTPUT, @after uniqueidentifier = NULL
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -634,16 +651,65 @@ BEGIN
     SELECT @handle = NULL, @is_new = 0;
     SELECT TOP (1) @handle = conversation_handle
     FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK)
-    WHERE route = @route AND lane = @lane AND is_retired = 0;
+    WHERE route = @route AND lane = @lane AND is_retired = 0 AND (@after IS NULL OR conversation_handle > @after)
+    ORDER BY route, lane, conversation_handle;
     IF @handle IS NOT NULL
     BEGIN
-        IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
-            WHERE conversation_handle = @handle AND state IN ('SO', 'CO')) RETURN;
+        SELECT @sent = send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND state IN ('SO', 'CO');
+        IF @@ROWCOUNT > 0 RETURN;
         UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1
         WHERE route = @route AND lane = @lane AND conversation_handle = @handle;
     END;
-    SET @is_new = 1;
+    SELECT @is_new = 1, @sent = 0;
     EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT;
+END;
+GO
+-- Sends the pump a message, unless the open transaction has sent one on the same dialog. @is_sent is 0 after an error.
+--
+-- A transaction takes an application lock on the sequence number of its message, so no other transaction can send that number.
+-- If it has the lock for the dialog's last message, that message is therefore its own. A rollback to a savepoint keeps the lock,
+-- but takes the number back.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_wake] @is_sent bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    -- Under XACT_ABORT ON, even a caught error dooms the transaction.
+    SET XACT_ABORT OFF;
+    DECLARE @handle uniqueidentifier, @is_new bit, @sent bigint, @lock nvarchar(255), @outcome int,
+        @lane int = (SELECT wake_lane FROM [ssbroker_internal].[codes]);
+    SET @is_sent = 1;
+    BEGIN TRY
+        WHILE 1 = 1
+        BEGIN
+            EXEC [ssbroker_internal].[claim_dialog] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', @lane,
+                @handle OUTPUT, @is_new OUTPUT, @sent OUTPUT, @after = @handle;
+            SET @lock = CONCAT(N'ssbroker.wake ', @sent - 1, N' ', @handle);
+            IF APPLOCK_MODE('dbo', @lock, 'Transaction') = 'Exclusive' RETURN;
+
+            SET @lock = CONCAT(N'ssbroker.wake ', @sent, N' ', @handle);
+            EXEC @outcome = sp_getapplock @Resource = @lock, @LockMode = 'Exclusive', @LockTimeout = 0, @DbPrincipal = 'dbo';
+            -- -1 is a timeout. Another transaction has rolled back to a savepoint, which frees the row but not its dialog.
+            IF @outcome <> -1 OR @is_new = 1 BREAK;
+        END;
+
+        SET LOCK_TIMEOUT 0;
+        SEND ON CONVERSATION @handle;
+    END TRY
+    BEGIN CATCH
+        IF XACT_STATE() <> 1 THROW;
+        SET @is_sent = 0;
+    END CATCH;
+END;
+GO
+-- Makes the pump run after the commit. If both attempts fail, the pump's timer does that.
+CREATE OR ALTER PROCEDURE [ssbroker].[wake_pump] WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT, XACT_ABORT ON;
+    DECLARE @is_sent bit;
+    BEGIN TRANSACTION;
+    EXEC [ssbroker_internal].[try_wake] @is_sent OUTPUT;
+    IF @is_sent = 0 EXEC [ssbroker_internal].[try_wake] @is_sent OUTPUT;
+    COMMIT;
 END;
 GO
 -- Sends on a pooled dialog in the open transaction. It does not wait for a reader of replies, and it survives a dialog that fails
@@ -657,8 +723,8 @@ BEGIN
     -- A trigger starts with XACT_ABORT ON, under which even a caught error dooms the transaction.
     SET XACT_ABORT OFF;
     -- A conversation has one reader at a time, so messages without a key are spread over 16 dialogs.
-    DECLARE @handle uniqueidentifier, @lane int = (SELECT CASE WHEN @to = N'//ssbroker/pump' THEN wake_lane
-        ELSE unkeyed_lane - CAST(SUBSTRING(CAST(NEWID() AS binary(16)), 1, 1) AS int) % 16 END FROM [ssbroker_internal].[codes]);
+    DECLARE @handle uniqueidentifier,
+        @lane int = (SELECT unkeyed_lane - CAST(SUBSTRING(CAST(NEWID() AS binary(16)), 1, 1) AS int) % 16 FROM [ssbroker_internal].[codes]);
     SET @is_sent = 0;
     BEGIN TRY
         EXEC [ssbroker_internal].[claim_dialog] @from, @to, @contract, @lane, @handle OUTPUT, @is_new OUTPUT;
@@ -669,22 +735,6 @@ BEGIN
     BEGIN CATCH
         IF XACT_STATE() <> 1 THROW;
     END CATCH;
-END;
-GO
--- Makes the pump run after the commit. If both attempts fail, the pump's timer does that.
-CREATE OR ALTER PROCEDURE [ssbroker].[wake_pump] WITH EXECUTE AS 'ssbroker_pump' AS
-BEGIN
-    SET NOCOUNT ON;
-    SET XACT_ABORT ON;
-    DECLARE @is_sent bit = 0, @is_new bit, @attempts int = 0;
-    BEGIN TRANSACTION;
-    WHILE @is_sent = 0 AND @attempts < 2
-    BEGIN
-        EXEC [ssbroker_internal].[try_send] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', N'DEFAULT', 0x,
-            @is_sent OUTPUT, @is_new OUTPUT;
-        SET @attempts += 1;
-    END;
-    COMMIT;
 END;
 GO
 -- Wakes the pump if anything waits for it and its timer is gone, as after NEW_BROKER or a script that ends all conversations. The
@@ -756,15 +806,6 @@ BEGIN
     SELECT @timer = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route = @own_route AND lane = @timer_lane AND is_retired = 0;
     IF @timer IS NOT NULL
         IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @timer AND state = 'SO') RETURN;
-    -- Without a timer, each transaction wakes it once. The lock only marks that. It outlasts a rollback to a savepoint, so the
-    -- table must also show that an earlier dialog is left.
-    IF @@TRANCOUNT > 0
-    BEGIN
-        IF APPLOCK_MODE('dbo', N'ssbroker_internal.woken', 'Transaction') = 'NoLock'
-            EXEC sp_getapplock @Resource = N'ssbroker_internal.woken', @LockMode = 'Shared', @DbPrincipal = 'dbo';
-        ELSE IF (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
-            WHERE conversation_handle <> @handle ORDER BY check_at DESC) IS NOT NULL RETURN;
-    END;
     EXEC [ssbroker].[wake_pump];
 END;
 GO
@@ -1175,31 +1216,33 @@ BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
     DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME(),
-        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier, @quiet_since datetime2(3);
+        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier, @quiet_since datetime2(3),
+        @has_target bit;
     SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
     DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
     -- Schedules that run together become idle together, and closing all their dialogs at once would hold up the log. So each stays
     -- for up to 510 more seconds, by the first byte of its route.
     DECLARE all_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT conversation_handle, conversation_id, target_handle, lane, sent, quiet_since,
-            IIF(lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(route, 1, 1) AS int), used), used)
-        FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
+        SELECT d.conversation_handle, d.conversation_id, d.target_handle, d.lane, d.sent, d.quiet_since,
+            IIF(d.lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(d.route, 1, 1) AS int), d.used), d.used),
+            -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+            (SELECT TOP (1) e.send_sequence FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+                WHERE e.conversation_handle = d.conversation_handle AND e.state IN ('SO', 'CO')),
+            (SELECT TOP (1) 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = d.target_handle)
+        FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
     OPEN all_dialogs;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used;
+        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used, @sent, @has_target;
         IF @@FETCH_STATUS <> 0 BREAK;
         BEGIN TRY
-            SET @sent = (SELECT send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
-                WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
-            IF @sent > 0 AND @lane <> @schedule_lane
-                IF NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target)
-                BEGIN
-                    SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
-                    IF @target IS NOT NULL
-                        UPDATE d SET target_handle = @target FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
-                    ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
-                END;
+            IF @sent > 0 AND @lane <> @schedule_lane AND @has_target IS NULL
+            BEGIN
+                SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
+                IF @target IS NOT NULL
+                    UPDATE d SET target_handle = @target FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+                ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
+            END;
             IF @sent <> @known
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now, quiet_since = NULL WHERE conversation_handle = @handle;
             ELSE IF @sent IS NULL
@@ -1329,17 +1372,20 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @number bigint, @is_ours bit, @from nvarchar(256),
         @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @key nvarchar(4000), @type nvarchar(256),
-        @body varbinary(max), @is_taken bit, @keyed_due datetime2(3), @requires_encryption bit, @problem nvarchar(200);
-    -- This also limits the search for a message without a key, which could otherwise read the whole table.
-    SELECT @keyed_due = DATEADD(second, 5, MIN(due)) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-    WHERE due < '99990101';
-    -- An aggregate that skips a NULL gives a warning, which the server would write to its error log.
-    SELECT @next_due = MIN(due) FROM (
-        SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) UNION ALL
-        SELECT ISNULL(MIN(due), @keyed_due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0
-    ) AS earliest (due) WHERE due IS NOT NULL;
+        @body varbinary(max), @is_taken bit, @library_due datetime2(3), @requires_encryption bit, @problem nvarchar(200);
+    SELECT @next_due = (SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
+        @library_due = (SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
+    -- The search for a message without a key can read many rows. So it runs only during those five seconds, and only that far.
+    IF @library_due BETWEEN DATEADD(second, -5, @now) AND @now
+    BEGIN
+        DECLARE @keyed_due datetime2(3) = DATEADD(second, 5, @library_due);
+        SET @library_due = ISNULL((
+            SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+            WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0), @keyed_due);
+    END;
+    IF @next_due IS NULL OR @library_due < @next_due SET @next_due = @library_due;
     IF @next_due IS NULL OR @next_due > @now RETURN;
+
     DECLARE due_messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT TOP (1000) due, number, is_ours FROM (
             SELECT due, number, 1 FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE due <= @now
@@ -1436,9 +1482,9 @@ BEGIN
     SET NOCOUNT ON;
     SET @plan = 'shared';
     IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 0 RETURN;
-    DECLARE @has_key bit = (SELECT CASE WHEN @lane < unordered_lane THEN 1 ELSE 0 END FROM [ssbroker_internal].[codes]);
-    IF [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key) = 1 OR @lane = (SELECT separate_lane FROM [ssbroker_internal].[codes])
-        SET @plan = 'separate';
+    DECLARE @has_key bit, @separate_lane int;
+    SELECT @has_key = IIF(@lane < unordered_lane, 1, 0), @separate_lane = separate_lane FROM [ssbroker_internal].[codes];
+    IF @lane = @separate_lane OR [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key) = 1 SET @plan = 'separate';
     IF @has_key = 0 RETURN;
     IF @plan = 'separate'
     BEGIN
@@ -1562,29 +1608,33 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_rows] @rows [ssbroker_internal].[log_rows] READONLY AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @last bigint = (SELECT MAX(number) FROM @rows);
-    IF @last IS NULL RETURN;
+    DECLARE @runs TABLE (run bigint NOT NULL, number bigint NOT NULL, PRIMARY KEY (run, number));
+    INSERT INTO @runs
+    SELECT DENSE_RANK() OVER (ORDER BY part, route, lane), number
+    FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r;
+    IF @@ROWCOUNT = 0 RETURN;
+
     DECLARE @run bigint, @next_run bigint, @number bigint, @route binary(32), @lane int, @hold bigint, @from nvarchar(256), @to nvarchar(256),
         @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier,
-        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10);
+        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10), @last_sent bigint, @last bigint;
     DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL);
     DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT DENSE_RANK() OVER (ORDER BY part, route, lane) AS run, number
-        FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r ORDER BY run, number;
+        SELECT run, number FROM @runs ORDER BY run, number;
     OPEN messages;
     FETCH NEXT FROM messages INTO @next_run, @number;
     WHILE @next_run IS NOT NULL
     BEGIN
-        SELECT @run = @next_run, @route = NULL, @handle = NULL, @type = NULL;
+        SELECT @run = @next_run, @type = NULL, @last_sent = NULL;
         SELECT @route = route, @lane = lane, @hold = hold_id, @from = from_service_name, @to = to_service_name,
-            @contract = contract_name, @instance = broker_instance
-        FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-        IF @route IS NOT NULL AND NOT EXISTS (SELECT 1 FROM @stopped WHERE route = @route AND lane = @lane)
+            @contract = contract_name, @instance = broker_instance,
+            @handle = (SELECT TOP (1) d.conversation_handle FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+                WHERE d.route = o.route AND d.lane = o.lane AND d.is_retired = 0)
+        FROM [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK)
+        WHERE number = @number AND NOT EXISTS (SELECT 1 FROM @stopped AS s WHERE s.route = o.route AND s.lane = o.lane);
+        IF @@ROWCOUNT = 1
         BEGIN TRY
             IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
                 THROW 51001, N'The queue of the target service is disabled.', 1;
-            SELECT @handle = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
-            WHERE route = @route AND lane = @lane AND is_retired = 0;
             IF @handle IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
                 WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
             BEGIN
@@ -1602,10 +1652,11 @@ BEGIN
                     WHERE route = @route AND lane = @lane AND is_retired = 0);
                 WHILE @next_run = @run
                 BEGIN
-                    SELECT @type = message_type_name, @body = ISNULL(message_body, 0x)
-                    FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-                    DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-                    IF @@ROWCOUNT = 1
+                    SELECT @type = message_type_name, @body = ISNULL(message_body, 0x), @last_sent = number
+                    FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, UPDLOCK) WHERE number = @number;
+                    -- A negative number can be used again, so the DELETE below must get only the rows that are locked here.
+                    IF @@ROWCOUNT = 0 DELETE FROM @runs WHERE run = @run AND number = @number;
+                    ELSE
                     BEGIN
                         IF @plan <> 'shared'
                             EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
@@ -1617,6 +1668,9 @@ BEGIN
                     FETCH NEXT FROM messages INTO @next_run, @number;
                     IF @plan = 'one' BREAK;
                 END;
+                DELETE o FROM @runs AS r JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
+                WHERE r.run = @run AND (@plan <> 'one' OR r.number = @last_sent);
+
                 IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
                 ELSE IF @hold > 0
                 BEGIN
@@ -1635,7 +1689,10 @@ BEGIN
             INSERT INTO @stopped VALUES (@route, @lane);
             -- A service, contract or message type is missing or invalid, so no later attempt would succeed.
             IF @type IS NOT NULL AND @error IN (208, 8412, 8413, 8431, 8432)
+            BEGIN
+                SET @last = (SELECT MAX(number) FROM @rows);
                 EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
+            END
             -- The next call replaces a dialog that has just ended.
             ELSE IF @error NOT IN (8426, 8429)
                 EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
@@ -1694,8 +1751,7 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     DECLARE @rows [ssbroker_internal].[log_rows];
-    DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
-    SELECT @fence_lane = fence_lane, @fence_hold = fence_hold FROM [ssbroker_internal].[codes];
+    DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int, @has_subscribers bit, @has_holds bit;
     -- A scan can skip a row just before its commit, and then take a later row with the same key. So the first scan only chooses the
     -- last number. Whatever must precede a row up to that number was committed before the second scan begins.
     SELECT @last = MAX(number), @count = COUNT(*) FROM (
@@ -1703,14 +1759,23 @@ BEGIN
         WHERE hold_id = 0 ORDER BY number) AS oldest;
     SET @is_busy = @count;
     IF @count > 0
-    BEGIN
         INSERT INTO @rows SELECT number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         WHERE hold_id = 0 AND number <= @last;
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) OR EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches])
-            EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
-    END;
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) OR EXISTS (SELECT 1 FROM @rows WHERE lane = @fence_lane)
-        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = @fence_hold)
+
+    SELECT @fence_lane = c.fence_lane, @fence_hold = c.fence_hold,
+        @has_subscribers = CASE
+            WHEN @count = 0 THEN 0
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) THEN 1
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches]) THEN 1
+            ELSE 0 END,
+        @has_holds = CASE
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) THEN 1
+            WHEN EXISTS (SELECT 1 FROM @rows WHERE lane = c.fence_lane) THEN 1
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = c.fence_hold) THEN 1
+            ELSE 0 END
+    FROM [ssbroker_internal].[codes] AS c;
+    IF @has_subscribers = 1 EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
+    IF @has_holds = 1
     BEGIN
         EXEC [ssbroker_internal].[hold_rows] @rows, @fence_lane, @fence_hold;
         DELETE FROM @rows WHERE lane = @fence_lane;
@@ -1932,7 +1997,7 @@ BEGIN
     SET DEADLOCK_PRIORITY -10;
     SET LOCK_TIMEOUT 250;
     DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, handle uniqueidentifier NOT NULL, body varbinary(max) NULL);
-    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1;
+    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1, @is_timer_fresh bit = 0, @is_done bit = 0, @timeout int = 0;
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
         @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1, @failure nvarchar(2400), @logged nvarchar(2400) = N'';
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
@@ -1940,6 +2005,7 @@ BEGIN
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     BEGIN TRY
         EXEC [ssbroker_internal].[set_timer] 5;
+        SET @is_timer_fresh = 1;
     END TRY
     BEGIN CATCH
         -- The first sweep tries again, and logs the error.
@@ -1947,9 +2013,9 @@ BEGIN
     END CATCH;
     WHILE 1 = 1
     BEGIN
-        DELETE FROM @received;
+        IF @is_woken = 1 DELETE FROM @received;
         BEGIN TRY
-            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
+            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @timeout;
             SET @is_woken = @@ROWCOUNT;
         END TRY
         BEGIN CATCH
@@ -1958,15 +2024,21 @@ BEGIN
             CONTINUE;
         END CATCH;
         SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL, @failed = NULL;
-        IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
+        IF @is_woken = 1
+            IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
+
+        -- When the work is done, one more RECEIVE only has to find the queue empty.
+        IF @is_woken = 1 OR @is_done = 0
         BEGIN TRY
             -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
-            SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
-            WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+            IF @is_woken = 1
+                SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
+                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
             IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
             IF @now >= @next_sweep
             BEGIN
-                EXEC [ssbroker_internal].[set_timer] 5;
+                IF @is_timer_fresh = 0 EXEC [ssbroker_internal].[set_timer] 5;
+                SET @is_timer_fresh = 0;
                 -- Each recurring schedule has a dialog, so there can be thousands. The sweep gets at most a tenth of the time.
                 IF @now >= @no_sweep_before
                 BEGIN
@@ -2005,12 +2077,18 @@ BEGIN
                 SELECT ISNULL(@next_due, '99990101') UNION ALL
                 SELECT ISNULL(@separate_due, '99990101') UNION ALL
                 SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
-                SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 OR @is_removing = 1 THEN 250
+                SELECT DATEADD(millisecond, CASE
+                    WHEN @is_reading = 1 THEN 0
+                    WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE hold_id = 0)
+                        THEN 0
+                    WHEN 1 IN (@is_polling, @is_removing, @has_old_errors) THEN 250
                     ELSE 10000 END, @now)
             ) AS reasons (moment);
+            SET @is_done = IIF(@wait >= 1000 AND @now >= @stay_until, 1, 0);
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
+            SET @is_done = 0;
             IF ERROR_NUMBER() IN (601, 1205, 1222, 51222)
                 SET @wait = CASE WHEN @is_busy = 1 THEN 0 ELSE 250 END;
             ELSE
@@ -2036,11 +2114,11 @@ BEGIN
                 EXEC [ssbroker].[wake_pump];
                 RETURN;
             END;
-            SET @wait = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
+            SET @timeout = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
-            SET @wait = 1000;
+            SELECT @timeout = 1000, @is_done = 0;
         END CATCH;
     END;
 END;

@@ -48,7 +48,10 @@ BEGIN
     SET ROWCOUNT 0;
     -- A client that goes on after an error can create this trigger although 15-pump.sql has failed.
     IF OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NULL RETURN;
-    IF EXISTS (SELECT 1 FROM inserted
+    -- One statement can insert hundreds of rows, which usually have the same services.
+    IF EXISTS (SELECT 1
+        FROM (SELECT DISTINCT from_service_name COLLATE Latin1_General_BIN2, to_service_name COLLATE Latin1_General_BIN2 FROM inserted)
+            AS pairs (from_service_name, to_service_name)
         WHERE 1 IN ([ssbroker_internal].[is_reserved](from_service_name), [ssbroker_internal].[is_reserved](to_service_name)))
         THROW 50000, N'A delayed message cannot be sent from or to a service of the pump or of a watch, which are internal.', 1;
     DECLARE @queues TABLE (name nvarchar(600) NULL);
@@ -66,7 +69,11 @@ BEGIN
         THROW 50000, @problem, 1;
     END;
     SET @problem = (SELECT TOP (1) CONCAT(N'A delayed message cannot be stored: ', REPLACE(problem, N'%', N'%%'), N'.')
-        FROM (SELECT [ssbroker_internal].[key_problem](to_service_name, broker_instance) FROM inserted WHERE order_key IS NOT NULL) AS keyed (problem)
+        FROM (
+            SELECT [ssbroker_internal].[key_problem](service, instance)
+            FROM (SELECT DISTINCT to_service_name COLLATE Latin1_General_BIN2, broker_instance FROM inserted WHERE order_key IS NOT NULL)
+                AS targets (service, instance)
+        ) AS keyed (problem)
         WHERE problem IS NOT NULL);
     IF @problem IS NOT NULL THROW 50000, @problem, 1;
     EXEC [ssbroker].[wake_pump];
@@ -87,7 +94,10 @@ BEGIN
 
     -- Longer than any name, so that a name is never truncated to another one.
     DECLARE @name nvarchar(300) = @queue;
-    IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = N'//' + @name + N'/client') AND PARSENAME(@name, 3) IS NULL
+    SELECT @from = N'//' + @name + N'/client', @to = N'//' + @name + N'/service';
+    IF EXISTS (SELECT 1 FROM sys.services WHERE name = @from) AND EXISTS (SELECT 1 FROM sys.services WHERE name = @to) RETURN;
+
+    IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @from) AND PARSENAME(@name, 3) IS NULL
     BEGIN
         DECLARE @queue_id int = OBJECT_ID(@name, N'SQ');
         DECLARE @stem nvarchar(128) = OBJECT_NAME(@queue_id);
@@ -109,20 +119,49 @@ BEGIN
     THROW 50000, @problem, 1;
 END;
 GO
--- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @queue is that of the sending
--- service. @problem is NULL if the message can be sent.
+-- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @problem is NULL if the message
+-- can be sent. @queue returns the name of the sender's queue, and @target_queue the id of the target's.
+--
+-- An open dialog proves none of this. It is open before its target has seen it, and a service can move to another queue. So each
+-- call reads the catalog, in one statement.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_message]
-    @from nvarchar(4000), @to nvarchar(4000), @queue nvarchar(600), @is_denied bit, @text nvarchar(max), @body varbinary(max) OUTPUT,
+    @from nvarchar(4000), @to nvarchar(4000), @queue nvarchar(600) OUTPUT, @is_denied bit, @text nvarchar(max), @body varbinary(max) OUTPUT,
     @contract nvarchar(4000) OUTPUT, @type nvarchar(4000) OUTPUT, @after_seconds int, @problem nvarchar(2048) OUTPUT,
-    @key nvarchar(4000) = NULL
+    @key nvarchar(4000) = NULL, @target_queue int = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
     SELECT @contract = ISNULL(@contract, N'DEFAULT'), @type = ISNULL(@type, N'DEFAULT');
-    DECLARE @contract_id int = (SELECT service_contract_id FROM sys.service_contracts WHERE name = @contract),
-        @target_id int = (SELECT service_id FROM sys.services WHERE name = @to);
-    DECLARE @validation char(1) = (SELECT LEFT(validation, 1) FROM sys.service_message_types WHERE name = @type),
+    DECLARE @queue_id int, @contract_id int, @validation char(1), @allows_type bit, @accepts_contract bit, @may_reject_key bit,
         @content varbinary(max) = COALESCE(@body, CAST(@text AS varbinary(max)), 0x);
+    SELECT @queue_id = f.service_queue_id,
+        @target_queue = t.service_queue_id,
+        @contract_id = c.service_contract_id,
+        @validation = LEFT(m.validation, 1),
+        @allows_type = CASE
+            WHEN EXISTS (SELECT 1 FROM sys.service_contract_message_usages AS u
+                WHERE u.service_contract_id = c.service_contract_id AND u.message_type_id = m.message_type_id
+                    AND u.is_sent_by_initiator = 1) THEN 1
+            ELSE 0 END,
+        -- Only a target in this database can be checked.
+        @accepts_contract = CASE
+            WHEN t.service_id IS NULL THEN 1
+            WHEN EXISTS (SELECT 1 FROM sys.service_contract_usages AS u
+                WHERE u.service_id = t.service_id AND u.service_contract_id = c.service_contract_id) THEN 1
+            WHEN EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN 1
+            ELSE 0 END,
+        @may_reject_key = CASE
+            WHEN @key IS NULL THEN 0
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK)
+                WHERE service_name = @to AND setting = 'separate') THEN 1
+            ELSE 0 END
+    FROM (VALUES (1)) AS one (n)
+    LEFT JOIN sys.services AS f ON f.name = @from
+    LEFT JOIN sys.services AS t ON t.name = @to
+    LEFT JOIN sys.service_contracts AS c ON c.name = @contract
+    LEFT JOIN sys.service_message_types AS m ON m.name = @type;
+    SET @queue = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id));
+
     SET @problem = CASE
         WHEN @text IS NOT NULL AND @body IS NOT NULL THEN N'pass either @text or @body, not both'
         WHEN @after_seconds < 0 THEN N'@after_seconds is negative'
@@ -135,22 +174,17 @@ BEGIN
             THEN CONCAT(N'a member of ssbroker_sender needs RECEIVE on the queue ', @queue, N' to send from "', @from, N'"')
         WHEN @contract_id IS NULL
             THEN [ssbroker_internal].[explain_missing](CONCAT(N'the contract "', @contract, N'" does not exist in this database'))
-        WHEN NOT EXISTS (SELECT 1 FROM sys.service_contract_message_usages AS u JOIN sys.service_message_types AS t
-                ON t.message_type_id = u.message_type_id
-                WHERE u.service_contract_id = @contract_id AND t.name = @type AND u.is_sent_by_initiator = 1)
+        WHEN @allows_type = 0
             THEN [ssbroker_internal].[explain_missing](CONCAT(N'the contract "', @contract,
                 N'" does not let the initiator send the message type "', @type, N'"; check @contract and @type'))
-        WHEN @target_id IS NOT NULL
-            AND NOT EXISTS (SELECT 1 FROM sys.service_contract_usages
-                WHERE service_id = @target_id AND service_contract_id = @contract_id)
-            AND NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to)
+        WHEN @accepts_contract = 0
             THEN CONCAT(N'the service "', @to, N'" does not accept the contract "', @contract, N'"; check @contract')
         -- The target would fail the whole dialog.
         WHEN DATALENGTH(@content) = 0 OR @validation = 'N' THEN NULL
         WHEN @validation = 'E' THEN CONCAT(N'the message type "', @type, N'" requires an empty body')
         WHEN TRY_CAST(@content AS xml) IS NULL THEN CONCAT(N'the message type "', @type, N'" requires well-formed XML')
         END;
-    IF @problem IS NULL AND @key IS NOT NULL SET @problem = [ssbroker_internal].[key_problem](@to, NULL);
+    IF @problem IS NULL AND @may_reject_key = 1 SET @problem = [ssbroker_internal].[key_problem](@to, NULL);
     SET @body = @content;
 END;
 GO
@@ -392,14 +426,15 @@ BEGIN
     SET ROWCOUNT 0;
     IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
         EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.send', @queue, @from OUTPUT, @to OUTPUT;
-    DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
-    DECLARE @from_queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id)),
-        @problem nvarchar(2048);
+    DECLARE @is_denied bit, @from_queue nvarchar(600), @target_queue int, @problem nvarchar(2048);
+    EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue OUTPUT, 0, @text, @body, @contract OUTPUT, @type OUTPUT,
+        @after_seconds, @problem OUTPUT, @key, @target_queue OUTPUT;
     EXECUTE AS CALLER;
     IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@from_queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
-    EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
-        @after_seconds, @problem OUTPUT, @key;
+    -- A missing permission is reported after an invalid argument, but before anything about the contract or the target.
+    IF @is_denied = 1
+        EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue, 1, @text, @body, @contract, @type, @after_seconds, @problem OUTPUT;
     IF @problem IS NOT NULL
     BEGIN
         -- THROW reads a percent sign as a format specification.
@@ -408,6 +443,7 @@ BEGIN
     END;
 
     SET XACT_ABORT ON;
+    IF @body IS NULL SET @body = ISNULL(CAST(@text AS varbinary(max)), 0x);
     DECLARE @is_sent bit = 0, @is_new bit = 0, @number bigint, @handle uniqueidentifier;
     BEGIN TRANSACTION;
     IF @after_seconds > 0
@@ -417,7 +453,8 @@ BEGIN
             contract_name, message_type_name, message_body)
         VALUES (DATEADD(second, @after_seconds, SYSUTCDATETIME()), @number, @key, @from, @to, @contract, @type, @body);
     END
-    ELSE IF @key IS NULL AND [ssbroker_internal].[needs_own_dialog](@to, NULL, 0) = 1
+    ELSE IF @key IS NOT NULL EXEC [ssbroker_internal].[append] @from, @to, @contract, NULL, @key, @type, @body;
+    ELSE IF [ssbroker_internal].[rule_with_queue](@to, NULL, @target_queue) NOT LIKE 'shared%'
     BEGIN
         EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, NULL, NULL, @handle OUTPUT;
         EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
@@ -425,7 +462,7 @@ BEGIN
     END
     ELSE
     BEGIN
-        IF @key IS NULL EXEC [ssbroker_internal].[try_send] @from, @to, @contract, @type, @body, @is_sent OUTPUT, @is_new OUTPUT;
+        EXEC [ssbroker_internal].[try_send] @from, @to, @contract, @type, @body, @is_sent OUTPUT, @is_new OUTPUT;
         IF @is_sent = 0 EXEC [ssbroker_internal].[append] @from, @to, @contract, NULL, @key, @type, @body;
     END;
     -- The pump also looks after a new dialog.

@@ -1017,10 +1017,15 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_watches] @is_busy bit OUTPUT
 BEGIN
     SET NOCOUNT ON;
     DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
-    SET @is_busy = 0;
-    EXEC [ssbroker_internal].[pass_fences] @is_busy OUTPUT, @is_polling OUTPUT;
-    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK)
-        WHERE tracked_version IS NOT NULL OR backfill_step IS NOT NULL) RETURN;
+    DECLARE @has_fences bit, @has_steps bit;
+    SELECT @is_busy = 0, @is_polling = 0,
+        @has_fences = IIF(EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = c.fence_hold), 1, 0),
+        @has_steps = IIF(EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK)
+            WHERE tracked_version IS NOT NULL OR backfill_step IS NOT NULL), 1, 0)
+    FROM [ssbroker_internal].[codes] AS c;
+    IF @has_fences = 1 EXEC [ssbroker_internal].[pass_fences] @is_busy OUTPUT, @is_polling OUTPUT;
+    IF @has_steps = 0 RETURN;
+
     SET @is_polling = 1;
     DECLARE @name nvarchar(100), @is_backfill bit, @procedure nvarchar(300), @rows bigint, @error int, @begin_version bigint,
         @now datetime2(3) = SYSUTCDATETIME();

@@ -103,20 +103,36 @@ END;
 GO
 -- Whether a target is shared, separate or unknown, and why. Many hand-written targets end the conversation after each message, which
 -- deletes the rest of a shared dialog. The first line that applies decides. It takes no locks, because every sender calls it.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[destination_rule] (@service nvarchar(256), @instance nvarchar(128)) RETURNS varchar(30) AS
+-- @queue is the id of the service's queue, or NULL if this database has no such service.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[rule_with_queue] (
+    @service nvarchar(256), @instance nvarchar(128), @queue int
+) RETURNS varchar(30) AS
 BEGIN
-    DECLARE @setting varchar(10), @queue int;
-    SELECT @setting = setting, @queue = queue_id FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @service;
-    IF @setting IN ('shared', 'separate') RETURN @setting + ' by setting';
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service) RETURN 'separate by end';
-    IF @setting = 'exempt' RETURN 'shared by upgrade';
-    IF [ssbroker_internal].[activation_procedure](@service) IS NOT NULL RETURN 'separate by procedure';
-    -- A service that has moved to another queue has another reader.
-    IF @setting = 'recorded'
-        IF EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = @service AND service_queue_id = @queue) RETURN 'shared by record';
+    DECLARE @rule varchar(30) = (
+        SELECT CASE
+            WHEN t.setting IN ('shared', 'separate') THEN t.setting + ' by setting'
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service)
+                THEN 'separate by end'
+            WHEN t.setting = 'exempt' THEN 'shared by upgrade'
+            WHEN EXISTS (SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue AND activation_procedure IS NOT NULL)
+                THEN 'separate by procedure'
+            -- A service that has moved to another queue has another reader.
+            WHEN t.setting = 'recorded' AND t.queue_id = @queue THEN 'shared by record'
+            END
+        FROM (VALUES (1)) AS one (n)
+        LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = @service);
+    IF @rule IS NOT NULL RETURN @rule;
+
     -- The pump could not close separate dialogs to these.
     IF [ssbroker_internal].[is_local](@service, @instance) = 0 OR [ssbroker_internal].[is_reserved](@service) = 1 RETURN 'shared by default';
     RETURN 'unknown';
+END;
+GO
+-- The rule for a caller that has not looked up the service.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[destination_rule] (@service nvarchar(256), @instance nvarchar(128)) RETURNS varchar(30) AS
+BEGIN
+    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
+    RETURN [ssbroker_internal].[rule_with_queue](@service, @instance, @queue);
 END;
 GO
 -- The rule for a sender that names no broker instance.
@@ -125,7 +141,7 @@ BEGIN
     RETURN [ssbroker_internal].[destination_rule](@service, NULL);
 END;
 GO
--- Chooses the dialog for ssbroker.send and the pump. Separate dialogs make the messages of a key wait for each other, so a key
+-- Chooses the dialog for a row of the log. Separate dialogs make the messages of a key wait for each other, so a key
 -- shares its dialog to an unknown target.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[needs_own_dialog] (@to nvarchar(256), @instance nvarchar(128), @has_key bit) RETURNS bit AS
 BEGIN

@@ -43,10 +43,11 @@ BEGIN
     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
 END;
 GO
--- Locks a working dialog that no other transaction is using, or begins one. Call it in a transaction.
+-- Locks a working dialog that no other transaction is using, or begins one. Call it in a transaction. @sent is the number of
+-- messages that were sent on it. The dialogs up to the handle @after are skipped.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[claim_dialog]
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @lane int,
-    @handle uniqueidentifier OUTPUT, @is_new bit OUTPUT
+    @handle uniqueidentifier OUTPUT, @is_new bit OUTPUT, @sent bigint = NULL OUTPUT, @after uniqueidentifier = NULL
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -56,16 +57,65 @@ BEGIN
     SELECT @handle = NULL, @is_new = 0;
     SELECT TOP (1) @handle = conversation_handle
     FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK)
-    WHERE route = @route AND lane = @lane AND is_retired = 0;
+    WHERE route = @route AND lane = @lane AND is_retired = 0 AND (@after IS NULL OR conversation_handle > @after)
+    ORDER BY route, lane, conversation_handle;
     IF @handle IS NOT NULL
     BEGIN
-        IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
-            WHERE conversation_handle = @handle AND state IN ('SO', 'CO')) RETURN;
+        SELECT @sent = send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND state IN ('SO', 'CO');
+        IF @@ROWCOUNT > 0 RETURN;
         UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1
         WHERE route = @route AND lane = @lane AND conversation_handle = @handle;
     END;
-    SET @is_new = 1;
+    SELECT @is_new = 1, @sent = 0;
     EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT;
+END;
+GO
+-- Sends the pump a message, unless the open transaction has sent one on the same dialog. @is_sent is 0 after an error.
+--
+-- A transaction takes an application lock on the sequence number of its message, so no other transaction can send that number.
+-- If it has the lock for the dialog's last message, that message is therefore its own. A rollback to a savepoint keeps the lock,
+-- but takes the number back.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_wake] @is_sent bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    -- Under XACT_ABORT ON, even a caught error dooms the transaction.
+    SET XACT_ABORT OFF;
+    DECLARE @handle uniqueidentifier, @is_new bit, @sent bigint, @lock nvarchar(255), @outcome int,
+        @lane int = (SELECT wake_lane FROM [ssbroker_internal].[codes]);
+    SET @is_sent = 1;
+    BEGIN TRY
+        WHILE 1 = 1
+        BEGIN
+            EXEC [ssbroker_internal].[claim_dialog] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', @lane,
+                @handle OUTPUT, @is_new OUTPUT, @sent OUTPUT, @after = @handle;
+            SET @lock = CONCAT(N'ssbroker.wake ', @sent - 1, N' ', @handle);
+            IF APPLOCK_MODE('dbo', @lock, 'Transaction') = 'Exclusive' RETURN;
+
+            SET @lock = CONCAT(N'ssbroker.wake ', @sent, N' ', @handle);
+            EXEC @outcome = sp_getapplock @Resource = @lock, @LockMode = 'Exclusive', @LockTimeout = 0, @DbPrincipal = 'dbo';
+            -- -1 is a timeout. Another transaction has rolled back to a savepoint, which frees the row but not its dialog.
+            IF @outcome <> -1 OR @is_new = 1 BREAK;
+        END;
+
+        SET LOCK_TIMEOUT 0;
+        SEND ON CONVERSATION @handle;
+    END TRY
+    BEGIN CATCH
+        IF XACT_STATE() <> 1 THROW;
+        SET @is_sent = 0;
+    END CATCH;
+END;
+GO
+-- Makes the pump run after the commit. If both attempts fail, the pump's timer does that.
+CREATE OR ALTER PROCEDURE [ssbroker].[wake_pump] WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT, XACT_ABORT ON;
+    DECLARE @is_sent bit;
+    BEGIN TRANSACTION;
+    EXEC [ssbroker_internal].[try_wake] @is_sent OUTPUT;
+    IF @is_sent = 0 EXEC [ssbroker_internal].[try_wake] @is_sent OUTPUT;
+    COMMIT;
 END;
 GO
 -- Sends on a pooled dialog in the open transaction. It does not wait for a reader of replies, and it survives a dialog that fails
@@ -79,8 +129,8 @@ BEGIN
     -- A trigger starts with XACT_ABORT ON, under which even a caught error dooms the transaction.
     SET XACT_ABORT OFF;
     -- A conversation has one reader at a time, so messages without a key are spread over 16 dialogs.
-    DECLARE @handle uniqueidentifier, @lane int = (SELECT CASE WHEN @to = N'//ssbroker/pump' THEN wake_lane
-        ELSE unkeyed_lane - CAST(SUBSTRING(CAST(NEWID() AS binary(16)), 1, 1) AS int) % 16 END FROM [ssbroker_internal].[codes]);
+    DECLARE @handle uniqueidentifier,
+        @lane int = (SELECT unkeyed_lane - CAST(SUBSTRING(CAST(NEWID() AS binary(16)), 1, 1) AS int) % 16 FROM [ssbroker_internal].[codes]);
     SET @is_sent = 0;
     BEGIN TRY
         EXEC [ssbroker_internal].[claim_dialog] @from, @to, @contract, @lane, @handle OUTPUT, @is_new OUTPUT;
@@ -91,22 +141,6 @@ BEGIN
     BEGIN CATCH
         IF XACT_STATE() <> 1 THROW;
     END CATCH;
-END;
-GO
--- Makes the pump run after the commit. If both attempts fail, the pump's timer does that.
-CREATE OR ALTER PROCEDURE [ssbroker].[wake_pump] WITH EXECUTE AS 'ssbroker_pump' AS
-BEGIN
-    SET NOCOUNT ON;
-    SET XACT_ABORT ON;
-    DECLARE @is_sent bit = 0, @is_new bit, @attempts int = 0;
-    BEGIN TRANSACTION;
-    WHILE @is_sent = 0 AND @attempts < 2
-    BEGIN
-        EXEC [ssbroker_internal].[try_send] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', N'DEFAULT', 0x,
-            @is_sent OUTPUT, @is_new OUTPUT;
-        SET @attempts += 1;
-    END;
-    COMMIT;
 END;
 GO
 -- Wakes the pump if anything waits for it and its timer is gone, as after NEW_BROKER or a script that ends all conversations. The
@@ -178,15 +212,6 @@ BEGIN
     SELECT @timer = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route = @own_route AND lane = @timer_lane AND is_retired = 0;
     IF @timer IS NOT NULL
         IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @timer AND state = 'SO') RETURN;
-    -- Without a timer, each transaction wakes it once. The lock only marks that. It outlasts a rollback to a savepoint, so the
-    -- table must also show that an earlier dialog is left.
-    IF @@TRANCOUNT > 0
-    BEGIN
-        IF APPLOCK_MODE('dbo', N'ssbroker_internal.woken', 'Transaction') = 'NoLock'
-            EXEC sp_getapplock @Resource = N'ssbroker_internal.woken', @LockMode = 'Shared', @DbPrincipal = 'dbo';
-        ELSE IF (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
-            WHERE conversation_handle <> @handle ORDER BY check_at DESC) IS NOT NULL RETURN;
-    END;
     EXEC [ssbroker].[wake_pump];
 END;
 GO

@@ -79,31 +79,33 @@ BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
     DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME(),
-        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier, @quiet_since datetime2(3);
+        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier, @quiet_since datetime2(3),
+        @has_target bit;
     SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
     DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
     -- Schedules that run together become idle together, and closing all their dialogs at once would hold up the log. So each stays
     -- for up to 510 more seconds, by the first byte of its route.
     DECLARE all_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT conversation_handle, conversation_id, target_handle, lane, sent, quiet_since,
-            IIF(lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(route, 1, 1) AS int), used), used)
-        FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
+        SELECT d.conversation_handle, d.conversation_id, d.target_handle, d.lane, d.sent, d.quiet_since,
+            IIF(d.lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(d.route, 1, 1) AS int), d.used), d.used),
+            -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+            (SELECT TOP (1) e.send_sequence FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+                WHERE e.conversation_handle = d.conversation_handle AND e.state IN ('SO', 'CO')),
+            (SELECT TOP (1) 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = d.target_handle)
+        FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
     OPEN all_dialogs;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used;
+        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used, @sent, @has_target;
         IF @@FETCH_STATUS <> 0 BREAK;
         BEGIN TRY
-            SET @sent = (SELECT send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
-                WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
-            IF @sent > 0 AND @lane <> @schedule_lane
-                IF NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target)
-                BEGIN
-                    SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
-                    IF @target IS NOT NULL
-                        UPDATE d SET target_handle = @target FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
-                    ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
-                END;
+            IF @sent > 0 AND @lane <> @schedule_lane AND @has_target IS NULL
+            BEGIN
+                SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
+                IF @target IS NOT NULL
+                    UPDATE d SET target_handle = @target FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+                ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
+            END;
             IF @sent <> @known
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now, quiet_since = NULL WHERE conversation_handle = @handle;
             ELSE IF @sent IS NULL

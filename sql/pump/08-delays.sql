@@ -7,17 +7,20 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @number bigint, @is_ours bit, @from nvarchar(256),
         @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @key nvarchar(4000), @type nvarchar(256),
-        @body varbinary(max), @is_taken bit, @keyed_due datetime2(3), @requires_encryption bit, @problem nvarchar(200);
-    -- This also limits the search for a message without a key, which could otherwise read the whole table.
-    SELECT @keyed_due = DATEADD(second, 5, MIN(due)) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-    WHERE due < '99990101';
-    -- An aggregate that skips a NULL gives a warning, which the server would write to its error log.
-    SELECT @next_due = MIN(due) FROM (
-        SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) UNION ALL
-        SELECT ISNULL(MIN(due), @keyed_due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0
-    ) AS earliest (due) WHERE due IS NOT NULL;
+        @body varbinary(max), @is_taken bit, @library_due datetime2(3), @requires_encryption bit, @problem nvarchar(200);
+    SELECT @next_due = (SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
+        @library_due = (SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
+    -- The search for a message without a key can read many rows. So it runs only during those five seconds, and only that far.
+    IF @library_due BETWEEN DATEADD(second, -5, @now) AND @now
+    BEGIN
+        DECLARE @keyed_due datetime2(3) = DATEADD(second, 5, @library_due);
+        SET @library_due = ISNULL((
+            SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+            WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0), @keyed_due);
+    END;
+    IF @next_due IS NULL OR @library_due < @next_due SET @next_due = @library_due;
     IF @next_due IS NULL OR @next_due > @now RETURN;
+
     DECLARE due_messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT TOP (1000) due, number, is_ours FROM (
             SELECT due, number, 1 FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE due <= @now

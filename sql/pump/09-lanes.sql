@@ -49,9 +49,9 @@ BEGIN
     SET NOCOUNT ON;
     SET @plan = 'shared';
     IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 0 RETURN;
-    DECLARE @has_key bit = (SELECT CASE WHEN @lane < unordered_lane THEN 1 ELSE 0 END FROM [ssbroker_internal].[codes]);
-    IF [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key) = 1 OR @lane = (SELECT separate_lane FROM [ssbroker_internal].[codes])
-        SET @plan = 'separate';
+    DECLARE @has_key bit, @separate_lane int;
+    SELECT @has_key = IIF(@lane < unordered_lane, 1, 0), @separate_lane = separate_lane FROM [ssbroker_internal].[codes];
+    IF @lane = @separate_lane OR [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key) = 1 SET @plan = 'separate';
     IF @has_key = 0 RETURN;
     IF @plan = 'separate'
     BEGIN

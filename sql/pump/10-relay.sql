@@ -76,29 +76,33 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_rows] @rows [ssbroker_internal].[log_rows] READONLY AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @last bigint = (SELECT MAX(number) FROM @rows);
-    IF @last IS NULL RETURN;
+    DECLARE @runs TABLE (run bigint NOT NULL, number bigint NOT NULL, PRIMARY KEY (run, number));
+    INSERT INTO @runs
+    SELECT DENSE_RANK() OVER (ORDER BY part, route, lane), number
+    FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r;
+    IF @@ROWCOUNT = 0 RETURN;
+
     DECLARE @run bigint, @next_run bigint, @number bigint, @route binary(32), @lane int, @hold bigint, @from nvarchar(256), @to nvarchar(256),
         @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier,
-        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10);
+        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10), @last_sent bigint, @last bigint;
     DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL);
     DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT DENSE_RANK() OVER (ORDER BY part, route, lane) AS run, number
-        FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r ORDER BY run, number;
+        SELECT run, number FROM @runs ORDER BY run, number;
     OPEN messages;
     FETCH NEXT FROM messages INTO @next_run, @number;
     WHILE @next_run IS NOT NULL
     BEGIN
-        SELECT @run = @next_run, @route = NULL, @handle = NULL, @type = NULL;
+        SELECT @run = @next_run, @type = NULL, @last_sent = NULL;
         SELECT @route = route, @lane = lane, @hold = hold_id, @from = from_service_name, @to = to_service_name,
-            @contract = contract_name, @instance = broker_instance
-        FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-        IF @route IS NOT NULL AND NOT EXISTS (SELECT 1 FROM @stopped WHERE route = @route AND lane = @lane)
+            @contract = contract_name, @instance = broker_instance,
+            @handle = (SELECT TOP (1) d.conversation_handle FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+                WHERE d.route = o.route AND d.lane = o.lane AND d.is_retired = 0)
+        FROM [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK)
+        WHERE number = @number AND NOT EXISTS (SELECT 1 FROM @stopped AS s WHERE s.route = o.route AND s.lane = o.lane);
+        IF @@ROWCOUNT = 1
         BEGIN TRY
             IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
                 THROW 51001, N'The queue of the target service is disabled.', 1;
-            SELECT @handle = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
-            WHERE route = @route AND lane = @lane AND is_retired = 0;
             IF @handle IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
                 WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
             BEGIN
@@ -116,10 +120,11 @@ BEGIN
                     WHERE route = @route AND lane = @lane AND is_retired = 0);
                 WHILE @next_run = @run
                 BEGIN
-                    SELECT @type = message_type_name, @body = ISNULL(message_body, 0x)
-                    FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-                    DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-                    IF @@ROWCOUNT = 1
+                    SELECT @type = message_type_name, @body = ISNULL(message_body, 0x), @last_sent = number
+                    FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, UPDLOCK) WHERE number = @number;
+                    -- A negative number can be used again, so the DELETE below must get only the rows that are locked here.
+                    IF @@ROWCOUNT = 0 DELETE FROM @runs WHERE run = @run AND number = @number;
+                    ELSE
                     BEGIN
                         IF @plan <> 'shared'
                             EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
@@ -131,6 +136,9 @@ BEGIN
                     FETCH NEXT FROM messages INTO @next_run, @number;
                     IF @plan = 'one' BREAK;
                 END;
+                DELETE o FROM @runs AS r JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
+                WHERE r.run = @run AND (@plan <> 'one' OR r.number = @last_sent);
+
                 IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
                 ELSE IF @hold > 0
                 BEGIN
@@ -149,7 +157,10 @@ BEGIN
             INSERT INTO @stopped VALUES (@route, @lane);
             -- A service, contract or message type is missing or invalid, so no later attempt would succeed.
             IF @type IS NOT NULL AND @error IN (208, 8412, 8413, 8431, 8432)
+            BEGIN
+                SET @last = (SELECT MAX(number) FROM @rows);
                 EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
+            END
             -- The next call replaces a dialog that has just ended.
             ELSE IF @error NOT IN (8426, 8429)
                 EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
@@ -208,8 +219,7 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     DECLARE @rows [ssbroker_internal].[log_rows];
-    DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
-    SELECT @fence_lane = fence_lane, @fence_hold = fence_hold FROM [ssbroker_internal].[codes];
+    DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int, @has_subscribers bit, @has_holds bit;
     -- A scan can skip a row just before its commit, and then take a later row with the same key. So the first scan only chooses the
     -- last number. Whatever must precede a row up to that number was committed before the second scan begins.
     SELECT @last = MAX(number), @count = COUNT(*) FROM (
@@ -217,14 +227,23 @@ BEGIN
         WHERE hold_id = 0 ORDER BY number) AS oldest;
     SET @is_busy = @count;
     IF @count > 0
-    BEGIN
         INSERT INTO @rows SELECT number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         WHERE hold_id = 0 AND number <= @last;
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) OR EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches])
-            EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
-    END;
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) OR EXISTS (SELECT 1 FROM @rows WHERE lane = @fence_lane)
-        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = @fence_hold)
+
+    SELECT @fence_lane = c.fence_lane, @fence_hold = c.fence_hold,
+        @has_subscribers = CASE
+            WHEN @count = 0 THEN 0
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) THEN 1
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches]) THEN 1
+            ELSE 0 END,
+        @has_holds = CASE
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) THEN 1
+            WHEN EXISTS (SELECT 1 FROM @rows WHERE lane = c.fence_lane) THEN 1
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = c.fence_hold) THEN 1
+            ELSE 0 END
+    FROM [ssbroker_internal].[codes] AS c;
+    IF @has_subscribers = 1 EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
+    IF @has_holds = 1
     BEGIN
         EXEC [ssbroker_internal].[hold_rows] @rows, @fence_lane, @fence_hold;
         DELETE FROM @rows WHERE lane = @fence_lane;

@@ -33,7 +33,7 @@ BEGIN
     SET DEADLOCK_PRIORITY -10;
     SET LOCK_TIMEOUT 250;
     DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, handle uniqueidentifier NOT NULL, body varbinary(max) NULL);
-    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1;
+    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1, @is_timer_fresh bit = 0, @is_done bit = 0, @timeout int = 0;
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
         @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1, @failure nvarchar(2400), @logged nvarchar(2400) = N'';
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
@@ -41,6 +41,7 @@ BEGIN
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     BEGIN TRY
         EXEC [ssbroker_internal].[set_timer] 5;
+        SET @is_timer_fresh = 1;
     END TRY
     BEGIN CATCH
         -- The first sweep tries again, and logs the error.
@@ -48,9 +49,9 @@ BEGIN
     END CATCH;
     WHILE 1 = 1
     BEGIN
-        DELETE FROM @received;
+        IF @is_woken = 1 DELETE FROM @received;
         BEGIN TRY
-            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
+            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @timeout;
             SET @is_woken = @@ROWCOUNT;
         END TRY
         BEGIN CATCH
@@ -59,15 +60,21 @@ BEGIN
             CONTINUE;
         END CATCH;
         SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL, @failed = NULL;
-        IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
+        IF @is_woken = 1
+            IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
+
+        -- When the work is done, one more RECEIVE only has to find the queue empty.
+        IF @is_woken = 1 OR @is_done = 0
         BEGIN TRY
             -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
-            SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
-            WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+            IF @is_woken = 1
+                SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
+                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
             IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
             IF @now >= @next_sweep
             BEGIN
-                EXEC [ssbroker_internal].[set_timer] 5;
+                IF @is_timer_fresh = 0 EXEC [ssbroker_internal].[set_timer] 5;
+                SET @is_timer_fresh = 0;
                 -- Each recurring schedule has a dialog, so there can be thousands. The sweep gets at most a tenth of the time.
                 IF @now >= @no_sweep_before
                 BEGIN
@@ -106,12 +113,18 @@ BEGIN
                 SELECT ISNULL(@next_due, '99990101') UNION ALL
                 SELECT ISNULL(@separate_due, '99990101') UNION ALL
                 SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
-                SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 OR @is_removing = 1 THEN 250
+                SELECT DATEADD(millisecond, CASE
+                    WHEN @is_reading = 1 THEN 0
+                    WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE hold_id = 0)
+                        THEN 0
+                    WHEN 1 IN (@is_polling, @is_removing, @has_old_errors) THEN 250
                     ELSE 10000 END, @now)
             ) AS reasons (moment);
+            SET @is_done = IIF(@wait >= 1000 AND @now >= @stay_until, 1, 0);
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
+            SET @is_done = 0;
             IF ERROR_NUMBER() IN (601, 1205, 1222, 51222)
                 SET @wait = CASE WHEN @is_busy = 1 THEN 0 ELSE 250 END;
             ELSE
@@ -137,11 +150,11 @@ BEGIN
                 EXEC [ssbroker].[wake_pump];
                 RETURN;
             END;
-            SET @wait = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
+            SET @timeout = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
-            SET @wait = 1000;
+            SELECT @timeout = 1000, @is_done = 0;
         END CATCH;
     END;
 END;

@@ -13,12 +13,14 @@ mod restored;
 mod roles;
 mod schedules;
 mod send;
+mod send_checks;
 pub(crate) mod stage;
 mod targets;
 mod teams;
 mod teardown;
 mod unnoticed;
 mod waiting;
+mod waking;
 mod watch;
 
 /// The full size if `SSBROKER_FULL_SIZE` is set, and the quick one otherwise.
