@@ -119,6 +119,7 @@ mod tests {
         let call = ProcedureCall {
             from: "s".into(),
             to: "s".into(),
+            queue: None,
             contract: None,
             key: None,
             after_seconds: 3_600,
