@@ -669,7 +669,7 @@ GO
 --
 -- A transaction takes an application lock on the sequence number of its message, so no other transaction can send that number.
 -- If it has the lock for the dialog's last message, that message is therefore its own. A rollback to a savepoint keeps the lock,
--- but takes the number back.
+-- but is assumed to take send_sequence back.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_wake] @is_sent bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
