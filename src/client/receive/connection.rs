@@ -92,13 +92,14 @@ impl ReceiverConnection {
 
     /// Continues on this session, which has to lead to the same broker as the last one.
     pub(crate) fn attach(&mut self, (session, instance): (Session, BrokerInstance)) -> Result<()> {
+        // A receiver that has started on a disabled broker continues until it loses its connection.
+        if !instance.is_enabled && (self.is_lost() || self.instance.is_enabled) {
+            return Err(Error::new(
+                ErrorKind::BrokerDisabled,
+                format!("service broker is disabled in database {}", instance.database),
+            ));
+        }
         if self.is_lost() {
-            if !instance.is_enabled {
-                return Err(Error::new(
-                    ErrorKind::BrokerDisabled,
-                    format!("service broker is disabled in database {}", instance.database),
-                ));
-            }
             self.connectivity.send_replace(Connectivity::Connected);
             telemetry::reconnected(&self.queue);
             tracing::info!(queue = self.queue, "the receiver is connected again");

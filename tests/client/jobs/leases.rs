@@ -160,3 +160,19 @@ async fn a_long_job_keeps_its_lease_when_no_login_succeeds_any_more() {
     shop.expect(JOBS, 0, seconds(101)).await;
     assert_eq!(calls.attempts(), [1]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_long_job_keeps_its_lease_without_a_login_or_a_pooled_connection() {
+    let shop = shop().await;
+    let calls = Calls::default();
+    let app = shop.log_in("ALTER ROLE db_owner ADD MEMBER app").await;
+    let _worker = spawn(app.worker(QUEUE, taking(100, &calls)).jobs(2));
+    shop.send_jobs("long", 1).await;
+    shop.expect(DONE, 1, seconds(1)).await;
+    shop.run("ALTER LOGIN app WITH PASSWORD = 'Another-5678'").await;
+
+    // Each abandoned call closes a connection of the pool, until one fails to log in.
+    while tokio::time::timeout(seconds(2), app.batch("WAITFOR DELAY '00:00:05'")).await.is_err() {}
+    shop.expect(JOBS, 0, seconds(101)).await;
+    assert_eq!(calls.attempts(), [1]);
+}

@@ -82,12 +82,10 @@ impl Renewer<'_> {
             None => match within(deadline, self.sessions.dedicated()).await {
                 Ok(session) => session,
                 // A running job must not depend on a login: the password may have changed, or the server may be full.
-                // The periodic checks keep a connection of the pool open.
                 Err(error) => {
                     let queue = &*self.engine.queue;
                     tracing::debug!(queue, %error, "cannot connect; renewing leases on a pooled connection");
-                    let mut pooled = pooled_session(self.sessions).await?;
-                    return within(deadline, send(&mut pooled, &statement)).await;
+                    return within(deadline, send_on_open_connection(self.sessions, &statement)).await;
                 }
             },
         };
@@ -96,6 +94,18 @@ impl Renewer<'_> {
         self.session = Some(session).filter(Session::is_clean);
         missed
     }
+}
+
+/// The periodic checks of a busy queue keep a connection of the pool open, and the waits of an empty one those for takes.
+async fn send_on_open_connection(
+    sessions: &SessionPool,
+    statement: &Statement<'_>,
+) -> Result<BTreeMap<usize, Missed>> {
+    if let Ok(mut pooled) = pooled_session(sessions).await {
+        return send(&mut pooled, statement).await;
+    }
+    let results = sessions.for_jobs().execute(statement).await?;
+    Ok(read_answer(results, uuid::Uuid::nil())?.missed)
 }
 
 async fn send(session: &mut Session, statement: &Statement<'_>) -> Result<BTreeMap<usize, Missed>> {
