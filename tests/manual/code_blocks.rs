@@ -14,7 +14,7 @@ const UNCHECKED: [&str; 6] = ["text", "yaml", "ini", "powershell", "bat", "cshar
 
 /// Completes a configuration that shows only some sections.
 const REQUIRED_SECTIONS: &str = r#"
-    notification = [{ name = "//shop/notify", connection = "Server=db;User ID=ea;Password=secret" }]
+    notification = [{ name = "//shop/notify", connection = "Server=db;Database=Shop;User ID=ea;Password=secret" }]
     app = [{ name = "orders", command = "true", on = { database = "Shop", schema = "dbo", queue = "OrderQueue" } }]"#;
 
 /// Checks every block of a language, of which there must be at least one.
