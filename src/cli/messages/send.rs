@@ -136,7 +136,8 @@ pub(in crate::cli) async fn send_job(
     let call = ProcedureCall {
         from: from.to_owned(),
         to: to.to_owned(),
-        queue: Some(queue.to_owned()),
+        // The procedure would read the short name `mail_queue` as the queue of `mail`.
+        queue: (!queue.to_lowercase().ends_with("_queue")).then(|| queue.to_owned()),
         contract: arguments.contract.clone(),
         key: arguments.key.clone(),
         after_seconds: arguments.delay.unwrap_or(0),
