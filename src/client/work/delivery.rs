@@ -237,7 +237,8 @@ impl Delivery {
     /// The dialogs of a [`Sender`] and of `ssbroker.send` can be shared with other senders. On those, this acts as
     /// [`HandlerError::refuse`]: the handler's work is undone, and only this message is dead-lettered. If such a message has
     /// a dialog of its own, which the pump manages, the work commits and the error is sent. The message is then also kept
-    /// as a dead letter, if the login can store one.
+    /// as a dead letter, if the login can store one. So is a message whose conversation has already ended or failed,
+    /// because its error reaches no sender.
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for a code below 1 or a description of more than 3,000 characters. Cancelling is
