@@ -165,7 +165,7 @@ async fn a_periodic_check_that_meets_a_lock_delays_no_job() {
     operator.execute("UPDATE ssbroker.job_queues SET consumer_seen = NULL", &[]).await.unwrap();
     for round in 1..=8 {
         // The second wait after a job is the first that has checks.
-        sleep(seconds(9)).await;
+        sleep(seconds(7)).await;
         shop.send_to_each(0..1, "new").await;
         sleep(AT_ONCE).await;
         assert_eq!(workers.calls.all().len(), round);

@@ -8,7 +8,7 @@ use super::super::reader::{Schedule, pooled_session};
 use super::super::shared::Engine;
 use super::lease::Leases;
 use crate::client::connect::SessionPool;
-use crate::client::error::Result;
+use crate::client::error::{Error, Result};
 use crate::client::runtime::Instant;
 use crate::client::statements::jobs::{
     JobSchema, MAX_ADOPTED, MAX_REMOVED, adopt_waiting_rows, note_consumer,
@@ -20,9 +20,9 @@ use crate::client::values::Results;
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 /// How often a consumer reports that it lives. The server records that at most every ten seconds.
 pub(super) const REPORT_INTERVAL: Duration = Duration::from_secs(10);
-/// How long a check waits for a full pool before it uses a connection for takes. The checks of locked queues may be
-/// what fills the pool.
-const POOL_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a statement waits for a lock on a pooled connection, and then on a connection for takes.
+const POOLED_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// When the consumer has to report next. The task that is reporting holds the lock.
 pub(super) type NextReport = tokio::sync::Mutex<Instant>;
@@ -48,11 +48,11 @@ pub(super) async fn run(engine: &Engine, leases: &Leases, sessions: &SessionPool
 
 /// Moves the rows that are due in the retries and the dead letters. Returns whether any row waited there, due or not.
 pub(super) async fn adopt(engine: &Engine, leases: &Leases, sessions: &SessionPool) -> Result<bool> {
-    let checked = execute(sessions, &engine.table_check()).await?;
+    let checked = execute(sessions, engine.table_check()).await?;
     let (due, is_waiting) = engine.due_tables(checked.first_row())?;
     for table in due {
         let statement = adopt_waiting_rows(&engine.settings.receive_spec(), table == Selection::DueRetries);
-        let results = execute(sessions, &statement).await?;
+        let results = execute(sessions, statement).await?;
         let moved = results.first_row().map_or(Ok(0), |row| row.get::<i32>("moved"))?;
         leases.change(|board| board.expect_rows(Instant::now()));
         if moved.unsigned_abs() == MAX_ADOPTED {
@@ -74,7 +74,7 @@ pub(super) async fn report(engine: &Engine, leases: &Leases, sessions: &SessionP
 
         let mut next = next.lock().await;
         if *next <= Instant::now() {
-            let removed = execute(sessions, &note_consumer(&engine.settings.queue, schema, MAX_REMOVED))
+            let removed = execute(sessions, note_consumer(&engine.settings.queue, schema, MAX_REMOVED))
                 .await
                 .and_then(|results| results.first_row().map_or(Ok(0), |row| row.get::<i32>("removed")));
             let pause = if matches!(removed, Ok(MAX_REMOVED)) { MIN_PAUSE } else { REPORT_INTERVAL };
@@ -87,12 +87,12 @@ pub(super) async fn report(engine: &Engine, leases: &Leases, sessions: &SessionP
     }
 }
 
-async fn execute(sessions: &SessionPool, statement: &Statement<'_>) -> Result<Results> {
-    if sessions.free_connections() > 0 {
-        return pooled_session(sessions).await?.execute(statement).await;
+/// A statement that meets a lock is repeated outside the pool, which a few locked queues would otherwise fill.
+async fn execute(sessions: &SessionPool, statement: Statement<'static>) -> Result<Results> {
+    let statement = statement.with_lock_timeout(POOLED_LOCK_TIMEOUT);
+    let results = pooled_session(sessions).await?.execute(&statement).await;
+    if !results.as_ref().is_err_and(Error::is_lock_timeout) {
+        return results;
     }
-    match tokio::time::timeout(POOL_TIMEOUT, sessions.get()).await {
-        Ok(session) => session?.execute(statement).await,
-        Err(_elapsed) => sessions.for_jobs().execute(statement).await,
-    }
+    sessions.for_jobs().execute(&statement.with_lock_timeout(LOCK_TIMEOUT)).await
 }

@@ -18,6 +18,8 @@ use crate::client::values::{Backoff, Row};
 /// The table was last checked at most a second before a wait begins. So a row that another process has changed is found
 /// within five seconds.
 pub(super) const WAIT: Duration = Duration::from_secs(4);
+/// The wait after a message is shorter, because other replicas may soon release the jobs that they have prefetched.
+const FIRST_WAIT: Duration = Duration::from_secs(2);
 /// The most rows of history that a wait removes, because the queue is not watched meanwhile.
 const MAX_REMOVED: i32 = 100;
 
@@ -60,7 +62,8 @@ impl Watcher<'_> {
         let engine = self.engine;
         let queue = &engine.settings.queue;
         let schema = self.leases.board().schema;
-        let end = Instant::now() + WAIT;
+        let wait = if is_idle { WAIT } else { FIRST_WAIT };
+        let end = Instant::now() + wait;
 
         let mut checks = Vec::new();
         // The end of the next wait would be too late for it.
@@ -73,7 +76,7 @@ impl Watcher<'_> {
             checks.push(jobs::note_consumer(queue, schema, MAX_REMOVED));
         }
 
-        let statement = jobs::wait_for_messages(queue, schema, (WAIT, HORIZON), checks);
+        let statement = jobs::wait_for_messages(queue, schema, (wait, HORIZON), checks);
         let mut is_ready = false;
         for row in self.shared.execute(&statement).await?.into_rows() {
             match row.columns().first().map(String::as_str) {
