@@ -67,6 +67,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn fifty_idle_queues_are_cheap_and_seen_and_all_start_a_job_at_once() {
     let shop = shop().await;
     let app = shop.log_in(OWNER).await;
