@@ -2,6 +2,7 @@
 //!
 //! `SSBROKER_FULL_SIZE=1` runs the tests with many concurrent callers at full size.
 
+mod costs;
 mod dialogs;
 mod installing;
 mod names;
