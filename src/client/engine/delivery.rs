@@ -145,11 +145,12 @@ impl MessageScope {
         Ok(())
     }
 
+    /// The futures are boxed because they are large, and every handler's future would contain them.
     async fn perform(&self, action: Action) -> Result<Results> {
         if self.is_job {
-            self.effects.perform_alone(&self.transaction, action).await
+            Box::pin(self.effects.perform_alone(&self.transaction, action)).await
         } else {
-            self.effects.perform(&self.transaction, self.position, action).await
+            Box::pin(self.effects.perform(&self.transaction, self.position, action)).await
         }
     }
 }

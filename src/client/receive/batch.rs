@@ -91,6 +91,8 @@ pub struct Batch {
     messages: Vec<Message>,
     /// Copies of the messages that the caller owns, and that may still need a dead letter.
     pub(super) rejectable: Vec<Message>,
+    /// Finished messages whose allocations the next batch reuses, if the caller has taken those of this one.
+    spent: Option<Vec<Message>>,
     earlier: Earlier,
     orders: mpsc::Sender<Order>,
     transaction: Transaction,
@@ -111,6 +113,7 @@ impl Batch {
             queue,
             messages,
             rejectable: Vec::new(),
+            spent: None,
             earlier,
             orders,
             transaction,
@@ -157,6 +160,11 @@ impl Batch {
     /// Like [`take_messages`](Self::take_messages), for a caller that never calls `end_with_error`.
     pub(crate) fn take_without_copies(&mut self) -> Vec<Message> {
         std::mem::take(&mut self.messages)
+    }
+
+    /// Keeps the messages of the previous batch, so that the next one can reuse their allocations.
+    pub(crate) fn reuse(&mut self, spent: Vec<Message>) {
+        self.spent = Some(spent);
     }
 
     /// The queue, quoted as in T-SQL.
@@ -421,7 +429,8 @@ impl Batch {
 
     /// Like [`commit_and_next`](Batch::commit_and_next), with other limits or another selection.
     pub(crate) async fn commit_and_take(mut self, next: NextBatch) -> Result<Option<Batch>> {
-        let request = CommitRequest::Unsent(self.take_without_copies());
+        let spent = self.spent.take().unwrap_or_else(|| self.take_without_copies());
+        let request = CommitRequest::Unsent(spent);
         self.commit_by(|answer| Order::CommitAndNext { next, request, answer }).await
     }
 

@@ -100,7 +100,7 @@ pub(crate) enum DialogEvent {
 mod recorded;
 #[cfg(feature = "metrics")]
 pub(crate) use recorded::{
-    batch_decided, breaker_opened, connect_failed, connected, connection_lost, dialog, handled, handling,
+    HandlerMetrics, batch_decided, breaker_opened, connect_failed, connected, connection_lost, dialog,
     lease_lost, outage, pool, put_aside, received, reconnected, repeated, retried, sent, undelivered_replies,
 };
 
@@ -108,6 +108,6 @@ pub(crate) use recorded::{
 mod silent;
 #[cfg(not(feature = "metrics"))]
 pub(crate) use silent::{
-    batch_decided, breaker_opened, connect_failed, connected, connection_lost, dialog, handled, handling,
+    HandlerMetrics, batch_decided, breaker_opened, connect_failed, connected, connection_lost, dialog,
     lease_lost, outage, pool, put_aside, received, reconnected, repeated, retried, sent, undelivered_replies,
 };

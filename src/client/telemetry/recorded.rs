@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use metrics::{Gauge, counter, gauge, histogram};
+use metrics::{Gauge, Key, Label, Level, Metadata, counter, gauge, histogram, with_recorder};
 
 use super::{BatchOutcome, DialogEvent, PutAside};
 use crate::client::error::ErrorKind;
@@ -27,12 +27,46 @@ pub(crate) fn batch_decided(queue: &str, outcome: BatchOutcome) {
     counter!(super::BATCHES, "queue" => queue.to_owned(), "outcome" => outcome).increment(1);
 }
 
-/// Counts a handler as running until the returned guard is dropped.
-pub(crate) fn handling(queue: &str, age: Duration) -> impl Drop + Send + use<> {
-    histogram!(super::MESSAGE_AGE, "queue" => queue.to_owned()).record(age.as_secs_f64());
-    let gauge = gauge!(super::ACTIVE_HANDLERS, "queue" => queue.to_owned());
-    gauge.increment(1.0);
-    Active(gauge)
+/// The metrics that change with every message of a queue. Their keys are built once, because that takes longer than a
+/// quick handler. They are still looked up each time, so a recorder may be installed later.
+pub(crate) struct HandlerMetrics {
+    age: Key,
+    active: Key,
+    succeeded: Key,
+    failed: Key,
+}
+
+static METADATA: Metadata<'static> = Metadata::new(module_path!(), Level::INFO, Some(module_path!()));
+
+impl HandlerMetrics {
+    pub(crate) fn new(queue: &str) -> Self {
+        let queue = || Label::new("queue", queue.to_owned());
+        let duration = |outcome: &'static str| {
+            Key::from_parts(super::HANDLE_SECONDS, vec![queue(), Label::new("outcome", outcome)])
+        };
+        Self {
+            age: Key::from_parts(super::MESSAGE_AGE, vec![queue()]),
+            active: Key::from_parts(super::ACTIVE_HANDLERS, vec![queue()]),
+            succeeded: duration("ok"),
+            failed: duration("failed"),
+        }
+    }
+
+    /// Counts a handler as running until the returned guard is dropped.
+    pub(crate) fn handling(&self, age: Duration) -> impl Drop + Send + use<> {
+        record_seconds(&self.age, age);
+        let gauge = with_recorder(|recorder| recorder.register_gauge(&self.active, &METADATA));
+        gauge.increment(1.0);
+        Active(gauge)
+    }
+
+    pub(crate) fn handled(&self, took: Duration, succeeded: bool) {
+        record_seconds(if succeeded { &self.succeeded } else { &self.failed }, took);
+    }
+}
+
+fn record_seconds(key: &Key, time: Duration) {
+    with_recorder(|recorder| recorder.register_histogram(key, &METADATA)).record(time.as_secs_f64());
 }
 
 struct Active(Gauge);
@@ -53,12 +87,6 @@ pub(crate) fn lease_lost(queue: &str) {
 
 pub(crate) fn breaker_opened(queue: &str) {
     counter!(super::BREAKERS_OPENED, "queue" => queue.to_owned()).increment(1);
-}
-
-pub(crate) fn handled(queue: &str, took: Duration, succeeded: bool) {
-    let outcome = if succeeded { "ok" } else { "failed" };
-    histogram!(super::HANDLE_SECONDS, "queue" => queue.to_owned(), "outcome" => outcome)
-        .record(took.as_secs_f64());
 }
 
 pub(crate) fn put_aside(queue: &str, action: PutAside, messages: u64) {

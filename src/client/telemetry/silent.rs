@@ -8,10 +8,6 @@ use crate::client::error::ErrorKind;
 pub(crate) fn sent(_messages: usize, _bytes: usize) {}
 pub(crate) fn received(_queue: &str, _messages: usize) {}
 pub(crate) fn batch_decided(_queue: &str, _outcome: BatchOutcome) {}
-pub(crate) fn handled(_queue: &str, _took: Duration, _succeeded: bool) {}
-pub(crate) fn handling(_queue: &str, _age: Duration) -> impl Drop + Send + use<> {
-    Nothing
-}
 pub(crate) fn repeated(_queue: &str) {}
 pub(crate) fn lease_lost(_queue: &str) {}
 pub(crate) fn breaker_opened(_queue: &str) {}
@@ -25,6 +21,20 @@ pub(crate) fn connection_lost(_queue: &str) {}
 pub(crate) fn reconnected(_queue: &str) {}
 pub(crate) fn pool(_idle: u32, _all: u32) {}
 pub(crate) fn dialog(_event: DialogEvent) {}
+
+pub(crate) struct HandlerMetrics;
+
+impl HandlerMetrics {
+    pub(crate) fn new(_queue: &str) -> Self {
+        Self
+    }
+
+    pub(crate) fn handling(&self, _age: Duration) -> impl Drop + Send + use<> {
+        Nothing
+    }
+
+    pub(crate) fn handled(&self, _took: Duration, _succeeded: bool) {}
+}
 
 struct Nothing;
 

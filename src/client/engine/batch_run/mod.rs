@@ -159,7 +159,14 @@ impl Engine {
         };
         let result = run.run(batch, plan_next).await;
         run.report(result.as_ref().is_err_and(|error| error.kind() == ErrorKind::CommitUnknown)).await;
-        Ok((run.blocked.map_or(result, Err)?, run.statement_time))
+        let mut prefetch = run.blocked.take().map_or(result, Err)?;
+        let statement_time = run.statement_time;
+        drop(run);
+
+        if let Prefetch::Batch(next) = &mut prefetch {
+            next.reuse(messages);
+        }
+        Ok((prefetch, statement_time))
     }
 }
 
