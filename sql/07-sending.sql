@@ -26,6 +26,7 @@ IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE 
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
 -- Messages that were sent on a dialog that then failed for good, or that were refused when their time had come.
+-- A row without a conversation has the sequence number 0 if its message had no key, and so has no order to keep.
 IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NULL
     CREATE TABLE [ssbroker].[unsent] (
         id bigint IDENTITY(1, 1) NOT NULL CONSTRAINT [pk_unsent] PRIMARY KEY,

@@ -1424,8 +1424,8 @@ BEGIN
                 THEN N'the services of the pump and of watches are internal' END;
         IF @is_taken = 1 AND @problem IS NOT NULL
             INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
-                message_type_name, reason, message_body)
-            VALUES (@now, @from, @to, @contract, @instance, @type, @problem, @body);
+                message_type_name, reason, message_body, message_sequence_number)
+            VALUES (@now, @from, @to, @contract, @instance, @type, @problem, @body, IIF(@key IS NULL, 0, NULL));
         ELSE IF @is_taken = 1 EXEC [ssbroker_internal].[append] @from, @to, @contract, @instance, @key, @type, @body;
     END;
     COMMIT;
@@ -1539,15 +1539,16 @@ AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @rejected TABLE (number bigint NOT NULL, from_service nvarchar(256) NOT NULL, to_service nvarchar(256) NOT NULL,
-        contract nvarchar(256) NOT NULL, instance nvarchar(128) NULL, body varbinary(max) NULL);
+        contract nvarchar(256) NOT NULL, instance nvarchar(128) NULL, body varbinary(max) NULL, lane int NOT NULL);
     BEGIN TRANSACTION;
     DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
     OUTPUT deleted.number, deleted.from_service_name, deleted.to_service_name, deleted.contract_name, deleted.broker_instance,
-        deleted.message_body
+        deleted.message_body, deleted.lane
     INTO @rejected WHERE number <= @last AND route = @route AND message_type_name = @type;
     INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance, message_type_name,
-        error_code, reason, message_body)
-    SELECT SYSUTCDATETIME(), from_service, to_service, contract, instance, @type, @error, @reason, body FROM @rejected ORDER BY number;
+        error_code, reason, message_body, message_sequence_number)
+    SELECT SYSUTCDATETIME(), from_service, to_service, contract, instance, @type, @error, @reason, body, IIF(lane >= c.unordered_lane, 0, NULL)
+    FROM @rejected CROSS JOIN [ssbroker_internal].[codes] AS c ORDER BY number;
     COMMIT;
 END;
 GO

@@ -59,8 +59,8 @@ BEGIN
                 THEN N'the services of the pump and of watches are internal' END;
         IF @is_taken = 1 AND @problem IS NOT NULL
             INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
-                message_type_name, reason, message_body)
-            VALUES (@now, @from, @to, @contract, @instance, @type, @problem, @body);
+                message_type_name, reason, message_body, message_sequence_number)
+            VALUES (@now, @from, @to, @contract, @instance, @type, @problem, @body, IIF(@key IS NULL, 0, NULL));
         ELSE IF @is_taken = 1 EXEC [ssbroker_internal].[append] @from, @to, @contract, @instance, @key, @type, @body;
     END;
     COMMIT;

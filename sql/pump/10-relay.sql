@@ -7,15 +7,16 @@ AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @rejected TABLE (number bigint NOT NULL, from_service nvarchar(256) NOT NULL, to_service nvarchar(256) NOT NULL,
-        contract nvarchar(256) NOT NULL, instance nvarchar(128) NULL, body varbinary(max) NULL);
+        contract nvarchar(256) NOT NULL, instance nvarchar(128) NULL, body varbinary(max) NULL, lane int NOT NULL);
     BEGIN TRANSACTION;
     DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
     OUTPUT deleted.number, deleted.from_service_name, deleted.to_service_name, deleted.contract_name, deleted.broker_instance,
-        deleted.message_body
+        deleted.message_body, deleted.lane
     INTO @rejected WHERE number <= @last AND route = @route AND message_type_name = @type;
     INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance, message_type_name,
-        error_code, reason, message_body)
-    SELECT SYSUTCDATETIME(), from_service, to_service, contract, instance, @type, @error, @reason, body FROM @rejected ORDER BY number;
+        error_code, reason, message_body, message_sequence_number)
+    SELECT SYSUTCDATETIME(), from_service, to_service, contract, instance, @type, @error, @reason, body, IIF(lane >= c.unordered_lane, 0, NULL)
+    FROM @rejected CROSS JOIN [ssbroker_internal].[codes] AS c ORDER BY number;
     COMMIT;
 END;
 GO

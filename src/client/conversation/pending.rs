@@ -105,7 +105,7 @@ pub(super) async fn copy_to_unsent(
         }
         after = *last;
         for (sequence, message) in &page {
-            let (origin, code) = (Some((conversation, *sequence)), error.map(|error| error.code));
+            let (origin, code) = ((Some(conversation), Some(*sequence)), error.map(|error| error.code));
             session.execute(&statements::note_unsent(&endpoint.spec, origin, message, code, &reason)).await?;
         }
         copied += page.len() as u64;

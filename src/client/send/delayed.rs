@@ -347,7 +347,8 @@ async fn note_unsent(session: &mut Session, spec: &DialogSpec, kept: &Kept, erro
     let code = error.server_number().and_then(|number| i32::try_from(number).ok());
     let reason = error.to_string();
     let spec = DialogSpec { encryption: spec.encryption || kept.requires_encryption, ..spec.clone() };
-    let note = statements::note_unsent(&spec, None, &kept.message, code, &reason);
+    let sequence_number = kept.destination.order_key().is_none().then_some(0);
+    let note = statements::note_unsent(&spec, (None, sequence_number), &kept.message, code, &reason);
     let noted = session.execute(&note).await;
     noted.map(drop).map_err(|error| error.during("storing a rejected message in ssbroker.unsent"))
 }

@@ -35,7 +35,7 @@ pub struct UnsentMessage {
     pub noted: SqlDateTime,
     /// The conversation it was pending on, which was ended; `None` for a delayed message.
     pub conversation: Option<ConversationHandle>,
-    /// Its sequence number in that conversation.
+    /// Its sequence number in that conversation. A message that had neither a conversation nor a key has the number 0.
     pub sequence_number: Option<i64>,
     /// The service it was sent from.
     pub from: String,
@@ -125,7 +125,7 @@ impl DialogPool {
     ///
     /// Its key is not stored. To keep the order of several messages, send them in the order of their ids through a pool
     /// with a `width` of 1. A separate target gets a dialog for each message, and so no order. An unknown target gets one for
-    /// a message that was the first and only one of its conversation, or that was never on a conversation.
+    /// a message that was the first and only one of its conversation, or that had neither a conversation nor a key.
     ///
     /// # Errors
     /// As [`Sender::send_all`](crate::Sender::send_all); `MessageRefused` and whatever else SEND rejects.
@@ -190,15 +190,15 @@ async fn get_row(session: &mut Session, id: i64, lock: bool) -> Result<Option<Ro
     Ok(session.execute(&statements::get_unsent(id, lock)).await?.into_rows().into_iter().next())
 }
 
-/// Whether the message of this row has never shared a conversation. Sharing one now would expose it to a reader that ends each
+/// Whether the message of this row has no order to keep. Sharing a conversation would expose it to a reader that ends each
 /// conversation.
 async fn was_alone(sessions: &SessionPool, row: &Row) -> Result<bool> {
     let conversation: Option<ConversationHandle> = row.get("conversation_handle")?;
     let sequence_number: Option<i64> = row.get("message_sequence_number")?;
-    let Some(conversation) = conversation else { return Ok(true) };
     if sequence_number != Some(0) {
         return Ok(false);
     }
+    let Some(conversation) = conversation else { return Ok(true) };
 
     let later = sessions.get().await?.execute(&statements::later_unsent(conversation)).await?;
     Ok(later.first_row().is_none())

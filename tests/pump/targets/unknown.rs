@@ -146,3 +146,16 @@ async fn unsent_messages_that_were_never_on_a_dialog_do_not_share_one_when_they_
     stage.sql("EXEC dbo.target_ends;").await;
     assert_eq!(stage.count(HANDLED).await, 3);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_pump_marks_the_unsent_messages_that_have_no_order_to_keep() {
+    let stage = with_pump().await;
+    let later = orders(&stage.broker).delay(Duration::from_secs(1));
+    later.send_all(messages(3)).await.unwrap();
+    later.key("k").send_all(messages(2)).await.unwrap();
+    stage.sql("DROP SERVICE web;").await;
+    tokio::time::sleep(Duration::from_secs(10)).await;
+
+    stage.has(3, "ssbroker.unsent WHERE message_sequence_number = 0").await;
+    stage.has(2, "ssbroker.unsent WHERE message_sequence_number IS NULL").await;
+}

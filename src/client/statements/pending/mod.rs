@@ -86,16 +86,14 @@ pub(crate) fn endpoint(handle: ConversationHandle) -> Statement<'static> {
 /// Records a message that will not be sent in `ssbroker.unsent`.
 pub(crate) fn note_unsent<'a>(
     spec: &'a DialogSpec,
-    origin: Option<(ConversationHandle, i64)>,
+    (conversation, sequence): (Option<ConversationHandle>, Option<i64>),
     message: &'a OutgoingMessage,
     code: Option<i32>,
     reason: &'a str,
 ) -> Statement<'a> {
     let contract = spec.contract.as_ref().map_or("DEFAULT", |contract| contract.as_str());
-    let (handle, sequence) = match origin {
-        Some((handle, sequence)) => (SqlValue::Uuid(handle.as_uuid()), SqlValue::I64(sequence)),
-        None => (SqlValue::Null, SqlValue::Null),
-    };
+    let handle = conversation.map_or(SqlValue::Null, |handle| SqlValue::Uuid(handle.as_uuid()));
+    let sequence = sequence.map_or(SqlValue::Null, SqlValue::I64);
     let body =
         if message.body.is_empty() { Argument::NoBytes } else { Argument::Bytes(message.body.as_bytes()) };
     let instance = spec.broker_instance.as_deref().map_or(Argument::Value(SqlValue::Null), Argument::Text);

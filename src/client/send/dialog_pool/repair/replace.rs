@@ -386,7 +386,7 @@ async fn end_dialog(
         }
         ended.unsent += refused.len() as u64;
         for ((sequence, message), code, reason) in refused {
-            let note = statements::note_unsent(spec, Some((dialog, *sequence)), message, code, &reason);
+            let note = statements::note_unsent(spec, (Some(dialog), Some(*sequence)), message, code, &reason);
             session.execute(&note).await?;
         }
     }
