@@ -124,8 +124,11 @@ impl Plan<'_> {
             ),
             Handler::Program { words, work_dir, is_feed, replies } => {
                 let program = words.first().map_or("", String::as_str);
-                let program =
-                    if program.contains(['/', '\\']) { work_dir.join(program) } else { program.into() };
+                let program = if program.contains(['/', '\\']) {
+                    work_dir.join(Path::new(program).strip_prefix(".").unwrap_or(Path::new(program)))
+                } else {
+                    program.into()
+                };
                 let arguments: Vec<_> = words.iter().skip(1).map(|word| toml_string(word)).collect();
                 format!(
                     "{}\ncommand = {}\nargs = [{}]\nwork_dir = {}\n{}\n{timeout}{}",
