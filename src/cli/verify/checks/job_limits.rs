@@ -18,9 +18,9 @@ const MAX_RUNNING: u32 = 3;
 
 const OBJECTS: &str = "CREATE USER [u_#] WITHOUT LOGIN; ALTER ROLE [ssbroker_consumer] ADD MEMBER [u_#];
     GRANT RECEIVE ON [qb_#] TO [u_#];";
-const COUNT_SEEN: &str =
+pub(super) const COUNT_SEEN: &str =
     "SELECT COUNT(consumer_seconds) FROM ssbroker.job_counts WHERE queue = N'[dbo].[qb_#]';";
-const COUNT_FINISHED: &str = "SELECT COUNT(*), COUNT(DISTINCT message_body) FROM ssbroker.finished_jobs WITH (NOLOCK) WHERE queue_name = N'[dbo].[qb_#]';";
+pub(super) const COUNT_FINISHED: &str = "SELECT COUNT(*), COUNT(DISTINCT message_body) FROM ssbroker.finished_jobs WITH (NOLOCK) WHERE queue_name = N'[dbo].[qb_#]';";
 
 #[derive(Default)]
 struct Counts {

@@ -7,6 +7,7 @@ mod consumers;
 mod contention;
 mod deferred;
 mod first_jobs;
+mod idle_jobs;
 mod installation;
 mod job_limits;
 mod job_names;
@@ -149,6 +150,7 @@ fn of_programs() -> Vec<Check> {
         shared("request-and-reply", Receiving, |it| Box::pin(receiving::request_and_reply(it))),
         shared("dead-letters", Receiving, |it| Box::pin(receiving::dead_letters(it))),
         shared("jobs", Receiving, |it| Box::pin(receiving::jobs(it))),
+        shared("jobs-idle", Receiving, |it| Box::pin(idle_jobs::stays_ready(it))),
         shared("clean-sessions", Receiving, |it| Box::pin(receiving::clean_sessions(it))),
         shared("deferred-statements", Receiving, |it| Box::pin(deferred::statements(it))),
         shared("end-guard", Receiving, |it| Box::pin(receiving::end_guard(it))),
