@@ -377,7 +377,7 @@ impl Batch {
     }
 
     /// Returns the messages to the queue, in order. This does not count towards the five rollbacks that disable a
-    /// queue.
+    /// queue, unless a SQL error has doomed the transaction.
     ///
     /// # Errors
     /// [`ErrorKind::Closed`](crate::client::ErrorKind::Closed) when the receiver's task has gone; the server
