@@ -253,13 +253,16 @@ async fn c128_a_receiver_connects_anew_after_a_malformed_answer() {
     .await;
     let (server, good) = (FakeServer::start().await, recording[1].script());
     let received = &recording[1].answers[RECEIVE_PART];
+    let mut reconnection = good.clone();
+    reconnection.parts.remove(TARGET_PART);
+
     let mut rounds = 0;
     for at in (0..received.content.len()).step_by(5) {
         for Damage { how, bytes, is_error, .. } in damaged(received, at) {
             let mut script = good.clone();
             script.parts.truncate(RECEIVE_PART + 1);
             script.parts[RECEIVE_PART] = bytes;
-            server.follow([recording[0].script(), script, good.clone()]).await;
+            server.follow([recording[0].script(), script, reconnection.clone()]).await;
             let asked = tokio::spawn(received_text(server.options(), objects.queue()));
             let asked = tokio::time::timeout(Duration::from_secs(30), asked).await;
             let outcome = asked.unwrap_or_else(|_| panic!("byte {at}, {how}: no end")).unwrap();
@@ -273,9 +276,11 @@ async fn c128_a_receiver_connects_anew_after_a_malformed_answer() {
     assert!(rounds > 500);
 }
 
-/// The index of the RECEIVE response on the receiver's connection. It follows two for the login, one for the settings
-/// and one for the broker's identity.
-const RECEIVE_PART: usize = 4;
+/// The index of the response that says whether the target is unknown, which only a receiver's first connection asks. It
+/// follows two for the login, one for the settings and one for the broker's identity.
+const TARGET_PART: usize = 4;
+/// The index of the RECEIVE response on that connection.
+const RECEIVE_PART: usize = 5;
 
 async fn first_text(options: BrokerOptions, queue: QueueName) -> String {
     received_text(options, queue).await.unwrap()
