@@ -1,6 +1,6 @@
 //! Messages per second and CPU time per message, compared with other SQL Server clients.
 //!
-//! `cargo bench --bench messages` prints the tables of `docs/operations/performance.md`. pymssql, python-tds,
+//! `cargo bench --bench messages` prints the comparison. pymssql, python-tds,
 //! mssql-python and tedious do the same work over TCP against the same emulator, and a ping-pong of a thousand bytes
 //! over loopback is the baseline. The clients are installed from PyPI and npm into `target`, with pinned versions.
 //! Without Python or Node.js their rows are missing.

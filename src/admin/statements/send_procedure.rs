@@ -33,7 +33,7 @@ impl ProcedureCall {
             .bind("@from", "nvarchar(4000)", Argument::Text(&self.from))
             .bind("@to", "nvarchar(4000)", Argument::Text(&self.to))
             .bind("@job_queue", "nvarchar(4000)", optional(&self.queue))
-        .bind("@contract", "nvarchar(4000)", optional(&self.contract))
+            .bind("@contract", "nvarchar(4000)", optional(&self.contract))
             .bind("@key", "nvarchar(max)", optional(&self.key))
             .bind_int("@seconds", self.after_seconds)
     }
