@@ -75,8 +75,7 @@ async fn prefetched_jobs_that_do_not_start_go_to_another_replica() {
     sleep(Duration::from_millis(500)).await;
     assert!(shop.count(JOBS).await > 1, "it has taken some in advance");
     let _second = spawn(shop.replica().await.worker(QUEUE, store).jobs(1));
-    // The second replica is idle by then, and sees the released rows when its wait of five seconds ends.
-    shop.expect(DONE, 59, seconds(6)).await;
+    shop.expect(DONE, 59, seconds(3)).await;
 }
 
 #[tokio::test(start_paused = true)]
