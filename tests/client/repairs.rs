@@ -125,7 +125,9 @@ async fn fail_mid_stream(number: u32, by: Reading) -> usize {
     reading.await.unwrap();
     // Repair the failed dialogs that no sender has used since.
     stage.repair_with_a_reader(&pool, Duration::from_millis(50)).await;
-    until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0).await;
+    let delivered =
+        until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0);
+    tokio::time::timeout(Duration::from_secs(10), delivered).await.unwrap();
     check_arrival(&stage, &pool, number).await
 }
 
@@ -197,7 +199,9 @@ async fn broken_by(stage: &Stage, pool: &DialogPool, fault: impl AsyncFnOnce(&St
     fault(stage).await;
     stage.target_takes_messages(true).await;
     send(6..9).await;
-    until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0).await;
+    let delivered =
+        until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0);
+    tokio::time::timeout(Duration::from_secs(5), delivered).await.unwrap();
 }
 
 async fn assert_all_arrived_in_order(stage: &Stage) {
@@ -269,7 +273,9 @@ async fn l4_a_dropped_target_service_leaves_its_messages_unsent_or_waiting_for_i
         let objects = &stage.objects;
         let (target, queue, contract) = (&objects.target, &objects.target_queue, &objects.contract);
         stage.run(&format!("CREATE SERVICE [{target}] ON QUEUE [{queue}] ([{contract}])")).await;
-        until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0).await;
+        let delivered =
+            until_number(&stage.objects.broker, "SELECT COUNT(*) FROM sys.transmission_queue", |n| n == 0);
+        tokio::time::timeout(Duration::from_secs(5), delivered).await.unwrap();
         let unsent: Vec<String> = stage.unsent().await.into_iter().map(|(_, text)| text).collect();
         let arrived = stage.objects.waiting().await;
         assert_eq!(unsent.is_empty(), again, "{unsent:?} {arrived:?}");
