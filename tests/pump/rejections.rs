@@ -1,11 +1,13 @@
 //! The pump stores the errors of applications that nobody has read.
 
 use ssbroker::{Broker, Delivery};
+use ssbroker_emulator::{Fault, Faults, Trigger};
 
 use super::dialogs::end_all;
 use super::other_readers::with_message;
 use super::stage::{Stage, send};
 use super::teams::team;
+use crate::support::{Embedded, InDatabase};
 
 const STORED: &str = "ssbroker_internal.rejections";
 
@@ -74,13 +76,55 @@ async fn only_an_error_without_a_dead_letter_is_stored() {
     assert_eq!(state(&stage.broker, "").await, [(1, Some("by hand".to_owned()))]);
 }
 
-#[tokio::test(start_paused = true)]
-async fn the_error_of_a_watchs_consumer_is_stored() {
-    let stage = Stage::start().await;
+/// A watch with one event, which its consumer has yet to reject.
+async fn with_event() -> (Stage, Faults) {
+    let server = InDatabase::create(Embedded::start().await, "Shop").await;
+    let faults = server.embedded.emulator.faults();
+    let stage = Stage::on(server).await;
     stage.sql("CREATE TABLE dbo.Orders (id int PRIMARY KEY);").await;
     stage.succeed(&["watch", "add", "dbo.Orders", "--capture", "trigger", "--yes"]).await;
     stage.sql("INSERT INTO dbo.Orders VALUES (1);").await;
+    (stage, faults)
+}
+
+fn storing() -> Trigger {
+    Trigger::statement().containing("INSERT INTO [ssbroker_internal].[rejections]")
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_a_watchs_consumer_is_stored() {
+    let (stage, _) = with_event().await;
     reject(&stage, "ssbroker_watch.Orders", "no index").await;
+    stage.pass_minutes(0).await;
+    assert_eq!(state(&stage.broker, "ssbroker_watch.Orders").await, [(1, Some("no index".to_owned()))]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_a_watchs_consumer_is_stored_once_if_the_pump_is_interrupted() {
+    let (stage, faults) = with_event().await;
+    let interruptions = [Fault::Deadlock, Fault::error(1222), Fault::CutBefore, Fault::CutAfter];
+    for (earlier, interruption) in (0..).zip(interruptions) {
+        let text = format!("{interruption:?}").replace('\'', "");
+        let fault = faults.plan(storing(), interruption);
+        reject(&stage, "ssbroker_watch.Orders", &text).await;
+        stage.pass_minutes(0).await;
+
+        assert_eq!(fault.struck(), 1);
+        assert_eq!(state(&stage.broker, "ssbroker_watch.Orders").await, [(earlier + 1, Some(text))]);
+        stage.sql(&format!("INSERT INTO dbo.Orders VALUES ({earlier} + 2);")).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_locked_table_of_errors_delays_the_error_but_no_message() {
+    let (stage, _) = with_event().await;
+    let lock = stage.hold(&format!("DELETE FROM {STORED} WITH (TABLOCKX)")).await;
+    reject(&stage, "ssbroker_watch.Orders", "no index").await;
+    stage.sql(&send("later", ", @key = N'k'")).await;
+    assert_eq!(stage.receive("dbo.Inbox", 1).await, ["later"]);
+
+    stage.pass_minutes(0).await;
+    lock.finish(&stage, true).await;
     stage.pass_minutes(0).await;
     assert_eq!(state(&stage.broker, "ssbroker_watch.Orders").await, [(1, Some("no index".to_owned()))]);
 }
