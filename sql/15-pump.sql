@@ -1983,7 +1983,7 @@ BEGIN
     END;
 END;
 GO
--- The activated procedure. Every message on its queue only wakes it. It keeps a timer running, as a safety net.
+-- The activated procedure. Apart from errors, the messages on its queue only wake it. It keeps a timer running, as a safety net.
 --
 -- The server does not start a procedure again that has ended without a RECEIVE, and nothing starts one that has ended without a
 -- timer. So every error leads to the RECEIVE, and the procedure returns only after it has set the timer.
@@ -2016,26 +2016,42 @@ BEGIN
     BEGIN
         IF @is_woken = 1 DELETE FROM @received;
         BEGIN TRY
+            BEGIN TRANSACTION;
             WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @timeout;
-            SET @is_woken = @@ROWCOUNT;
+            SELECT @is_woken = @@ROWCOUNT, @failed = NULL;
         END TRY
         BEGIN CATCH
+            IF XACT_STATE() <> 0 ROLLBACK;
             -- A queue that is disabled starts the procedure again when it is enabled.
             IF ERROR_NUMBER() NOT IN (1205, 1222) THROW;
             CONTINUE;
         END CATCH;
-        SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL, @failed = NULL;
+
+        -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
+        BEGIN TRY
+            IF @is_woken = 1
+                SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
+                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+            IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
+            COMMIT;
+        END TRY
+        BEGIN CATCH
+            -- After a lock conflict, the message returns to the queue. Any other failure would repeat, and block the queue for good.
+            IF ERROR_NUMBER() NOT IN (601, 1205, 1222)
+            BEGIN
+                PRINT CONCAT(N'Cannot store the error of conversation ', @failed, N': ', ERROR_MESSAGE());
+                IF XACT_STATE() = 1 COMMIT;
+            END;
+            IF XACT_STATE() <> 0 ROLLBACK;
+        END CATCH;
+
+        SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL;
         IF @is_woken = 1
             IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
 
         -- When the work is done, one more RECEIVE only has to find the queue empty.
         IF @is_woken = 1 OR @is_done = 0
         BEGIN TRY
-            -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
-            IF @is_woken = 1
-                SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
-                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
-            IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
             IF @now >= @next_sweep
             BEGIN
                 IF @is_timer_fresh = 0 EXEC [ssbroker_internal].[set_timer] 5;

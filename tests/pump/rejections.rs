@@ -130,6 +130,19 @@ async fn a_locked_table_of_errors_delays_the_error_but_no_message() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_error_that_can_never_be_stored_is_logged_and_does_not_block_the_pump() {
+    const FILEGROUP_FULL: i32 = 1105;
+    let (stage, faults) = with_event().await;
+    let fault = faults.plan(storing().always(), Fault::error(FILEGROUP_FULL));
+    reject(&stage, "ssbroker_watch.Orders", "no index").await;
+    stage.pass_minutes(0).await;
+
+    assert_eq!(fault.struck(), 1);
+    assert!(stage.error_log().await.iter().any(|line| line.contains("Cannot store the error")));
+    stage.has(0, "ssbroker_internal.pump_queue WITH (NOLOCK)").await;
+}
+
+#[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn only_the_two_sides_see_the_text_of_an_error() {
     let stage = Stage::empty_on_any_server().await;
