@@ -53,6 +53,18 @@ async fn create_fails_if_the_service_delivers_to_another_queue() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn create_fails_if_a_name_in_another_case_has_the_same_queue() {
+    let shop = Shop::start(&[]).await;
+    shop.admin.job_queue("mail").create().await.unwrap();
+    let services = shop.count("sys.services").await;
+
+    let error = shop.admin.job_queue("Mail").create().await.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::ObjectDiffers);
+    assert!(error.to_string().contains("//mail/service"), "{error}");
+    assert_eq!(shop.count("sys.services").await, services);
+}
+
+#[tokio::test(start_paused = true)]
 async fn every_use_reports_an_invalid_name() {
     let shop = Shop::start(&[]).await;
     for name in ["", "dbo.mail_queue", "//mail/service", "a]b", &"m".repeat(101)] {
