@@ -117,12 +117,31 @@ impl Comparison<'_> {
                     self.service_queue(service, found);
                     self.service_contracts(service, found);
                 }
-                None => self.lacks(
-                    format!("service {}", service.name),
-                    differing_case(service.name.as_str(), self.catalog.services.keys()),
-                    setup_objects::create_service(&service.name, &service.queue, &service.contracts),
-                ),
+                None => self.missing_service(service),
             }
+        }
+    }
+
+    fn missing_service(&mut self, service: &ServiceDeclaration) {
+        let (catalog, name) = (self.catalog, service.name.as_str());
+        let object = format!("service {name}");
+
+        // Where the collation ignores case, the jobs of `Mail` would go to the workers of `mail`.
+        let same_queue = catalog
+            .services
+            .iter()
+            .find(|(other, found)| catalog.same(other, name) && self.is_queue(&service.queue, &found.queue));
+        match same_queue {
+            Some((other, _)) if self.topology.allows_changes => self.differs(
+                object,
+                format!("it would share its queue with {other}, which differs only in case"),
+                "-- write the name in that case, or choose another name".to_owned(),
+            ),
+            _ => self.lacks(
+                object,
+                differing_case(name, catalog.services.keys()),
+                setup_objects::create_service(&service.name, &service.queue, &service.contracts),
+            ),
         }
     }
 
