@@ -86,6 +86,14 @@ async fn a_wrong_name_or_both_forms_fail_and_store_nothing() {
     stage.has(1, "sys.transmission_queue WHERE to_service_name = N'//half/service'").await;
 }
 
+/// The emulator rejects CONCAT_NULL_YIELDS_NULL OFF, so this reads the procedure.
+#[tokio::test(start_paused = true)]
+async fn a_valid_name_does_not_rely_on_how_null_concatenates() {
+    let stage = Stage::start().await;
+    let rows = stage.sql("SELECT OBJECT_DEFINITION(OBJECT_ID(N'ssbroker_internal.resolve_queue'));").await;
+    assert!(!rows[0].get::<String>(0).unwrap().contains("+ CASE"));
+}
+
 #[tokio::test(start_paused = true)]
 async fn the_name_needs_the_same_permission_as_its_sending_service() {
     let stage = with_mail().await;
