@@ -88,8 +88,9 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[resolve_queue]
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @problem nvarchar(2048) = @procedure + CASE WHEN @queue IS NULL THEN N': pass either @queue or @from.'
-        WHEN COALESCE(@from, @to) IS NOT NULL THEN N': pass either @queue or the names of services, not both.' END;
+    -- The caller may have turned CONCAT_NULL_YIELDS_NULL off.
+    DECLARE @problem nvarchar(2048) = CASE WHEN @queue IS NULL THEN @procedure + N': pass either @queue or @from.'
+        WHEN COALESCE(@from, @to) IS NOT NULL THEN @procedure + N': pass either @queue or the names of services, not both.' END;
     IF @problem IS NOT NULL THROW 50000, @problem, 3;
 
     -- Longer than any name, so that a name is never truncated to another one.
