@@ -226,6 +226,22 @@ async fn a_batch_keeps_the_message_that_it_rejects_on_a_separate_dialog() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_worker_finds_the_requeued_dead_letter_of_a_receiver_that_names_no_schema() {
+    let shop = shop_with(&["good"]).await;
+    let mut receiver = shop.admin.receive("Orders").open().await.unwrap();
+    let mut batch = receiver.next().await.unwrap();
+    let conversation = batch.messages()[0].conversation;
+    batch.end_with_error(conversation, 422, "no such address").await.unwrap();
+    batch.commit().await.unwrap();
+    assert_eq!(shop.texts("SELECT queue_name FROM ssbroker.dead_letters").await, ["[dbo].[Orders]"]);
+
+    let letters = shop.admin.dead_letters();
+    assert!(letters.hand_back(letters.list(None, 0, 1).await.unwrap()[0].id).await.unwrap());
+    work(&shop.admin, false, store_and_reject).await;
+    assert_eq!(shop.texts(DONE).await, ["good"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_worker_that_gets_the_error_of_a_dropped_sender_before_the_pump_handles_the_message() {
     for runs_jobs in [false, true] {
         let shop = shop_with(&[]).await;
