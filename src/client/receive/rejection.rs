@@ -5,7 +5,7 @@ use crate::client::conversation;
 use crate::client::error::Result;
 use crate::client::statements::guard::keeps_rejected;
 use crate::client::statements::{self, Failed, Scope};
-use crate::client::values::{ConversationHandle, Message, truncate_utf16};
+use crate::client::values::{ConversationHandle, Message, QueueName, truncate_utf16};
 
 /// The length of the column `reason`, in UTF-16 units.
 const MAX_REASON: usize = 2_000;
@@ -34,11 +34,24 @@ pub(super) async fn reject(
     letter: Option<Failed>,
 ) -> Result<()> {
     // The check needs the open conversation, and an end that fails must leave no dead letter.
-    let is_kept = letter.is_some() && session.execute(&keeps_rejected(handle)).await?.first_row().is_some();
+    let mut kept = None;
+    if let Some(letter) = letter
+        && session.execute(&keeps_rejected(handle)).await?.first_row().is_some()
+    {
+        let queue = name_in_catalog(session, &letter.queue).await?;
+        kept = Some(Failed { queue, ..letter });
+    }
     conversation::end_with_error(session, Scope::Joined, handle, code, description).await?;
 
-    if let Some(letter) = letter.filter(|_| is_kept) {
+    if let Some(letter) = kept {
         session.execute(&statements::park_if_possible(&letter, "refused")).await?;
     }
     Ok(())
+}
+
+/// Workers and commands find a dead letter by this name of its queue. Both names are quoted.
+async fn name_in_catalog(session: &mut Session, queue: &str) -> Result<String> {
+    let found = session.execute(&statements::queue_in_catalog(queue)).await?;
+    let Some(row) = found.first_row() else { return Ok(queue.to_owned()) };
+    Ok(QueueName::in_schema(row.get::<String>("schema_name")?, row.get::<String>("queue_name")?)?.quoted())
 }
