@@ -110,6 +110,25 @@ async fn own_retries_start_on_time_however_they_fall_between_the_waits() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_retry_whose_row_is_locked_when_it_is_due_starts_a_second_later() {
+    let shop = shop().await;
+    let workers = shop.idle_workers(&shop.replica().await, 1).await;
+    let margin = Duration::from_millis(100);
+    for (round, delay) in [(1, 7), (2, 8)] {
+        shop.send_to_each(0..1, &delay.to_string()).await;
+        sleep(seconds(delay) - margin).await;
+        let mut operator = shop.admin.begin().await.unwrap();
+        operator.execute("UPDATE ssbroker.work_items SET last_reason = N'seen'", &[]).await.unwrap();
+        sleep(2 * margin).await;
+        assert_eq!(workers.calls.all().len(), 2 * round - 1);
+
+        operator.commit().await.unwrap();
+        sleep(seconds(1)).await;
+        assert_eq!(workers.calls.all().len(), 2 * round);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_row_that_an_operator_makes_due_starts_within_five_seconds_also_among_new_jobs() {
     let shop = shop().await;
     let workers = shop.idle_workers(&shop.replica().await, 1).await;
