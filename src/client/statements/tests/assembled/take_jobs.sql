@@ -307,6 +307,10 @@ BEGIN
         FROM [ssbroker].[work_items] WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK)
         WHERE queue_name = @queue AND due <= @latest AND due > @now
         ORDER BY due;
+    IF @horizon > 0 AND @has_rows = 0 AND ISNULL(@wait, @horizon) > 1000
+        SELECT TOP (1) @wait = 1000
+        FROM [ssbroker].[work_items] WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK)
+        WHERE queue_name = @queue AND due <= @now;
     SELECT @has_rows AS has_rows, @has_messages AS has_messages, @meets_requester AS meets_requester, @wait AS wait,
         @limit_wait AS limit_wait, CAST(NULL AS int) AS job_schema;
 -- parameter @queue nvarchar(300)
