@@ -51,3 +51,16 @@ async fn a_feed_warns_once_of_lines_that_look_like_answers_and_fails_no_message(
     assert_eq!(site.waiting("Orders").await, 0);
     assert_eq!(activator.log().matches("looks like an answer").count(), 1, "{}", activator.log());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_feed_warns_of_an_end_error_that_follows_the_commit_of_its_message() {
+    let site = Site::new(&["Orders"]).await;
+    site.send("Orders", 1).await;
+    // The handler's input is closed after the commit.
+    let script = FINISH_ALL.to_owned() + r#"; echo '{"id":1,"end_error":{"code":7,"text":"no"}}'; exit 0"#;
+    let app = shell("Orders", &script, "kind = \"feed\"\nfeed = { restart_after = 1 }");
+    let mut activator = Process::started(&site.embedded.emulator.connection_string("Sales"), &app);
+
+    until("the warning", || activator.log().contains("send end_error before done")).await;
+    activator.terminate().await;
+}
