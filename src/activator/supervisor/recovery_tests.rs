@@ -78,6 +78,20 @@ fn only_the_exit_code_of_a_launched_legacy_handler_is_no_failure() {
 }
 
 #[test]
+fn a_legacy_exit_code_leaves_its_notification_to_the_next_daemon() {
+    for (code, is_journalled) in [(1, true), (0, false)] {
+        let mut bench = Bench::new(&["legacy = true"]);
+        let launch = bench.notify_and_run("q0")[0];
+        let actions = bench.handle(Event::Exited { launch, outcome: Outcome::Code(code) });
+
+        let target = Target::from(&notice("S", "q0"));
+        let kept = Action::Remember { app: "app0".to_owned(), listener: 0, target };
+        assert_eq!(actions.contains(&kept), is_journalled, "{code}");
+        assert!(orders(&actions).is_empty() && !bench.supervisor.is_pending(0), "{code}");
+    }
+}
+
+#[test]
 fn the_processes_of_earlier_names_count_towards_max() {
     let keys = "min = 3\nmax = 3";
     let mut bench = Bench::new(&[keys]);
