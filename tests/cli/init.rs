@@ -109,6 +109,22 @@ async fn another_activator_of_an_existing_queue_is_named_and_kept() {
 }
 
 #[tokio::test]
+async fn a_launched_program_without_the_pump_gets_a_warning_of_lost_messages() {
+    let project = Project::new().await;
+    for (options, is_warned) in [
+        ("--queue Orders --kind launch", true),
+        ("--minimal --kind launch", true),
+        ("--queue Orders --minimal --kind launch", true),
+        ("--queue Orders", false),
+    ] {
+        let printed = project.run(&format!("init orders --force {options} -- reader"), 0).await;
+        for words in ["END CONVERSATION", "ssbroker.set_target"] {
+            assert_eq!(printed.contains(words), is_warned, "{options}: {printed}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn create_and_init_work_in_either_order() {
     for is_created_first in [true, false] {
         let project = Project::new().await;
