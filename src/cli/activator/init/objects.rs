@@ -76,4 +76,16 @@ impl Objects {
              schedules or watches.\n{more}\nTo add the rest later, run {CREATE_TABLES}."
         ))
     }
+
+    /// The warning for a program that receives by itself. The pump alone is not enough, because some senders also share
+    /// a dialog to an unknown target.
+    pub(super) fn warning(self) -> Option<String> {
+        matches!(self, Self::None | Self::ForLaunches).then(|| {
+            "Warning: if your program runs END CONVERSATION after each message, it can lose messages that ssbroker sends.\n\
+             Without the pump, ssbroker's senders put many messages on one dialog, and ending it deletes the unread ones.\n\
+             Before you send to such a program with ssbroker, add the rest of the objects, and run this for each service of the queue:\n\
+             EXEC ssbroker.set_target @service = N'SERVICE', @dialogs = N'separate';"
+                .to_owned()
+        })
+    }
 }

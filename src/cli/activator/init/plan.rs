@@ -220,6 +220,7 @@ impl Plan<'_> {
             );
         }
         lines.extend(self.objects.missing());
+        lines.extend(self.objects.warning());
         if !has_connection {
             let database = self.database.as_deref().unwrap_or("NAME");
             lines.push(format!("Set {CONNECTION} to a connection string with Database={database}."));
