@@ -11,6 +11,8 @@ public sealed class Destination(string from, string to)
     public Destination(string queue)
         : this(ServiceOf(queue, "client"), ServiceOf(queue, "service"))
     {
+        // The procedures would read the name mail_queue as the queue of mail.
+        Queue = queue.EndsWith("_queue", StringComparison.OrdinalIgnoreCase) ? null : queue;
     }
 
     /// <summary>The sending service.</summary>
@@ -30,6 +32,9 @@ public sealed class Destination(string from, string to)
     /// T-SQL can read the JSON with <c>CAST(message_body AS nvarchar(max))</c>.
     /// </summary>
     public bool UseEnvelope { get; init; } = true;
+
+    /// <summary>The value for <c>@queue</c>, with which a procedure checks that the target exists.</summary>
+    internal string? Queue { get; }
 
     private static string ServiceOf(string queue, string role)
     {
