@@ -2,7 +2,7 @@
 
 use super::init::Project;
 use super::jobs::add_jobs;
-use crate::support::until_number;
+use crate::support::{run_script, until_number};
 
 /// `shop` may only add jobs, and `ea` may only consume them. Neither sees the table that is also called `mail`.
 async fn with_mail() -> Project {
@@ -80,6 +80,40 @@ async fn a_login_that_can_only_call_the_procedure_adds_no_job_for_a_dropped_targ
     project.server.batch("GRANT EXECUTE ON ssbroker.schedule TO shop;").await;
     let ended = project.run_as("shop", "schedule add soon --queue mail ann --delay 1h", 0).await;
     assert!(ended.err.contains("cannot check that the target"), "{ended:?}");
+}
+
+/// Adds jobs with only EXECUTE on a procedure that cannot check their target, and then with the role that can.
+async fn expect_warning_without_role(project: &Project, name: &str) {
+    let objects = format!(
+        "CREATE QUEUE dbo.{name}_replies; CREATE SERVICE [//{name}/client] ON QUEUE dbo.{name}_replies; \
+         CREATE QUEUE dbo.{name}_queue; CREATE SERVICE [//{name}/service] ON QUEUE dbo.{name}_queue ([DEFAULT]); \
+         CREATE USER shop; GRANT EXECUTE ON ssbroker.send TO shop;"
+    );
+    project.server.batch(&objects).await;
+    let add = format!("jobs add {name} ann");
+    let ended = project.run_as("shop", &add, 0).await;
+    assert!(ended.err.contains("cannot check that the target"), "{ended:?}");
+
+    let role =
+        format!("ALTER ROLE ssbroker_sender ADD MEMBER shop; GRANT RECEIVE ON dbo.{name}_replies TO shop;");
+    project.server.batch(&role).await;
+    assert_eq!(project.run_as("shop", &add, 0).await.err, "");
+    project.server.batch(&format!("DROP SERVICE [//{name}/service]")).await;
+    project.run_as("shop", &add, 1).await;
+}
+
+#[tokio::test]
+async fn an_unchecked_target_gets_a_warning_with_schema_version_6() {
+    let project = Project::new().await;
+    run_script(&project.server.owner, include_str!("../../src/cli/verify/checks/version_6/tables.sql")).await;
+    expect_warning_without_role(&project, "mail").await;
+}
+
+#[tokio::test]
+async fn an_unchecked_target_gets_a_warning_if_its_name_ends_like_a_queue() {
+    let project = Project::new().await;
+    project.init("--jobs").await;
+    expect_warning_without_role(&project, "print_queue").await;
 }
 
 #[tokio::test]
