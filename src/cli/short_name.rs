@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::exit::{CliError, ExitStatus};
-use super::schedule::previous::is_target_missing;
+use super::schedule::previous::{can_check_target, is_target_missing};
 use super::terminal;
 use crate::admin::{Place, Selector};
 use crate::client::{Broker, Error, ErrorKind, JobNames, QueueLocation, QueueName};
@@ -13,6 +13,9 @@ use crate::diagnosis::nearest::nearest;
 use crate::printable::shell_word;
 
 const PUMP_SERVICE: &str = "//ssbroker/pump";
+/// Returns a row from schema version 7 on, unless the login is denied VIEW DEFINITION.
+const TAKES_QUEUE: &str =
+    "SELECT 1 FROM sys.parameters WHERE object_id = OBJECT_ID(N'ssbroker.send') AND name = N'@queue';";
 
 /// The queue to which a command adds jobs.
 #[derive(Clone, Debug)]
@@ -35,10 +38,6 @@ impl ShortName {
         }
     }
 
-    pub(super) fn as_str(&self) -> &str {
-        &self.0
-    }
-
     /// Fails if a message would wait for a target that does not exist. The procedures check the sending service.
     pub(super) async fn expand(&self, broker: &Broker) -> Result<JobNames, CliError> {
         let (name, names) = (&self.0, JobNames::of(&self.0));
@@ -51,6 +50,30 @@ impl ShortName {
              `ssbroker init` creates such a queue",
             target.database, names.service
         )))
+    }
+
+    /// The value for `@queue`, with which `ssbroker.send` checks the target. Without a value, it warns if
+    /// [`expand`](Self::expand) could not check the target either.
+    pub(super) async fn for_procedure(
+        &self,
+        broker: &Broker,
+        names: &JobNames,
+    ) -> Result<Option<&str>, CliError> {
+        // The procedure would read the short name `mail_queue` as the queue of `mail`.
+        let is_ambiguous = self.0.to_lowercase().ends_with("_queue");
+        if !is_ambiguous && broker.execute(TAKES_QUEUE, &[]).await?.first_row().is_some() {
+            return Ok(Some(self.0.as_str()));
+        }
+
+        let is_known = broker.admin().target(&names.service).await?.is_known;
+        if !is_known && !can_check_target(broker, &names.client, &names.service).await {
+            terminal::remark(format_args!(
+                "warning: cannot check that the target \"{}\" exists; that needs the role ssbroker_sender, and RECEIVE \
+                 on the queue of \"{}\"",
+                names.service, names.client
+            ));
+        }
+        Ok(None)
     }
 
     /// Adds the nearest name to the error of a command, unless this one is known.

@@ -11,6 +11,7 @@ pub(crate) struct ProcedureCall {
     pub(crate) from: String,
     pub(crate) to: String,
     /// The queue of jobs to which these services belong. The procedure then checks that the target exists.
+    /// It needs schema version 7.
     pub(crate) queue: Option<String>,
     pub(crate) contract: Option<String>,
     pub(crate) key: Option<String>,

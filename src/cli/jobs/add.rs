@@ -31,8 +31,8 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     let broker = until_interrupted(Box::pin(arguments.server.connect(environment))).await?;
     let sending = async {
         let names = until_interrupted(Box::pin(arguments.queue.expand(&broker))).await?;
-        send_job(&arguments.job, broker.clone(), arguments.queue.as_str(), &names.client, &names.service)
-            .await
+        let queue = until_interrupted(Box::pin(arguments.queue.for_procedure(&broker, &names))).await?;
+        send_job(&arguments.job, broker.clone(), queue, &names.client, &names.service).await
     };
     match sending.await {
         Err(error) => Err(arguments.queue.explain(&broker, error).await),

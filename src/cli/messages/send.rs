@@ -124,7 +124,7 @@ pub(in crate::cli) async fn send(
 pub(in crate::cli) async fn send_job(
     arguments: &JobArguments,
     broker: Broker,
-    queue: &str,
+    queue: Option<&str>,
     from: &str,
     to: &str,
 ) -> Result<ExitStatus, CliError> {
@@ -136,8 +136,7 @@ pub(in crate::cli) async fn send_job(
     let call = ProcedureCall {
         from: from.to_owned(),
         to: to.to_owned(),
-        // The procedure would read the short name `mail_queue` as the queue of `mail`.
-        queue: (!queue.to_lowercase().ends_with("_queue")).then(|| queue.to_owned()),
+        queue: queue.map(str::to_owned),
         contract: arguments.contract.clone(),
         key: arguments.key.clone(),
         after_seconds: arguments.delay.unwrap_or(0),

@@ -82,6 +82,11 @@ pub(in crate::cli) async fn is_target_missing(broker: &Broker, from: &str, to: &
     describe(broker, Subject { from, name: "", to: Some(to) }).await.is_target_missing
 }
 
+/// Whether [`is_target_missing`] can find that out with this login and this schema.
+pub(in crate::cli) async fn can_check_target(broker: &Broker, from: &str, to: &str) -> bool {
+    read(broker, &[Subject { from, name: "", to: Some(to) }]).await.is_ok()
+}
+
 pub(super) async fn read(broker: &Broker, subjects: &[Subject<'_>]) -> Result<Vec<Description>, Error> {
     let mut calls = Vec::new();
     let mut values: Vec<SqlValue> = Vec::new();

@@ -3,10 +3,6 @@
 -- $(variables), $(read_run) and $(body) are files in src/client/statements/packed/sql.
 $(variables)
 DECLARE @body varbinary(max);
--- Before schema version 7, the procedure takes only the names of services.
-IF @job_queue IS NOT NULL
-    IF NOT EXISTS (SELECT 1 FROM sys.parameters WHERE object_id = OBJECT_ID(N'ssbroker.send') AND name = N'@queue')
-        SET @job_queue = NULL;
 WHILE @position < @count
 BEGIN
     $(read_run)
