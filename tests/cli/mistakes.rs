@@ -82,6 +82,23 @@ async fn every_form_of_send_warns_of_an_unknown_target_and_names_the_nearest() {
 }
 
 #[tokio::test]
+async fn discarding_the_messages_to_a_target_with_a_trailing_space_spares_the_right_target() {
+    let server = AtServer::start(OBJECTS).await;
+    for target in ["orders", "orders "] {
+        assert_eq!(server.run(&["send", "web", target, "x"]).await.code, Some(0));
+    }
+    let fix = fix_of(&server, "held-no-service").await;
+    assert!(fix.contains("'orders ' --cleanup --yes"), "{fix}");
+
+    let ended = server.run(&["end", "--service", "web", "--to", "orders ", "--cleanup", "--yes"]).await;
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    let left =
+        server.batch("SELECT far_service FROM sys.conversation_endpoints WHERE is_initiator = 1").await;
+    let left = Vec::from_iter(left.into_rows().iter().map(|row| row.get::<String>(0).unwrap()));
+    assert_eq!(left, ["orders"]);
+}
+
+#[tokio::test]
 async fn every_form_of_send_warns_of_a_disabled_queue() {
     let server = start().await;
     server.batch("ALTER QUEUE dbo.Inbox WITH STATUS = OFF").await;

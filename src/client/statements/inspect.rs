@@ -207,7 +207,8 @@ pub(crate) fn open_conversation_to<'a>(
     .bind("@known", "uniqueidentifier", Argument::Value(known.map_or(SqlValue::Null, SqlValue::Uuid)))
 }
 
-/// One page of conversations, without those of event notifications.
+/// One page of conversations, without those of event notifications. The length of the far service is compared too,
+/// because `=` ignores the trailing space of a misspelled target.
 pub(crate) fn conversations(
     filter: &ConversationFilter,
     after: Option<ConversationHandle>,
@@ -224,7 +225,8 @@ pub(crate) fn conversations(
          WITH (NOLOCK) ON c.service_contract_id = e.service_contract_id WHERE e.is_system = 0 AND (c.name IS \
          NULL OR c.name <> N'{EVENT_NOTIFICATIONS}') {from} \
          AND (@service IS NULL OR s.name = @service) AND (@far_service IS NULL OR e.far_service = \
-         @far_service) AND e.state = COALESCE(@state, e.state) AND (e.state <> 'CD' OR @state = 'CD') ORDER BY e.conversation_handle;"
+         @far_service AND DATALENGTH(e.far_service) = DATALENGTH(@far_service)) \
+         AND e.state = COALESCE(@state, e.state) AND (e.state <> 'CD' OR @state = 'CD') ORDER BY e.conversation_handle;"
     ))
     .bind("@after", "uniqueidentifier", Argument::Value(after))
     .bind("@service", "nvarchar(256)", optional_text(filter.service.as_deref()))
