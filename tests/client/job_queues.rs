@@ -65,6 +65,23 @@ async fn create_fails_if_a_name_in_another_case_has_the_same_queue() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn create_does_not_take_over_the_queue_of_another_service() {
+    let shop = Shop::start(&[]).await;
+    shop.run("CREATE QUEUE dbo.mail_queue; CREATE SERVICE letters ON QUEUE dbo.mail_queue ([DEFAULT]);")
+        .await;
+    let mail = shop.admin.job_queue("mail");
+
+    let error = mail.create().await.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::ObjectDiffers);
+    assert!(error.to_string().contains("letters"), "{error}");
+    assert_eq!(shop.count("sys.services WHERE name = N'//mail/service'").await, 0);
+
+    // An owner who creates the service has chosen to share the queue.
+    shop.run("CREATE SERVICE [//mail/service] ON QUEUE dbo.mail_queue ([DEFAULT]);").await;
+    mail.create().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
 async fn every_use_reports_an_invalid_name() {
     let shop = Shop::start(&[]).await;
     for name in ["", "dbo.mail_queue", "//mail/service", "a]b", &"m".repeat(101)] {

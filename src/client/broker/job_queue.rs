@@ -50,7 +50,7 @@ impl JobQueue {
     /// # Errors
     /// As [`Broker::ensure_objects`]. [`ObjectDiffers`](crate::ErrorKind::ObjectDiffers) if the broker is disabled, a
     /// service has another queue, or the target service does not accept the contract `DEFAULT`. It is also returned if
-    /// a name that differs only in case already uses the queues.
+    /// a service is missing and its queue already belongs to another one.
     ///
     /// # Cancellation
     /// As [`Broker::ensure_objects`].

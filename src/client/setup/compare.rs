@@ -125,22 +125,25 @@ impl Comparison<'_> {
     fn missing_service(&mut self, service: &ServiceDeclaration) {
         let (catalog, name) = (self.catalog, service.name.as_str());
         let object = format!("service {name}");
+        let statement = setup_objects::create_service(&service.name, &service.queue, &service.contracts);
 
-        // Where the collation ignores case, the jobs of `Mail` would go to the workers of `mail`.
-        let same_queue = catalog
-            .services
-            .iter()
-            .find(|(other, found)| catalog.same(other, name) && self.is_queue(&service.queue, &found.queue));
-        match same_queue {
+        // The workers of either service would get the messages of both. Where the collation ignores case, that includes
+        // the services of `mail` and `Mail`.
+        let earlier = catalog.services.iter().find(|(_, found)| self.is_queue(&service.queue, &found.queue));
+        match earlier {
             Some((other, _)) if self.topology.allows_changes => self.differs(
                 object,
-                format!("it would share its queue with {other}, which differs only in case"),
-                "-- write the name in that case, or choose another name".to_owned(),
+                format!(
+                    "its queue {} already belongs to the service {other}; choose another name, unless both services \
+                     are to share their readers",
+                    service.queue
+                ),
+                statement,
             ),
             _ => self.lacks(
                 object,
                 differing_case(name, catalog.services.keys()),
-                setup_objects::create_service(&service.name, &service.queue, &service.contracts),
+                statement,
             ),
         }
     }
