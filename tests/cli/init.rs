@@ -145,6 +145,26 @@ async fn create_and_init_work_in_either_order() {
 }
 
 #[tokio::test]
+async fn the_script_stops_if_messages_would_reach_the_wrong_readers() {
+    let mail = "CREATE QUEUE dbo.Mail_queue; CREATE SERVICE [//Mail/service] ON QUEUE dbo.Mail_queue;";
+    let replies = "CREATE QUEUE dbo.mail_replies; CREATE SERVICE letters ON QUEUE dbo.mail_replies;";
+    let moved = "CREATE QUEUE dbo.Other; CREATE SERVICE [//mail/service] ON QUEUE dbo.Other;";
+    for (objects, reason) in [
+        (mail, "already belongs to another service"),
+        (replies, "already belongs to another service"),
+        (moved, "is on another queue"),
+    ] {
+        let project = Project::new().await;
+        project.server.batch(objects).await;
+
+        project.run("init mail --language python", 0).await;
+        let printed = project.run("setup run setup.sql", 1).await;
+        assert!(printed.contains(reason), "{printed}");
+        assert_eq!(project.count("sys.services WHERE name = N'//mail/client'").await, 0);
+    }
+}
+
+#[tokio::test]
 async fn a_new_service_is_recorded_and_a_setting_stays() {
     let project = Project::new().await;
     for rule in ["shared by record", "shared by setting"] {
