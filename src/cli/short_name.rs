@@ -19,7 +19,11 @@ const TAKES_QUEUE: &str =
 
 /// The queue to which a command adds jobs.
 #[derive(Clone, Debug)]
-pub(super) struct ShortName(String);
+pub(super) struct ShortName {
+    name: String,
+    /// The argument, if it was the full name of the queue.
+    full_name: Option<String>,
+}
 
 impl ShortName {
     /// Reads `mail` or `dbo.mail_queue`.
@@ -29,7 +33,7 @@ impl ShortName {
         let queue = QueueName::new(text).ok().filter(is_in_dbo);
         let name = queue.as_ref().and_then(|queue| queue.name().strip_suffix("_queue")).unwrap_or(text);
         if JobNames::is_valid(name) {
-            Ok(Self(name.to_owned()))
+            Ok(Self { name: name.to_owned(), full_name: (name != text).then(|| text.to_owned()) })
         } else {
             Err(
                 "use the name that `ssbroker init` got, such as mail; for another queue, name its services, as in \
@@ -38,9 +42,22 @@ impl ShortName {
         }
     }
 
-    /// Fails if a message would wait for a target that does not exist. The procedures check the sending service.
+    /// Fails if a message would wait for a target that does not exist, or reach another queue than the named one. The
+    /// procedures check the sending service.
     pub(super) async fn expand(&self, broker: &Broker) -> Result<JobNames, CliError> {
-        let (name, names) = (&self.0, JobNames::of(&self.0));
+        let (name, names) = (&self.name, JobNames::of(&self.name));
+        if let Some(full_name) = &self.full_name
+            && let Some(service) = broker.inspect_service(&*names.service).await?
+            && !service.queue.quoted().eq_ignore_ascii_case(&QueueName::new(&**full_name)?.quoted())
+        {
+            return Err(CliError::not_well(format!(
+                "the service {} is on the queue {}, so nothing that is sent to it reaches {full_name}; to send to \
+                 that service, write {name}",
+                names.service,
+                as_argument(&service.queue)
+            )));
+        }
+
         let target = broker.admin().target(&names.service).await?;
         if target.is_known || !(target.sees_all || pump_lacks_target(broker, &names).await) {
             return Ok(names);
@@ -60,9 +77,9 @@ impl ShortName {
         names: &JobNames,
     ) -> Result<Option<&str>, CliError> {
         // The procedure would read the short name `mail_queue` as the queue of `mail`.
-        let is_ambiguous = self.0.to_lowercase().ends_with("_queue");
+        let is_ambiguous = self.full_name.is_none() && self.name.to_lowercase().ends_with("_queue");
         if !is_ambiguous && broker.execute(TAKES_QUEUE, &[]).await?.first_row().is_some() {
-            return Ok(Some(self.0.as_str()));
+            return Ok(Some(self.full_name.as_ref().unwrap_or(&self.name)));
         }
 
         let is_known = broker.admin().target(&names.service).await?.is_known;
@@ -81,7 +98,7 @@ impl ShortName {
         if !matches!(error.status(), ExitStatus::NotWell | ExitStatus::Refused | ExitStatus::Usage) {
             return error;
         }
-        let Some(other) = nearest_name(broker, &self.0).await else { return error };
+        let Some(other) = nearest_name(broker, &self.name).await else { return error };
         let text = terminal::chain(&error);
         CliError::not_well(format!("{}; did you mean \"{other}\"?", text.trim_end_matches('.')))
             .with_status(error.status())
@@ -115,7 +132,7 @@ pub(super) async fn reject(broker: &Broker, typed: &QueueName) -> Result<(), Cli
 pub(super) async fn suggest_adding(broker: &Broker, words: &[&str]) {
     let known = known_names(broker).await;
     let mut names = words.iter().filter_map(|word| ShortName::parse(word).ok());
-    if let Some(ShortName(name)) = names.find(|name| known.contains(&name.0)) {
+    if let Some(ShortName { name, .. }) = names.find(|it| known.contains(&it.name)) {
         terminal::remark(format_args!(
             "tip: `send` takes services; to add a job, use `ssbroker jobs add {name} BODY`"
         ));

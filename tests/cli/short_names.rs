@@ -82,6 +82,22 @@ async fn a_login_that_can_only_call_the_procedure_adds_no_job_for_a_dropped_targ
     assert!(ended.err.contains("cannot check that the target"), "{ended:?}");
 }
 
+#[tokio::test]
+async fn the_full_name_of_a_queue_is_rejected_if_its_service_has_moved() {
+    let project = with_mail().await;
+    project.server.batch("CREATE QUEUE dbo.Other; ALTER SERVICE [//mail/service] ON QUEUE dbo.Other;").await;
+    for login in ["sa", "shop"] {
+        project.run_as(login, "jobs add dbo.mail_queue lost", 1).await;
+    }
+    let ended = project.run_as("sa", "schedule add soon --queue dbo.mail_queue lost --delay 0s", 1).await;
+    assert!(ended.err.contains("Other"), "{ended:?}");
+    assert_eq!(project.count("dbo.Other").await, 0);
+
+    // The short name stands for the two services, wherever they are.
+    project.run_as("shop", "jobs add mail ann", 0).await;
+    assert_eq!(project.count("dbo.Other").await, 1);
+}
+
 /// Adds jobs with only EXECUTE on a procedure that cannot check their target, and then with the role that can.
 async fn expect_warning_without_role(project: &Project, name: &str) {
     let objects = format!(
