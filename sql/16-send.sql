@@ -88,9 +88,8 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[resolve_queue]
 AS
 BEGIN
     SET NOCOUNT ON;
-    -- The caller may have turned CONCAT_NULL_YIELDS_NULL off.
-    DECLARE @problem nvarchar(2048) = CASE WHEN @queue IS NULL THEN @procedure + N': pass either @queue or @from.'
-        WHEN COALESCE(@from, @to) IS NOT NULL THEN @procedure + N': pass either @queue or the names of services, not both.' END;
+    DECLARE @problem nvarchar(2048) = @procedure + CASE WHEN @queue IS NULL THEN N': pass either @queue or @from.'
+        WHEN COALESCE(@from, @to) IS NOT NULL THEN N': pass either @queue or the names of services, not both.' END;
     IF @problem IS NOT NULL THROW 50000, @problem, 3;
 
     -- Longer than any name, so that a name is never truncated to another one.
@@ -425,6 +424,8 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET ROWCOUNT 0;
+    -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
+    SET CONCAT_NULL_YIELDS_NULL ON;
     IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
         EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.send', @queue, @from OUTPUT, @to OUTPUT;
     DECLARE @is_denied bit, @from_queue nvarchar(600), @target_queue int, @problem nvarchar(2048);

@@ -611,6 +611,8 @@ WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
     SET ROWCOUNT 0;
+    -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
+    SET CONCAT_NULL_YIELDS_NULL ON;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     IF ISNULL(DATALENGTH(@name), 0) NOT BETWEEN 2 AND 400 THROW 50000, N'ssbroker.unschedule: @name must have 1 to 200 characters.', 3;
     DECLARE @to nvarchar(4000);
@@ -986,6 +988,8 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET ROWCOUNT 0;
+    -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
+    SET CONCAT_NULL_YIELDS_NULL ON;
     -- The caller's level returns when the procedure ends.
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL

@@ -86,12 +86,16 @@ async fn a_wrong_name_or_both_forms_fail_and_store_nothing() {
     stage.has(1, "sys.transmission_queue WHERE to_service_name = N'//half/service'").await;
 }
 
-/// The emulator rejects CONCAT_NULL_YIELDS_NULL OFF, so this reads the procedure.
+/// The emulator rejects CONCAT_NULL_YIELDS_NULL OFF, so this reads the procedures.
 #[tokio::test(start_paused = true)]
-async fn a_valid_name_does_not_rely_on_how_null_concatenates() {
+async fn the_checks_of_names_do_not_depend_on_how_the_caller_concatenates_null() {
     let stage = Stage::start().await;
-    let rows = stage.sql("SELECT OBJECT_DEFINITION(OBJECT_ID(N'ssbroker_internal.resolve_queue'));").await;
-    assert!(!rows[0].get::<String>(0).unwrap().contains("+ CASE"));
+    for procedure in ["send", "schedule", "unschedule"] {
+        let rows = stage.sql(&format!("SELECT OBJECT_DEFINITION(OBJECT_ID(N'ssbroker.{procedure}'));")).await;
+        let text = rows[0].get::<String>(0).unwrap();
+        let (before_first_call, _) = text.split_once("EXEC [").unwrap();
+        assert!(before_first_call.contains("SET CONCAT_NULL_YIELDS_NULL ON;"), "{procedure}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
