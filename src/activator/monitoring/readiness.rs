@@ -13,7 +13,7 @@ pub(super) const RECENT_SUCCESS: Duration = Duration::from_secs(15);
 /// Warnings that an application's handlers do not work on this machine.
 pub(super) const OF_HANDLERS: [&str; 3] = ["cannot-launch", "crash-loop", "given-up"];
 /// Warnings and findings that no message of a queue can be handled.
-const OF_QUEUE: [&str; 12] = [
+const OF_QUEUE: [&str; 13] = [
     "broker-disabled",
     "cannot-receive",
     "consumer-blocked",
@@ -23,6 +23,7 @@ const OF_QUEUE: [&str; 12] = [
     "database-read-only",
     "delivery-stalled",
     "endpoint-gone",
+    "exits-without-receive",
     "queue-disabled",
     "queue-off",
     "right-receive",
@@ -132,5 +133,21 @@ mod tests {
         let facts = Facts { enabled: vec!["mails".to_owned()], ..Facts::default() };
         assert_eq!(judge(&status, &facts), Err(vec!["mails: it has paused".to_owned()]));
         assert!(judge(&status, &Facts { working_feeds: facts.enabled.clone(), ..facts }).is_ok());
+    }
+
+    /// The exit code of a legacy handler is no failure, so it never raises `crash-loop`.
+    #[test]
+    fn an_activator_whose_only_handler_exits_without_receiving_is_not_ready() {
+        let status = r#"{"version":"1","started":"noon","listeners":[],"apps":[{"name":"orders","kind":"launch",
+            "queue":"Shop.dbo.Orders","running":0,"min":1,"max":1,"pending":false,"paused":false,"children":[],
+            "notifications":1,"launches":2,
+            "warnings":[{"id":"exits-without-receive","since":"noon","text":"it exits","cure":""}]}]}"#;
+        let status: Status = serde_json::from_str(status).unwrap();
+        let facts = |names: &[&str]| Facts {
+            enabled: names.iter().map(|&name| name.to_owned()).collect(),
+            ..Facts::default()
+        };
+        assert_eq!(judge(&status, &facts(&["orders"])), Err(vec!["orders: it exits".to_owned()]));
+        assert!(judge(&status, &facts(&["orders", "returns"])).is_ok());
     }
 }
