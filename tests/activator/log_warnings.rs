@@ -53,6 +53,24 @@ async fn a_feed_warns_once_of_lines_that_look_like_answers_and_fails_no_message(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_secret_file_of_env_that_disappears_leaves_the_running_configuration_in_effect() {
+    let site = Site::new(&["Orders"]).await;
+    let app = shell("Orders", "echo $A > new; mv new seen", "env = { A = '${file:secret}' }");
+    let mut activator = Process::configured(&site.embedded.emulator.connection_string("Sales"), &app);
+    activator.replace("secret", "hunter-1\n");
+    activator.start();
+    activator.ready().await;
+
+    fs::remove_file(activator.file("secret")).unwrap();
+    until("the rejection", || activator.log().contains("env.A no longer has a value")).await;
+    site.send("Orders", 1).await;
+    until("the handler", || activator.file("seen").exists()).await;
+    activator.terminate().await;
+    assert_eq!(fs::read_to_string(activator.file("seen")).unwrap(), "hunter-1\n");
+    assert!(!activator.log().contains("hunter-"), "{}", activator.log());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_feed_warns_of_an_end_error_that_follows_the_commit_of_its_message() {
     let site = Site::new(&["Orders"]).await;
     site.send("Orders", 1).await;

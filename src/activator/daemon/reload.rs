@@ -5,6 +5,7 @@
 //! is planned and decided in `config::diff` and the [`supervisor`](crate::activator::supervisor).
 
 use super::startable::startable;
+use crate::activator::config::diff::lost_secrets;
 use crate::activator::config::watch::FileWatch;
 use crate::activator::config::{Config, ConfigFile, LoadError, Loaded};
 use crate::activator::inbox::{EventSender, Until};
@@ -129,7 +130,7 @@ impl Reloader {
         Found {
             id: "config-rejected",
             text: format!(
-                "the configuration was rejected, so the previous one stays in effect and the next start will \
+                "the configuration was rejected, so the previous one stays in effect and the next start may \
                  fail: {shown}"
             ),
             cure: format!("fix the file; `ssbroker activator check {}` lists every error", shell_word(path)),
@@ -141,11 +142,16 @@ impl Reloader {
         let mut left = attempts;
         loop {
             left -= 1;
-            match self.read_once().await {
+            match self.read_once().await.and_then(|loaded| self.keeps_secrets(loaded)) {
                 Err(_) if left > 0 => tokio::time::sleep(PAUSE).await,
                 outcome => return outcome,
             }
         }
+    }
+
+    fn keeps_secrets(&self, loaded: Loaded) -> Result<Loaded, Vec<String>> {
+        let errors = lost_secrets(&self.current, &loaded.config);
+        if errors.is_empty() { Ok(loaded) } else { Err(errors) }
     }
 
     async fn read_once(&self) -> Result<Loaded, Vec<String>> {

@@ -4,6 +4,7 @@
 //! the daemon runs. A removed service keeps its position and is disabled, and new ones are appended.
 
 use super::model::{Application, Config, NotificationService, QueueAddress};
+use super::secret::find_reference;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -199,6 +200,25 @@ pub(crate) fn plan(old: &Config, mut new: Config) -> Plan {
     applications(old, &new, &mut changes);
     settings(old, &mut new, &mut changes);
     Plan { config: new, changes }
+}
+
+/// Returns an error for each variable of `env` that had a value, and would now be the text of a reference that cannot be
+/// resolved. A secret file that is missing for a moment must not replace handlers that work.
+pub(crate) fn lost_secrets(old: &Config, new: &Config) -> Vec<String> {
+    let mut errors = Vec::new();
+    for app in &new.applications {
+        for (name, _) in app.environment.iter().filter(|(_, value)| find_reference(value).is_some()) {
+            let running = old.applications.iter().filter(|it| it.name == app.name);
+            let mut variables = running.flat_map(|it| it.environment.iter());
+            if variables.any(|(other, value)| other == name && find_reference(value).is_none()) {
+                errors.push(format!(
+                    "application '{}': env.{name} no longer has a value, because its reference cannot be resolved",
+                    app.name
+                ));
+            }
+        }
+    }
+    errors
 }
 
 /// Returns the services of `new`, each at the position that it has in `old`.
