@@ -145,23 +145,29 @@ async fn create_and_init_work_in_either_order() {
 }
 
 #[tokio::test]
-async fn the_script_stops_if_messages_would_reach_the_wrong_readers() {
-    let mail = "CREATE QUEUE dbo.Mail_queue; CREATE SERVICE [//Mail/service] ON QUEUE dbo.Mail_queue;";
-    let replies = "CREATE QUEUE dbo.mail_replies; CREATE SERVICE letters ON QUEUE dbo.mail_replies;";
-    let moved = "CREATE QUEUE dbo.Other; CREATE SERVICE [//mail/service] ON QUEUE dbo.Other;";
-    for (objects, reason) in [
-        (mail, "already belongs to another service"),
-        (replies, "already belongs to another service"),
-        (moved, "is on another queue"),
+async fn the_script_does_not_take_over_the_queue_of_another_service() {
+    for objects in [
+        "CREATE QUEUE dbo.Mail_queue; CREATE SERVICE [//Mail/service] ON QUEUE dbo.Mail_queue;",
+        "CREATE QUEUE dbo.mail_replies; CREATE SERVICE letters ON QUEUE dbo.mail_replies;",
     ] {
         let project = Project::new().await;
         project.server.batch(objects).await;
 
         project.run("init mail --language python", 0).await;
         let printed = project.run("setup run setup.sql", 1).await;
-        assert!(printed.contains(reason), "{printed}");
+        assert!(printed.contains("already belongs to another service"), "{printed}");
         assert_eq!(project.count("sys.services WHERE name = N'//mail/client'").await, 0);
     }
+}
+
+#[tokio::test]
+async fn the_script_warns_if_its_service_is_on_another_queue() {
+    const WARNING: &str = "the handlers get none of its messages";
+    let project = Project::new().await;
+    assert!(!project.init("--minimal").await.contains(WARNING));
+
+    project.server.batch("CREATE QUEUE dbo.Other; ALTER SERVICE [//mail/service] ON QUEUE dbo.Other;").await;
+    assert!(project.init("--minimal").await.contains(WARNING));
 }
 
 #[tokio::test]

@@ -1,15 +1,13 @@
 {% from "shared" import append_rows, check_owner, fail, in_database, user, owner %}
 {% set owns_queue = not is_watch and not is_existing %}
-{% macro stop(message) -%}
-BEGIN
-    RAISERROR({{ message|replace("%", "%%")|text }}, 16, 1);
-    SET NOEXEC ON;
-END;
-{%- endmacro %}
 {% macro require_free(service, queue) %}
 IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }})
     AND EXISTS (SELECT 1 FROM sys.services WHERE service_queue_id = OBJECT_ID({{ queue|queue|text }}))
-{{ stop("The queue " ~ queue ~ " already belongs to another service. Choose another name, or serve an existing queue with `ssbroker init --queue`. To share the queue on purpose, create the service " ~ service ~ " on it first.") }}
+BEGIN
+    RAISERROR({{ ("The queue " ~ queue ~ " already belongs to another service. Choose another name, or serve an existing queue with "
+        ~ "`ssbroker init --queue`. To share the queue on purpose, create the service " ~ service ~ " on it first.")|replace("%", "%%")|text }}, 16, 1);
+    SET NOEXEC ON;
+END;
 {% endmacro %}
 {% if is_existing %}
 -- The database objects with which the activator serves an existing queue. Run this script as a member of db_owner. It can be run again.
@@ -60,7 +58,8 @@ GO
 {{ require_free(service, queue) }}
 {{ require_free(client, client_queue) }}
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND service_queue_id <> ISNULL(OBJECT_ID({{ queue|queue|text }}), 0))
-{{ stop("The service " ~ service ~ " is on another queue than " ~ queue ~ ". Choose another name, or serve that queue with `ssbroker init --queue`.") }}
+    PRINT {{ ("Warning: the service " ~ service ~ " is on another queue than " ~ queue ~ ", so the handlers get none of its messages. "
+        ~ "Choose another name, or serve that queue with `ssbroker init --queue`.")|text }};
 GO
 -- The service that gets the messages.
 IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
