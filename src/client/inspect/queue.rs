@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::database::{DatabaseState, has, inspect_database, no_answer};
 use super::visible::{Right, Visible};
-use crate::client::connect::{KnownConversations, PooledSession, SessionPool};
+use crate::client::connect::{KnownConversations, PooledSession, Session, SessionPool};
 use crate::client::error::{ErrorKind, Result};
-use crate::client::statements::inspect as texts;
+use crate::client::statements::{inspect as texts, queue_in_catalog};
 use crate::client::values::{QueueLocation, QueueName, Results, Row, quote};
 
 /// The state of a leftover row that SQL Server can list beside a queue's live monitor (KB 3163368).
@@ -383,4 +383,11 @@ fn notification(row: &Row, service: String, has_conversation: bool) -> Result<Ev
 
 fn queue_name(row: &Row) -> Result<QueueName> {
     QueueName::in_schema(row.get::<String>("schema_name")?, row.get::<String>("queue_name")?)
+}
+
+/// The queue with this quoted name, with its schema and spelled as in the catalog. `None` if the login cannot see it.
+pub(crate) async fn find_in_catalog(session: &mut Session, quoted: &str) -> Result<Option<QueueName>> {
+    let found = session.execute(&queue_in_catalog(quoted)).await?;
+    let Some(row) = found.first_row() else { return Ok(None) };
+    QueueName::in_schema(row.get::<String>("schema_name")?, row.get::<String>("queue_name")?).map(Some)
 }

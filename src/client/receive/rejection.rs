@@ -3,9 +3,10 @@
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::error::Result;
+use crate::client::inspect::queue::find_in_catalog;
 use crate::client::statements::guard::keeps_rejected;
 use crate::client::statements::{self, Failed, Scope};
-use crate::client::values::{ConversationHandle, Message, QueueName, truncate_utf16};
+use crate::client::values::{ConversationHandle, Message, truncate_utf16};
 
 /// The length of the column `reason`, in UTF-16 units.
 const MAX_REASON: usize = 2_000;
@@ -38,8 +39,9 @@ pub(super) async fn reject(
     if let Some(letter) = letter
         && session.execute(&keeps_rejected(handle)).await?.first_row().is_some()
     {
-        let queue = name_in_catalog(session, &letter.queue).await?;
-        kept = Some(Failed { queue, ..letter });
+        // Workers and commands find a dead letter by the catalog's name of its queue.
+        let found = find_in_catalog(session, &letter.queue).await?;
+        kept = Some(Failed { queue: found.map_or(letter.queue, |queue| queue.quoted()), ..letter });
     }
     conversation::end_with_error(session, Scope::Joined, handle, code, description).await?;
 
@@ -47,11 +49,4 @@ pub(super) async fn reject(
         session.execute(&statements::park_if_possible(&letter, "refused")).await?;
     }
     Ok(())
-}
-
-/// Workers and commands find a dead letter by this name of its queue. Both names are quoted.
-async fn name_in_catalog(session: &mut Session, queue: &str) -> Result<String> {
-    let found = session.execute(&statements::queue_in_catalog(queue)).await?;
-    let Some(row) = found.first_row() else { return Ok(queue.to_owned()) };
-    Ok(QueueName::in_schema(row.get::<String>("schema_name")?, row.get::<String>("queue_name")?)?.quoted())
 }

@@ -140,11 +140,7 @@ impl Comparison<'_> {
                 ),
                 statement,
             ),
-            _ => self.lacks(
-                object,
-                differing_case(name, catalog.services.keys()),
-                statement,
-            ),
+            _ => self.lacks(object, differing_case(name, catalog.services.keys()), statement),
         }
     }
 

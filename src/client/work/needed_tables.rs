@@ -2,6 +2,7 @@
 
 use crate::client::connect::{Connection, SessionPool};
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
+use crate::client::inspect::queue::find_in_catalog;
 use crate::client::setup::Table;
 use crate::client::statements::{self, Statement};
 use crate::client::values::QueueName;
@@ -11,13 +12,7 @@ use crate::client::values::QueueName;
 /// returned unchanged.
 pub(crate) async fn as_in_catalog(sessions: &SessionPool, queue: QueueName) -> Result<QueueName> {
     let mut session = sessions.get().await?;
-    let found = session.execute(&statements::queue_in_catalog(&queue.quoted())).await?;
-    match found.first_row() {
-        Some(row) => {
-            QueueName::in_schema(row.get::<String>("schema_name")?, row.get::<String>("queue_name")?)
-        }
-        None => Ok(queue),
-    }
+    Ok(find_in_catalog(&mut session, &queue.quoted()).await?.unwrap_or(queue))
 }
 
 /// The names that [`verify_tables`] must find for jobs.
