@@ -9,7 +9,7 @@ use super::record::Record;
 use super::state::{EndReason, Launch, Phase};
 use super::{Stage, Supervisor};
 use crate::activator::config::Kind;
-use crate::activator::launch::{LaunchId, Outcome, Source};
+use crate::activator::launch::{LaunchId, Outcome};
 use crate::activator::supervisor::exit_policy::{Consequence, Wait};
 use crate::activator::supervisor::slots::LaunchPermit;
 use std::time::{Duration, Instant};
@@ -86,17 +86,10 @@ impl Supervisor {
         }
         if has_failed || ended.needs_successor || ended.outcome == Outcome::Unknown {
             self.keep_notice(ended.app, out);
-        } else if outcome != ended.outcome {
-            self.journal_for_restart(ended.app, out);
-        }
-    }
-
-    /// Journals the last notification without making it pending. Polling forgets an ignored exit code at a restart, and
-    /// a login that cannot see the queue would then never launch for the messages that the handler has left.
-    fn journal_for_restart(&self, index: usize, out: &mut Vec<Action>) {
-        let state = &self.apps[index];
-        if let (false, Some(Source { listener, target })) = (state.is_retired, state.last.clone()) {
-            out.push(Action::Remember { app: state.app.name.clone(), listener, target });
+        } else if outcome != ended.outcome && !self.apps[ended.app].is_retired {
+            // Polling forgets an ignored exit code at a restart. A login that cannot see the queue would then never
+            // launch for the messages that the handler has left.
+            self.journal_last(ended.app, out);
         }
     }
 

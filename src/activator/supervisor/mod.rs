@@ -279,8 +279,15 @@ impl Supervisor {
     /// Journals a notification that is still pending. Call it after launching, because a launch clears the
     /// application's remembered notification in the journal.
     fn journal_pending(&self, index: usize, out: &mut Vec<Action>) {
+        if self.apps[index].slots.is_pending() {
+            self.journal_last(index, out);
+        }
+    }
+
+    /// Journals the last notification, so that a restart launches for it.
+    fn journal_last(&self, index: usize, out: &mut Vec<Action>) {
         let state = &self.apps[index];
-        if let (true, Some(Source { listener, target })) = (state.slots.is_pending(), state.last.clone()) {
+        if let Some(Source { listener, target }) = state.last.clone() {
             out.push(Action::Remember { app: state.app.name.clone(), listener, target });
         }
     }
