@@ -179,9 +179,14 @@ pub(super) fn substitute_leniently(
 
 /// The position of the first `${env:` or `${file:`.
 pub(super) fn find_reference(text: &str) -> Option<usize> {
+    reference_starts(text).next()
+}
+
+/// The position of each `${env:` and `${file:`.
+pub(super) fn reference_starts(text: &str) -> impl Iterator<Item = usize> {
     let is_reference =
         |start: &usize| ["${env:", "${file:"].iter().any(|kind| text[*start..].starts_with(kind));
-    text.match_indices("${").map(|(start, _)| start).find(is_reference)
+    text.match_indices("${").map(|(start, _)| start).filter(is_reference)
 }
 
 /// Splits a text at its first reference: the text before it, what is between the braces, and the text after it.

@@ -4,7 +4,7 @@
 //! the daemon runs. A removed service keeps its position and is disabled, and new ones are appended.
 
 use super::model::{Application, Config, NotificationService, QueueAddress};
-use super::secret::find_reference;
+use super::secret::reference_starts;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -202,15 +202,16 @@ pub(crate) fn plan(old: &Config, mut new: Config) -> Plan {
     Plan { config: new, changes }
 }
 
-/// Returns an error for each variable of `env` that had a value, and would now be the text of a reference that cannot be
-/// resolved. A secret file that is missing for a moment must not replace handlers that work.
+/// Returns an error for each variable of `env` that would gain the text of a reference that cannot be resolved. A secret
+/// file that is missing for a moment must not replace handlers that work.
 pub(crate) fn lost_secrets(old: &Config, new: &Config) -> Vec<String> {
+    let unresolved = |value: &str| reference_starts(value).count();
     let mut errors = Vec::new();
     for app in &new.applications {
-        for (name, _) in app.environment.iter().filter(|(_, value)| find_reference(value).is_some()) {
+        for (name, after) in app.environment.iter().filter(|(_, value)| unresolved(value) > 0) {
             let running = old.applications.iter().filter(|it| it.name == app.name);
             let mut variables = running.flat_map(|it| it.environment.iter());
-            if variables.any(|(other, value)| other == name && find_reference(value).is_none()) {
+            if variables.any(|(other, before)| other == name && unresolved(before) < unresolved(after)) {
                 errors.push(format!(
                     "application '{}': env.{name} no longer has a value, because its reference cannot be resolved",
                     app.name
