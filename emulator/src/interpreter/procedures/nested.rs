@@ -60,6 +60,9 @@ impl Execution<'_> {
             }
             Err(errors) => Err(refuse_nested(errors, &frame.procedure)),
         };
+        if matches!(outcome, Err(Stop::Cancelled)) {
+            self.state.cancelled_under_xact_abort.get_or_insert(self.state.options.xact_abort);
+        }
         self.drop_temporary_tables(frame).await;
         let now = self.trancount();
         let trancount = before.trancount;

@@ -175,6 +175,7 @@ impl Execution<'_> {
             }
             Err(Stop::Cancelled) => self.end_cancelled(),
         }
+        self.state.cancelled_under_xact_abort = None;
     }
 
     /// Reports an error that rejects a whole batch. None of the batch ran, so the transaction is unaffected.

@@ -64,10 +64,12 @@ impl Execution<'_> {
         }
     }
 
-    /// Ends a cancelled request without sending anything more. With `XACT_ABORT`, its transaction is rolled back.
+    /// Ends a cancelled request without sending anything more. Its transaction is rolled back if `XACT_ABORT` was on
+    /// where the request stopped, which can be in a procedure (M063).
     pub(in crate::interpreter) fn end_cancelled(&mut self) {
         self.state.caught.clear();
-        if self.state.options.xact_abort && self.trancount() > 0 {
+        let aborts = self.state.cancelled_under_xact_abort.unwrap_or(self.state.options.xact_abort);
+        if aborts && self.trancount() > 0 {
             let call = self.state.call();
             // An error here means that a deadlock or KILL has already rolled back, so it can be ignored.
             let _ = self.state.instance.call(|core| core.rollback(&call));

@@ -39,6 +39,8 @@ pub(crate) struct SessionState {
     pub(in crate::interpreter) server_name: Arc<str>,
     /// The options that SET changes.
     pub(crate) options: Options,
+    /// `XACT_ABORT` in the innermost nested program that a cancellation has stopped, until the request ends.
+    pub(in crate::interpreter) cancelled_under_xact_abort: Option<bool>,
     /// The database a reset returns to.
     pub(in crate::interpreter) home: DatabaseId,
     /// `@@ROWCOUNT`
@@ -101,6 +103,7 @@ impl SessionState {
             replica: None,
             notification: None,
             options: Options::default(),
+            cancelled_under_xact_abort: None,
             home,
             row_count: 0,
             last_error: 0,
