@@ -343,4 +343,15 @@ async fn work_is_counted_for_each_statement_that_uses_stored_data() {
         assert_eq!(counted, expected, "{sql}");
     }
     assert_eq!(emulator.work_counters("another").statements, 0);
+
+    for (condition, expected) in
+        [("conversation_handle = @id", 0), ("conversation_id = @id", 1), ("far_service = N's'", 1)]
+    {
+        let before = emulator.work_counters(APPLICATION).endpoint_searches;
+        let sql = format!(
+            "DECLARE @id uniqueidentifier = NEWID(); SELECT 1 FROM sys.conversation_endpoints WHERE {condition}"
+        );
+        rows(connection, &sql).await;
+        assert_eq!(emulator.work_counters(APPLICATION).endpoint_searches - before, expected, "{condition}");
+    }
 }

@@ -105,7 +105,8 @@ impl Core {
         // A blocked statement counts when it runs again.
         if !matches!(outcome, Err(Interrupt::Blocked(_))) {
             let uses_data = tx.has_read || !receives.is_empty() || tx.transaction.log.mark() != mark;
-            tx.core.count_statements(call.session, u64::from(uses_data) + tx.inner_statements);
+            let statements = u64::from(uses_data) + tx.inner_statements;
+            tx.core.count_statements(call.session, statements, tx.endpoint_searches);
         }
         let transaction = tx.finish();
         let outcome = match outcome {

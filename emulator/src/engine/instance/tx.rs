@@ -66,6 +66,8 @@ pub struct Tx<'a> {
     pub(super) has_read: bool,
     /// How many statements in the functions that it called have read stored data.
     pub(super) inner_statements: u64,
+    /// How often it and those functions have searched the conversation endpoints without a handle.
+    pub(super) endpoint_searches: u64,
 }
 
 impl<'a> Tx<'a> {
@@ -95,6 +97,7 @@ impl<'a> Tx<'a> {
             no_wait: Cell::new(false),
             has_read: false,
             inner_statements: 0,
+            endpoint_searches: 0,
         }
     }
 

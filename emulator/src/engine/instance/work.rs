@@ -20,6 +20,8 @@ pub struct WorkCounters {
     pub conversation_writes: u64,
     /// Commits that wrote something, including those of statements outside a transaction.
     pub commits: u64,
+    /// Reads of `sys.conversation_endpoints` that name no handle. SQL Server may scan all endpoints for each.
+    pub endpoint_searches: u64,
 }
 
 impl Core {
@@ -27,11 +29,12 @@ impl Core {
         self.work.get(application).copied().unwrap_or_default()
     }
 
-    pub(super) fn count_statements(&mut self, session: SessionId, statements: u64) {
+    pub(super) fn count_statements(&mut self, session: SessionId, statements: u64, endpoint_searches: u64) {
         if statements > 0
             && let Some(work) = self.work_of(session)
         {
             work.statements += statements;
+            work.endpoint_searches += endpoint_searches;
         }
     }
 
@@ -63,6 +66,11 @@ impl Tx<'_> {
     /// Notes that the running statement reads stored data.
     pub(crate) fn note_read(&mut self) {
         self.has_read = true;
+    }
+
+    /// Notes that the running statement searches the conversation endpoints without a handle.
+    pub(crate) fn note_endpoint_search(&mut self) {
+        self.endpoint_searches += 1;
     }
 
     /// Begins a statement in a function, which counts apart from its caller. Returns whether the caller has read data.

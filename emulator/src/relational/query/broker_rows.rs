@@ -90,6 +90,9 @@ pub(super) fn view_rows(
         }
         _ => all,
     };
+    if matches!(rows, BrokerRows::Endpoints(_, None)) {
+        ctx.tx.note_endpoint_search();
+    }
     let after = match reading.value_of(VIEW_HANDLE, CompareOp::Greater, ctx)? {
         Some(Value::Uuid(handle)) => Some(handle),
         _ => None,
