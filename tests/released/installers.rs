@@ -5,7 +5,7 @@ use ssbroker::client::{Broker, Table};
 use super::upgrades::{FIRST, UPGRADE, assert_same, catalog, restore};
 use super::{
     jobs_and_servers, pump_and_watches, recorded_targets, schedules_and_history, separate_dialogs,
-    subscribers_and_console,
+    stored_rejections, subscribers_and_console,
 };
 use crate::pump::stage::{Stage, send};
 use crate::support::Log;
@@ -47,6 +47,7 @@ async fn every_release_ends_like_a_new_installation_and_has_lost_no_table() {
         schedules_and_history::SCRIPTS[1],
         separate_dialogs::SCRIPTS[1],
         recorded_targets::SCRIPTS[1],
+        stored_rejections::SCRIPTS[1],
     ];
     for script in releases {
         for installer in Installer::BOTH {

@@ -4,9 +4,9 @@
 //! `written` holds what its program and its library wrote. None of it is changed to suit a later version.
 //!
 //! `leases_and_snapshots` (2d4904c), `pump_and_watches` (b631b5d9), `subscribers_and_console` (002fba74),
-//! `jobs_and_servers` (0021b412), `schedules_and_history` (21f36eab), `separate_dialogs` (5ee63795) and `recorded_targets`
-//! (d29c1d16) add the same checks for later releases. They share the code in `release`. `upgrades` and `installers`
-//! start from the objects of each release.
+//! `jobs_and_servers` (0021b412), `schedules_and_history` (21f36eab), `separate_dialogs` (5ee63795), `recorded_targets`
+//! (d29c1d16) and `stored_rejections` (ad0acdc6) add the same checks for later releases. They share the code in `release`.
+//! `upgrades` and `installers` start from the objects of each release.
 
 #![allow(deprecated, reason = "released programs use the older forms")]
 
@@ -27,6 +27,7 @@ mod separate_dialogs;
 mod shop;
 #[cfg(unix)]
 mod state_folder;
+mod stored_rejections;
 mod subscribers_and_console;
 mod tables;
 mod upgrades;

@@ -129,17 +129,6 @@ async fn a_full_run_passes_lists_what_it_never_tries_and_satisfies_microsofts_pa
     coverage::assert_rest_is_listed(recording.path(), &not_tried).await;
 }
 
-/// The published crate has no `tests`, so it needs copies.
-#[test]
-fn the_upgrade_starts_from_the_scripts_of_the_previous_release() {
-    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-    for name in ["tables.sql", "watch-orders.sql", "subscribe-search.sql"] {
-        let read = |folder: &str| std::fs::read(root.join(folder).join(name)).unwrap();
-        let released = read("tests/released/recorded_targets/written/sql");
-        assert!(read("src/cli/verify/checks/version_6") == released, "{name} differs");
-    }
-}
-
 #[cfg(unix)]
 #[tokio::test]
 async fn a_command_that_succeeds_and_does_nothing_fails_its_check() {

@@ -120,7 +120,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.count_pending')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/07-sending.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -135,6 +135,7 @@ IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE 
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
 -- Messages that were sent on a dialog that then failed for good, or that were refused when their time had come.
+-- A row without a conversation has the sequence number 0 if its message had no key, and so has no order to keep.
 IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NULL
     CREATE TABLE [ssbroker].[unsent] (
         id bigint IDENTITY(1, 1) NOT NULL CONSTRAINT [pk_unsent] PRIMARY KEY,
@@ -157,6 +158,11 @@ GO
 IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_unsent_noted' AND object_id =
         OBJECT_ID(N'ssbroker.unsent'))
     CREATE INDEX [ix_unsent_noted] ON [ssbroker].[unsent] (noted);
+GO
+-- A resend looks for the other messages of its conversation.
+IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_unsent_conversation' AND object_id =
+        OBJECT_ID(N'ssbroker.unsent'))
+    CREATE INDEX [ix_unsent_conversation] ON [ssbroker].[unsent] (conversation_handle);
 GO
 -- One row for each message that was sent under an identifier, written in the transaction of the SEND.
 IF OBJECT_ID(N'ssbroker.sent_messages', N'U') IS NULL
@@ -190,7 +196,7 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifie
     ORDER BY message_sequence_number;');
 SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
-    WITH EXECUTE AS ''ssbroker_pump'' AS SET NOCOUNT ON; DECLARE @schema_version char(30) = ''-- ssbroker schema version 006'';' + @check + N'
+    WITH EXECUTE AS ''ssbroker_pump'' AS SET NOCOUNT ON; DECLARE @schema_version char(30) = ''-- ssbroker schema version 007'';' + @check + N'
     SELECT @pending = COUNT_BIG(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle;');
 GO
 -- Tells a consumer whether many senders share the dialog of a conversation, so that no handler ends it: that of a pool's slot, whose
@@ -216,6 +222,10 @@ GO
 --
 -- Run it in the database of the sending service. Needs CREATE SCHEMA and CREATE TABLE once; a sender then needs INSERT,
 -- a pump SELECT, UPDATE and DELETE on the table.
+--
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
@@ -233,10 +243,16 @@ IF OBJECT_ID(N'ssbroker.delayed_messages', N'U') IS NULL
         CONSTRAINT [uq_delayed_messages_due] UNIQUE (due, id)
     );
 GO
+-- The change of version 7: 1 if the message may travel only on an encrypted dialog. It is NULL in the rows of older programs.
+IF COL_LENGTH(N'ssbroker.delayed_messages', N'requires_encryption') IS NULL
+    ALTER TABLE [ssbroker].[delayed_messages] ADD requires_encryption bit NULL;
+GO
 -- This record outlives the table, so that a lost table is not mistaken for one that was never installed.
 IF OBJECT_ID(N'ssbroker.delayed_messages', N'U') IS NOT NULL AND HAS_PERMS_BY_NAME(N'ssbroker', N'SCHEMA', N'ALTER') = 1
     AND NOT EXISTS (SELECT 1 FROM sys.extended_properties WHERE class = 3 AND name = N'ssbroker.delayed_messages')
     EXEC sys.sp_addextendedproperty N'ssbroker.delayed_messages', N'installed', N'SCHEMA', N'ssbroker';
+GO
+SET LOCK_TIMEOUT -1;
 GO
 -- The pump: an activated procedure that sends the rows of a log in order, and repairs and recycles its dialogs. ssbroker.send
 -- and watches write that log, because a SEND locks its dialog until the commit and would make their callers wait for each other.
@@ -253,7 +269,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/15-pump.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -448,6 +464,32 @@ IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
         setting varchar(10) NOT NULL
     );
 GO
+-- The errors of applications that the pump has deleted unread, for seven days. to_service_name has sent the error, and
+-- conversation_handle is the side that got it. The ids of the services' queues decide who sees the row, and outlast a rename.
+IF OBJECT_ID(N'ssbroker_internal.rejections', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[rejections] (
+        noted datetime2(3) NOT NULL,
+        conversation_handle uniqueidentifier NOT NULL,
+        from_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        to_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        error_code int NOT NULL,
+        reason nvarchar(3000) NOT NULL,
+        from_queue_id int NULL,
+        to_queue_id int NULL,
+        CONSTRAINT [pk_rejections] PRIMARY KEY (noted, conversation_handle)
+    );
+    ALTER TABLE [ssbroker_internal].[rejections] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
+-- The messages that the pump takes back from a dialog that is over. `position` is the sequence number.
+IF TYPE_ID(N'ssbroker_internal.dialog_messages') IS NULL
+    CREATE TYPE [ssbroker_internal].[dialog_messages] AS TABLE (
+        position bigint NOT NULL,
+        type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        body varbinary(max) NULL
+    );
+GO
 -- The rows of the log that one step of the pump passes to the next.
 IF TYPE_ID(N'ssbroker_internal.log_rows') IS NULL
     CREATE TYPE [ssbroker_internal].[log_rows] AS TABLE (number bigint NOT NULL PRIMARY KEY, route binary(32) NOT NULL, lane int NOT NULL);
@@ -488,9 +530,11 @@ IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = N'//ssbroker/pump')
 GO
 -- Table changes: what each version has added to the tables of the one before.
 
--- The procedures need this column, which earlier versions of 07-sending.sql did not create.
+-- The procedures need these columns, which earlier versions of 07-sending.sql and 08-delayed-messages.sql did not create.
 IF COL_LENGTH(N'ssbroker.unsent', N'broker_instance') IS NULL
     ALTER TABLE [ssbroker].[unsent] ADD broker_instance nvarchar(128) NULL;
+IF COL_LENGTH(N'ssbroker.delayed_messages', N'requires_encryption') IS NULL
+    ALTER TABLE [ssbroker].[delayed_messages] ADD requires_encryption bit NULL;
 GO
 -- A script of version 1 can have put its pump back, which sends nothing to subscribers. This must be recorded before that pump is
 -- replaced.
@@ -564,6 +608,13 @@ IF COL_LENGTH(N'ssbroker_internal.targets', N'queue_id') IS NULL
     ALTER TABLE [ssbroker_internal].[targets] ADD queue_id int NULL;
 IF COL_LENGTH(N'ssbroker_internal.foreign_ends', N'is_repeat') IS NULL
     ALTER TABLE [ssbroker_internal].[foreign_ends] ADD is_repeat bit NULL;
+GO
+-- The changes of version 7. quiet_since is when the pump first found that the target does not use the dialog. It holds only while the
+-- number of messages in both directions is still quiet_count.
+IF COL_LENGTH(N'ssbroker_internal.dialogs', N'quiet_since') IS NULL
+    ALTER TABLE [ssbroker_internal].[dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
+IF COL_LENGTH(N'ssbroker_internal.separate_dialogs', N'quiet_since') IS NULL
+    ALTER TABLE [ssbroker_internal].[separate_dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
 GO
 -- Targets: the rule that says whether the messages to a service share dialogs.
 
@@ -670,20 +721,36 @@ END;
 GO
 -- Whether a target is shared, separate or unknown, and why. Many hand-written targets end the conversation after each message, which
 -- deletes the rest of a shared dialog. The first line that applies decides. It takes no locks, because every sender calls it.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[destination_rule] (@service nvarchar(256), @instance nvarchar(128)) RETURNS varchar(30) AS
+-- @queue is the id of the service's queue, or NULL if this database has no such service.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[rule_with_queue] (
+    @service nvarchar(256), @instance nvarchar(128), @queue int
+) RETURNS varchar(30) AS
 BEGIN
-    DECLARE @setting varchar(10), @queue int;
-    SELECT @setting = setting, @queue = queue_id FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @service;
-    IF @setting IN ('shared', 'separate') RETURN @setting + ' by setting';
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service) RETURN 'separate by end';
-    IF @setting = 'exempt' RETURN 'shared by upgrade';
-    IF [ssbroker_internal].[activation_procedure](@service) IS NOT NULL RETURN 'separate by procedure';
-    -- A service that has moved to another queue has another reader.
-    IF @setting = 'recorded'
-        IF EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = @service AND service_queue_id = @queue) RETURN 'shared by record';
+    DECLARE @rule varchar(30) = (
+        SELECT CASE
+            WHEN t.setting IN ('shared', 'separate') THEN t.setting + ' by setting'
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service)
+                THEN 'separate by end'
+            WHEN t.setting = 'exempt' THEN 'shared by upgrade'
+            WHEN EXISTS (SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue AND activation_procedure IS NOT NULL)
+                THEN 'separate by procedure'
+            -- A service that has moved to another queue has another reader.
+            WHEN t.setting = 'recorded' AND t.queue_id = @queue THEN 'shared by record'
+            END
+        FROM (VALUES (1)) AS one (n)
+        LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = @service);
+    IF @rule IS NOT NULL RETURN @rule;
+
     -- The pump could not close separate dialogs to these.
     IF [ssbroker_internal].[is_local](@service, @instance) = 0 OR [ssbroker_internal].[is_reserved](@service) = 1 RETURN 'shared by default';
     RETURN 'unknown';
+END;
+GO
+-- The rule for a caller that has not looked up the service.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[destination_rule] (@service nvarchar(256), @instance nvarchar(128)) RETURNS varchar(30) AS
+BEGIN
+    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
+    RETURN [ssbroker_internal].[rule_with_queue](@service, @instance, @queue);
 END;
 GO
 -- The rule for a sender that names no broker instance.
@@ -692,7 +759,7 @@ BEGIN
     RETURN [ssbroker_internal].[destination_rule](@service, NULL);
 END;
 GO
--- Chooses the dialog for ssbroker.send and the pump. Separate dialogs make the messages of a key wait for each other, so a key
+-- Chooses the dialog for a row of the log. Separate dialogs make the messages of a key wait for each other, so a key
 -- shares its dialog to an unknown target.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[needs_own_dialog] (@to nvarchar(256), @instance nvarchar(128), @has_key bit) RETURNS bit AS
 BEGIN
@@ -826,10 +893,11 @@ BEGIN
     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
 END;
 GO
--- Locks a working dialog that no other transaction is using, or begins one. Call it in a transaction.
+-- Locks a working dialog that no other transaction is using, or begins one. Call it in a transaction. @sent is the number of
+-- messages that were sent on it. The dialogs up to the handle @after are skipped.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[claim_dialog]
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @lane int,
-    @handle uniqueidentifier OUTPUT, @is_new bit OUTPUT
+    @handle uniqueidentifier OUTPUT, @is_new bit OUTPUT, @sent bigint = NULL OUTPUT, @after uniqueidentifier = NULL
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -839,16 +907,65 @@ BEGIN
     SELECT @handle = NULL, @is_new = 0;
     SELECT TOP (1) @handle = conversation_handle
     FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK)
-    WHERE route = @route AND lane = @lane AND is_retired = 0;
+    WHERE route = @route AND lane = @lane AND is_retired = 0 AND (@after IS NULL OR conversation_handle > @after)
+    ORDER BY route, lane, conversation_handle;
     IF @handle IS NOT NULL
     BEGIN
-        IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
-            WHERE conversation_handle = @handle AND state IN ('SO', 'CO')) RETURN;
+        SELECT @sent = send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND state IN ('SO', 'CO');
+        IF @@ROWCOUNT > 0 RETURN;
         UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1
         WHERE route = @route AND lane = @lane AND conversation_handle = @handle;
     END;
-    SET @is_new = 1;
+    SELECT @is_new = 1, @sent = 0;
     EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT;
+END;
+GO
+-- Sends the pump a message, unless the open transaction has sent one on the same dialog. @is_sent is 0 after an error.
+--
+-- A transaction takes an application lock on the sequence number of its message, so no other transaction can send that number.
+-- If it has the lock for the dialog's last message, that message is therefore its own. A rollback to a savepoint keeps the lock,
+-- but is assumed to take send_sequence back.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_wake] @is_sent bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    -- Under XACT_ABORT ON, even a caught error dooms the transaction.
+    SET XACT_ABORT OFF;
+    DECLARE @handle uniqueidentifier, @is_new bit, @sent bigint, @lock nvarchar(255), @outcome int,
+        @lane int = (SELECT wake_lane FROM [ssbroker_internal].[codes]);
+    SET @is_sent = 1;
+    BEGIN TRY
+        WHILE 1 = 1
+        BEGIN
+            EXEC [ssbroker_internal].[claim_dialog] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', @lane,
+                @handle OUTPUT, @is_new OUTPUT, @sent OUTPUT, @after = @handle;
+            SET @lock = CONCAT(N'ssbroker.wake ', @sent - 1, N' ', @handle);
+            IF APPLOCK_MODE('dbo', @lock, 'Transaction') = 'Exclusive' RETURN;
+
+            SET @lock = CONCAT(N'ssbroker.wake ', @sent, N' ', @handle);
+            EXEC @outcome = sp_getapplock @Resource = @lock, @LockMode = 'Exclusive', @LockTimeout = 0, @DbPrincipal = 'dbo';
+            -- -1 is a timeout. Another transaction has rolled back to a savepoint, which frees the row but not its dialog.
+            IF @outcome <> -1 OR @is_new = 1 BREAK;
+        END;
+
+        SET LOCK_TIMEOUT 0;
+        SEND ON CONVERSATION @handle;
+    END TRY
+    BEGIN CATCH
+        IF XACT_STATE() <> 1 THROW;
+        SET @is_sent = 0;
+    END CATCH;
+END;
+GO
+-- Makes the pump run after the commit. If both attempts fail, the pump's timer does that.
+CREATE OR ALTER PROCEDURE [ssbroker].[wake_pump] WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT, XACT_ABORT ON;
+    DECLARE @is_sent bit;
+    BEGIN TRANSACTION;
+    EXEC [ssbroker_internal].[try_wake] @is_sent OUTPUT;
+    IF @is_sent = 0 EXEC [ssbroker_internal].[try_wake] @is_sent OUTPUT;
+    COMMIT;
 END;
 GO
 -- Sends on a pooled dialog in the open transaction. It does not wait for a reader of replies, and it survives a dialog that fails
@@ -862,8 +979,8 @@ BEGIN
     -- A trigger starts with XACT_ABORT ON, under which even a caught error dooms the transaction.
     SET XACT_ABORT OFF;
     -- A conversation has one reader at a time, so messages without a key are spread over 16 dialogs.
-    DECLARE @handle uniqueidentifier, @lane int = (SELECT CASE WHEN @to = N'//ssbroker/pump' THEN wake_lane
-        ELSE unkeyed_lane - CAST(SUBSTRING(CAST(NEWID() AS binary(16)), 1, 1) AS int) % 16 END FROM [ssbroker_internal].[codes]);
+    DECLARE @handle uniqueidentifier,
+        @lane int = (SELECT unkeyed_lane - CAST(SUBSTRING(CAST(NEWID() AS binary(16)), 1, 1) AS int) % 16 FROM [ssbroker_internal].[codes]);
     SET @is_sent = 0;
     BEGIN TRY
         EXEC [ssbroker_internal].[claim_dialog] @from, @to, @contract, @lane, @handle OUTPUT, @is_new OUTPUT;
@@ -874,22 +991,6 @@ BEGIN
     BEGIN CATCH
         IF XACT_STATE() <> 1 THROW;
     END CATCH;
-END;
-GO
--- Makes the pump run after the commit. If both attempts fail, the pump's timer does that.
-CREATE OR ALTER PROCEDURE [ssbroker].[wake_pump] WITH EXECUTE AS 'ssbroker_pump' AS
-BEGIN
-    SET NOCOUNT ON;
-    SET XACT_ABORT ON;
-    DECLARE @is_sent bit = 0, @is_new bit, @attempts int = 0;
-    BEGIN TRANSACTION;
-    WHILE @is_sent = 0 AND @attempts < 2
-    BEGIN
-        EXEC [ssbroker_internal].[try_send] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', N'DEFAULT', 0x,
-            @is_sent OUTPUT, @is_new OUTPUT;
-        SET @attempts += 1;
-    END;
-    COMMIT;
 END;
 GO
 -- Wakes the pump if anything waits for it and its timer is gone, as after NEW_BROKER or a script that ends all conversations. The
@@ -961,15 +1062,6 @@ BEGIN
     SELECT @timer = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route = @own_route AND lane = @timer_lane AND is_retired = 0;
     IF @timer IS NOT NULL
         IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @timer AND state = 'SO') RETURN;
-    -- Without a timer, each transaction wakes it once. The lock only marks that. It outlasts a rollback to a savepoint, so the
-    -- table must also show that an earlier dialog is left.
-    IF @@TRANCOUNT > 0
-    BEGIN
-        IF APPLOCK_MODE('dbo', N'ssbroker_internal.woken', 'Transaction') = 'NoLock'
-            EXEC sp_getapplock @Resource = N'ssbroker_internal.woken', @LockMode = 'Shared', @DbPrincipal = 'dbo';
-        ELSE IF (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
-            WHERE conversation_handle <> @handle ORDER BY check_at DESC) IS NOT NULL RETURN;
-    END;
     EXEC [ssbroker].[wake_pump];
 END;
 GO
@@ -1028,15 +1120,25 @@ BEGIN
     IF @outcome < 0 THROW 51222, N'The pump is locked by another session. Try again.', 1;
 END;
 GO
+-- Whether this side of a conversation has set a timer. The dialog_timer of one that has fired is in 1900. One that is a day overdue
+-- is assumed never to fire.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[awaits_timer] (@handle uniqueidentifier) RETURNS bit AS
+BEGIN
+    RETURN (SELECT COUNT(*) FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND dialog_timer > DATEADD(day, -1, GETUTCDATE()));
+END;
+GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
--- then 1. Four messages are enough to find one of the application among those of the broker.
+-- then 1. Four messages are enough to find one of the application among those of the broker. @has_timer says that a timer is set,
+-- or that its message is unread.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
-    @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT
+    @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @service int = (SELECT service_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    SELECT @queue = NULL, @has_unread = 1, @error = NULL;
+    -- The timer is read before the queue, in case it fires in between. It is read again under the lock, in case a reader has just set it.
+    SELECT @queue = NULL, @has_unread = 1, @error = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
     SELECT @queue = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
     FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
     WHERE s.service_id = @service AND q.is_receive_enabled = 1;
@@ -1045,10 +1147,12 @@ BEGIN
         DECLARE @unread TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
         RECEIVE TOP (4) message_type_name, message_body FROM ' + @queue + N' INTO @unread WHERE conversation_handle = @handle;
         SELECT @has_unread = COUNT(*) FROM @unread WHERE type NOT LIKE @system + N''%'';
+        IF EXISTS (SELECT 1 FROM @unread WHERE type = @system + N''DialogTimer'') SET @has_timer = 1;
         SELECT @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error'';';
     SAVE TRANSACTION before_check;
-    EXEC sp_executesql @sql, N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT',
-        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT;
+    EXEC sp_executesql @sql,
+        N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT',
+        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
     BEGIN TRY
         ROLLBACK TRANSACTION before_check;
     END TRY
@@ -1057,124 +1161,185 @@ BEGIN
         IF @@TRANCOUNT > 0 ROLLBACK;
         THROW;
     END CATCH;
+    IF @has_timer = 0 SET @has_timer = [ssbroker_internal].[awaits_timer](@handle);
 END;
 GO
--- Ends our side of a dialog that is over, unless a reply is unread. Its pending messages return to the front of the log, or move
--- to ssbroker.unsent if they would fail again.
+-- The text of an element of an Error message: 'Code' or 'Description'. The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd
+-- turns off.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[error_part] (@error nvarchar(max), @element nvarchar(20)) RETURNS nvarchar(3000) AS
+BEGIN
+    DECLARE @start int = CHARINDEX(N'<' + @element + N'>', @error COLLATE Latin1_General_BIN2) + LEN(@element) + 2,
+        @end int = CHARINDEX(N'</' + @element + N'>', @error COLLATE Latin1_General_BIN2);
+    IF @error IS NULL OR @end < @start RETURN NULL;
+    RETURN LEFT(REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(SUBSTRING(@error COLLATE Latin1_General_BIN2, @start, @end - @start),
+        N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&#xD;', NCHAR(13)), N'&amp;', N'&'), 3000);
+END;
+GO
+-- Stores an Error message that the pump deletes from this side of a conversation, if an application has sent it.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection] @handle uniqueidentifier, @error nvarchar(max) AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int);
+    IF ISNULL(@code, 0) <= 0 RETURN;
+
+    -- A separate dialog has one message, so its dead letter already reports this error. On a shared dialog it could be another one's.
+    DECLARE @target uniqueidentifier, @begun datetime2(3);
+    SELECT @target = target_handle, @begun = begun FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF @target IS NOT NULL AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE parked >= @begun AND conversation_handle = @target) RETURN;
+
+    DECLARE @service int, @to nvarchar(256), @instance nvarchar(128), @to_queue int;
+    SELECT @service = service_id, @to = far_service, @instance = far_broker_instance
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF [ssbroker_internal].[is_local](@to, @instance) = 1 SELECT @to_queue = service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to;
+    INSERT INTO [ssbroker_internal].[rejections] WITH (ROWLOCK) (noted, conversation_handle, from_service_name, to_service_name, error_code,
+        reason, from_queue_id, to_queue_id)
+    SELECT SYSUTCDATETIME(), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
+        service_queue_id, @to_queue
+    FROM sys.services WITH (NOLOCK) WHERE service_id = @service AND @to <> N'//ssbroker/pump';
+END;
+GO
+-- Keeps the messages of a dialog that is over. Those up to the position @last_unsent move to ssbroker.unsent, and so do all of a
+-- dialog with options. The others return to the front of the log, so that the lane's next dialog cannot overtake them.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[take_back]
+    @handle uniqueidentifier, @messages [ssbroker_internal].[dialog_messages] READONLY, @last_unsent bigint, @code int, @reason nvarchar(3000)
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @last bigint = (SELECT MAX(position) FROM @messages), @mark nvarchar(30) = N'';
+    SELECT @last_unsent = @last, @mark = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'')
+    FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
+    IF @last_unsent >= 0
+        INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
+            contract_name, broker_instance, message_type_name, error_code, reason, message_body)
+        SELECT SYSUTCDATETIME(), @handle, m.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
+            m.type, @code, LEFT(@mark + ISNULL(@reason, N'the conversation failed for an unknown reason'), 3000), m.body
+        FROM @messages AS m CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE m.position <= @last_unsent ORDER BY m.position;
+
+    DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
+    INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
+        broker_instance, message_type_name, message_body)
+    SELECT @front - 1 - (@last - m.position), d.route, d.lane, d.from_service_name, d.to_service_name, d.contract_name,
+        d.broker_instance, m.type, m.body
+    FROM @messages AS m CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE m.position > @last_unsent;
+END;
+GO
+-- Ends our side of a dialog that is over, unless it has an unread reply or a timer. Its pending messages are sent again, or become
+-- unsent if they would fail again. They do not wait for a timer, because later messages of their keys would overtake them.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_initiator] @handle uniqueidentifier, @is_ended bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
     SET @is_ended = 1;
     IF ISNULL(@state, 'CD') IN ('CD', 'DO') RETURN;
-    DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max), @code int, @reason nvarchar(max);
-    EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
-    -- The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd turns off.
-    SET @code = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
-        ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
-    SET @reason = REPLACE(SUBSTRING(@error, CHARINDEX(N'<Description>', @error) + 13, 3000), N'</Description></Error>', N'');
-    SET @reason = REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(@reason,
-        N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&amp;', N'&');
+    DECLARE @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max), @code int, @reason nvarchar(3000);
+    EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+    IF @error IS NOT NULL
+        SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
+            @reason = [ssbroker_internal].[error_part](@error, N'Description');
     -- The pump discards the replies to its own service.
-    IF @has_unread = 1 AND ISNULL(@queue, N'') <> N'[ssbroker_internal].[pump_queue]'
-    BEGIN
-        IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
-        SET @is_ended = 0;
-        RETURN;
-    END;
+    IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @has_unread = 0, @has_timer = 0;
 
-    DECLARE @pending TABLE (position bigint NOT NULL, type nvarchar(256) NOT NULL, body varbinary(max) NULL);
-    INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
-    WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
-        AND to_service_name <> N'//ssbroker/pump';
-    DECLARE @first bigint = (SELECT MIN(position) FROM @pending), @last bigint = (SELECT MAX(position) FROM @pending);
-    DECLARE @has_options bit = 0, @mark nvarchar(30) = N'';
-    IF @first IS NOT NULL
-        SELECT @has_options = 1, @mark = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'')
-        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
-    -- The messages up to this position are not sent again.
-    DECLARE @rejected bigint = CASE
-        WHEN @has_options = 1 THEN @last
-        WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
-        WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
-        WHEN @code IN (-9615, -8430) THEN @first -- an invalid body
-        ELSE @last END;
-    IF @first IS NOT NULL
+    DECLARE @pending [ssbroker_internal].[dialog_messages];
+    IF @has_unread = 0
+        INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
+        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
+            AND to_service_name <> N'//ssbroker/pump';
+    IF EXISTS (SELECT 1 FROM @pending)
     BEGIN
-        INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
-            contract_name, broker_instance, message_type_name, error_code, reason, message_body)
-        SELECT SYSUTCDATETIME(), @handle, p.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
-            p.type, @code, LEFT(@mark + ISNULL(@reason, N'the conversation failed for an unknown reason'), 3000), p.body
-        FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position <= @rejected ORDER BY p.position;
-        DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
-        INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
-            broker_instance, message_type_name, message_body)
-        SELECT @front - 1 - (@last - p.position), d.route, d.lane, d.from_service_name,
-            d.to_service_name, d.contract_name, d.broker_instance, p.type, p.body
-        FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position > @rejected;
-    END;
+        DECLARE @last_unsent bigint = (SELECT CASE
+            WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
+            WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
+            WHEN @code IN (-9615, -8430) THEN MIN(position) -- an invalid body
+            ELSE MAX(position) END FROM @pending);
+        EXEC [ssbroker_internal].[take_back] @handle, @pending, @last_unsent, @code, @reason;
+    END
+    ELSE IF @has_unread = 1 OR @has_timer = 1 SET @is_ended = 0;
     IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
+    IF @is_ended = 0 RETURN;
+
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error;
     -- A dialog that is over in this state is abandoned, so nobody would acknowledge its end.
     IF @state = 'CO' END CONVERSATION @handle WITH CLEANUP;
     ELSE END CONVERSATION @handle;
 END;
 GO
--- Ends the target's side of a dialog, if that is in this database and has nothing unread. With @requeue, its unread messages return
--- to the front of the log first, so that the messages of the lane's next dialog cannot overtake them. Those of a dialog with
--- options move to ssbroker.unsent instead. @is_ended is NULL if there is nothing to end.
+-- A reader can commit its RECEIVE and reply later. So this sets @is_used to 1 until the dialog has been quiet for ten minutes. They
+-- begin again if @is_used is 1 already, after a message in either direction, and at a timer of our side.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_quiet] @handle uniqueidentifier, @target uniqueidentifier, @is_used bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @since datetime2(3), @known_count bigint, @is_separate bit = 0,
+        @count bigint = (SELECT send_sequence + receive_sequence FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target);
+    SELECT @since = quiet_since, @known_count = quiet_count, @is_separate = 1
+    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF @is_separate = 0
+        SELECT @since = quiet_since, @known_count = quiet_count FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
+    IF @is_used = 0 AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'CO')
+        EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
+    IF @is_used = 1 AND @since IS NULL AND @known_count IS NOT NULL RETURN;
+
+    SET @since = CASE WHEN @is_used = 1 THEN NULL WHEN @count = @known_count THEN ISNULL(@since, @now) ELSE @now END;
+    IF @since <= DATEADD(minute, -10, @now) RETURN;
+    SET @is_used = 1;
+    -- A timer leaves no trace once its message is read, so a quiet dialog is checked every minute.
+    IF @is_separate = 1
+        UPDATE s SET quiet_since = @since, quiet_count = @count, check_at = CASE WHEN @since IS NULL THEN check_at
+            WHEN @since < DATEADD(minute, -9, @now) THEN DATEADD(minute, 10, @since) ELSE DATEADD(minute, 1, @now) END
+        FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+    ELSE
+        UPDATE d SET quiet_since = @since, quiet_count = @count, target_handle = @target
+        FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+END;
+GO
+-- Ends the target's side of a dialog, if that is in this database and has neither an unread message nor a timer. With @requeue, it
+-- takes the unread messages back first. With @awaits_quiet, a reader gets time to finish. @is_ended is NULL if there is nothing to end.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_target]
-    @handle uniqueidentifier, @conversation uniqueidentifier, @requeue bit, @is_ended bit OUTPUT
+    @handle uniqueidentifier, @conversation uniqueidentifier, @requeue bit, @is_ended bit OUTPUT, @awaits_quiet bit = 0
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
+    DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @is_used bit, @error nvarchar(max);
     SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
     SELECT @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO');
     SET @is_ended = CASE WHEN @group IS NOT NULL THEN 0 END;
     IF @group IS NULL RETURN;
-    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
-    IF @requeue = 0
+    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
+
+    IF @requeue = 1 AND @has_unread = 1
     BEGIN
-        IF @has_unread = 1 RETURN;
-        -- Handlers have yet to reply to these messages.
-        IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_group_id = @group) RETURN;
-        IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @target) RETURN;
-    END
-    ELSE IF @queue IS NULL
-        THROW 50000, N'The queue of the target service is disabled.', 1;
-    ELSE IF @has_unread = 1
-    BEGIN
-        DECLARE @reason nvarchar(3000), @code int = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
-            ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
-        SELECT @reason = IIF(d.lane = c.encrypted_lane, c.encryption_mark, N'') + N'the conversation failed before the target received the message'
-        FROM [ssbroker_internal].[destination_of](@handle) AS d JOIN [ssbroker_internal].[codes] AS c ON d.lane IN (c.options_lane, c.encrypted_lane);
+        IF @queue IS NULL THROW 50000, N'The queue of the target service is disabled.', 1;
+        DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int), @last_unsent bigint = -1;
+        DECLARE @reason nvarchar(3000) = IIF(@code = -8470, N'the sending service was dropped', N'the conversation failed')
+            + N' before the target received the message';
+        -- An operator decides about a message whose sender was dropped, or has withdrawn it with an error.
+        IF @code = -8470 OR @code > 0
+            SELECT @last_unsent = 9223372036854775807 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
         DECLARE @sql nvarchar(max) = N'
-            DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
+            DECLARE @unread [ssbroker_internal].[dialog_messages];
             RECEIVE message_sequence_number, message_type_name, message_body FROM ' + @queue + N' INTO @unread
             WHERE conversation_handle = @target;
-            IF @reason IS NOT NULL
-            BEGIN
-                INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
-                    contract_name, broker_instance, message_type_name, error_code, reason, message_body)
-                SELECT SYSUTCDATETIME(), @handle, u.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
-                    u.type, @code, @reason, u.body
-                FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
-                WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'' ORDER BY u.position;
-                RETURN;
-            END;
-            DECLARE @last bigint = (SELECT MAX(position) FROM @unread),
-                @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
-            INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
-                broker_instance, message_type_name, message_body)
-            SELECT @front - 1 - (@last - u.position), d.route, d.lane, d.from_service_name, d.to_service_name, d.contract_name,
-                d.broker_instance, u.type, u.body
-            FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
-            WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';';
-        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @code int, @reason nvarchar(3000)',
-            @handle, @target, @code, @reason;
+            DELETE FROM @unread WHERE type LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';
+            EXEC [ssbroker_internal].[take_back] @handle, @unread, @last_unsent, @code, @reason;';
+        EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @last_unsent bigint, @code int, @reason nvarchar(3000)',
+            @handle, @target, @last_unsent, @code, @reason;
+        IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
+        SET @error = NULL;
+    END
+    ELSE IF @requeue = 0 OR @awaits_quiet = 1
+    BEGIN
+        IF @has_unread = 1 SET @is_used = 1;
+        -- Handlers have yet to reply to these messages.
+        IF @is_used = 0 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_group_id = @group) SET @is_used = 1;
+        IF @is_used = 0 AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @target) SET @is_used = 1;
+        IF @awaits_quiet = 1 EXEC [ssbroker_internal].[check_quiet] @handle, @target, @is_used OUTPUT;
     END;
+    IF @is_used = 1 RETURN;
+
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
     END CONVERSATION @target;
     SET @is_ended = 1;
 END;
@@ -1243,7 +1408,7 @@ BEGIN
             WHERE conversation_handle = @handle AND state IN ('SO', 'CO')) AND [ssbroker_internal].[is_abandoned](@handle, @conversation) = 0
         BEGIN
             IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle)
-                EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT;
+                EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT, @awaits_quiet = 1;
             IF @target_ended = 1
             BEGIN
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle;
@@ -1300,41 +1465,49 @@ BEGIN
     EXEC [ssbroker_internal].[close_dialog] @handle;
 END;
 GO
--- Closes the dialogs that are over, and those that have been idle for ten minutes.
+-- Closes the dialogs that are over, and those that are quiet. To spare the application's queue, it checks that only for a dialog
+-- on which nothing has been sent for ten minutes.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_dialogs] AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
     DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME(),
-        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier;
+        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier, @quiet_since datetime2(3),
+        @has_target bit;
     SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
     DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
     -- Schedules that run together become idle together, and closing all their dialogs at once would hold up the log. So each stays
     -- for up to 510 more seconds, by the first byte of its route.
     DECLARE all_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT conversation_handle, conversation_id, target_handle, lane, sent,
-            IIF(lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(route, 1, 1) AS int), used), used)
-        FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
+        SELECT d.conversation_handle, d.conversation_id, d.target_handle, d.lane, d.sent, d.quiet_since,
+            IIF(d.lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(d.route, 1, 1) AS int), d.used), d.used),
+            -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+            (SELECT TOP (1) e.send_sequence FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+                WHERE e.conversation_handle = d.conversation_handle AND e.state IN ('SO', 'CO')),
+            (SELECT TOP (1) 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = d.target_handle)
+        FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
     OPEN all_dialogs;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @used;
+        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used, @sent, @has_target;
         IF @@FETCH_STATUS <> 0 BREAK;
         BEGIN TRY
-            SET @sent = (SELECT send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
-                WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
-            IF @sent > 0 AND @lane <> @schedule_lane
-                IF NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target)
-                BEGIN
-                    SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
-                    IF @target IS NOT NULL
-                        UPDATE d SET target_handle = @target FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
-                    ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
-                END;
+            IF @sent > 0 AND @lane <> @schedule_lane AND @has_target IS NULL
+            BEGIN
+                SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
+                IF @target IS NOT NULL
+                    UPDATE d SET target_handle = @target FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+                ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
+            END;
             IF @sent <> @known
-                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now WHERE conversation_handle = @handle;
+                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now, quiet_since = NULL WHERE conversation_handle = @handle;
             ELSE IF @sent IS NULL
                 EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 0;
+            ELSE IF @quiet_since > @idle_since
+            BEGIN
+                IF 1 IN ([ssbroker_internal].[awaits_timer](@target), [ssbroker_internal].[awaits_timer](@handle))
+                    UPDATE d SET quiet_since = NULL FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+            END
             ELSE IF @lane <> @timer_lane AND @used < @idle_since
                 EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 1;
         END TRY
@@ -1352,30 +1525,36 @@ BEGIN
         AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = x.conversation_handle);
 END;
 GO
--- Like close_dialog, for a separate dialog. Its target gets ten minutes to end it. @is_closed says that nothing is left of it.
+-- Like close_dialog, for a separate dialog. @is_closed says that nothing is left of it.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueidentifier, @is_closed bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
-        @target uniqueidentifier, @requeue bit = 0,
+        @target uniqueidentifier, @requeue bit = 0, @awaits_quiet bit = 1,
         @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    SELECT @conversation = conversation_id, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
+    -- The pump checks after a minute whether the dialog is quiet. If it is not, the target has a backlog, and its queue is spared until
+    -- the dialog is ten minutes old.
+    SELECT @conversation = conversation_id, @is_awaited = is_awaited,
+        @is_idle = IIF(begun < DATEADD(minute, IIF(quiet_count IS NULL OR quiet_since IS NOT NULL, -1, -10), SYSUTCDATETIME()), 1, 0)
     FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
     -- In the usual case the target has ended the dialog, and nobody has to look for its side.
     IF ISNULL(@state, '') <> 'DI' EXEC [ssbroker_internal].[find_target] @handle, @conversation, @target OUTPUT;
     DECLARE @is_over bit = CASE WHEN @state = 'CO' THEN 0 ELSE 1 END;
     IF @state = 'CO' AND @target IS NULL SET @is_over = [ssbroker_internal].[is_abandoned](@handle, @conversation);
-    -- A target reads an Error message first, and its END would then delete the message.
-    IF @state = 'ER' SET @requeue = 1;
+    -- A target reads an Error message first, and its END would then delete the message. Only the target's side shows the error
+    -- if ours is gone, as after DROP SERVICE.
+    IF @state = 'ER' SELECT @requeue = 1, @awaits_quiet = 0;
+    ELSE IF @is_over = 1 AND @target IS NOT NULL
+        SELECT @requeue = 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state = 'ER';
     SET @is_closed = 0;
-    IF @is_over = 0 AND @is_idle = 0 RETURN;
+    IF @is_over = 0 AND (@is_idle = 0 OR @target IS NULL) RETURN;
     BEGIN TRANSACTION;
     SAVE TRANSACTION before_ending;
     BEGIN TRY
         EXEC [ssbroker_internal].[lock_pump] 'Shared';
         IF @is_over = 1 EXEC [ssbroker_internal].[end_initiator] @handle, @initiator_ended OUTPUT;
         IF @target IS NOT NULL AND (@is_idle = 1 OR @requeue = 1)
-            EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT;
+            EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT, @awaits_quiet;
         ELSE IF @target IS NOT NULL
             AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO'))
             SET @target_ended = 0;
@@ -1442,30 +1621,33 @@ END;
 GO
 -- Delays: releasing the messages whose time has come.
 
--- Moves up to 1,000 due messages to the log. Those of the library that have a key get five more seconds, in which a
--- program that runs `run_delayed` sends them on the dialog of that key.
+-- Moves up to 1,000 due messages to the log. Those of the library that have a key or require encryption get five more seconds, in
+-- which a program that runs `run_delayed` sends them on its own dialogs. The pump's dialogs do not require encryption.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_due] @next_due datetime2(3) OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @number bigint, @is_ours bit, @from nvarchar(256),
         @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @key nvarchar(4000), @type nvarchar(256),
-        @body varbinary(max), @is_taken bit, @keyed_due datetime2(3);
-    -- This also limits the search for a message without a key, which could otherwise read the whole table.
-    SELECT @keyed_due = DATEADD(second, 5, MIN(due)) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-    WHERE due < '99990101';
-    -- An aggregate that skips a NULL gives a warning, which the server would write to its error log.
-    SELECT @next_due = MIN(due) FROM (
-        SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) UNION ALL
-        SELECT ISNULL(MIN(due), @keyed_due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        WHERE due < @keyed_due AND order_key IS NULL
-    ) AS earliest (due) WHERE due IS NOT NULL;
+        @body varbinary(max), @is_taken bit, @library_due datetime2(3), @requires_encryption bit, @problem nvarchar(200);
+    SELECT @next_due = (SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
+        @library_due = (SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
+    -- The search for a message without a key can read many rows. So it runs only during those five seconds, and only that far.
+    IF @library_due BETWEEN DATEADD(second, -5, @now) AND @now
+    BEGIN
+        DECLARE @keyed_due datetime2(3) = DATEADD(second, 5, @library_due);
+        SET @library_due = ISNULL((
+            SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+            WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0), @keyed_due);
+    END;
+    IF @next_due IS NULL OR @library_due < @next_due SET @next_due = @library_due;
     IF @next_due IS NULL OR @next_due > @now RETURN;
+
     DECLARE due_messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT TOP (1000) due, number, is_ours FROM (
             SELECT due, number, 1 FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE due <= @now
             UNION ALL
             SELECT due, id, 0 FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-            WHERE due <= @now AND (order_key IS NULL OR due <= DATEADD(second, -5, @now))
+            WHERE due <= @now AND (order_key IS NULL AND ISNULL(requires_encryption, 0) = 0 OR due <= DATEADD(second, -5, @now))
         ) AS due_now (due, number, is_ours) ORDER BY due, number;
     OPEN due_messages;
     BEGIN TRANSACTION;
@@ -1476,7 +1658,7 @@ BEGIN
         IF @is_ours = 1
         BEGIN
             SELECT @from = from_service_name, @to = to_service_name, @contract = contract_name, @instance = NULL,
-                @key = order_key, @type = message_type_name, @body = message_body
+                @key = order_key, @type = message_type_name, @body = message_body, @requires_encryption = 0
             FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, UPDLOCK) WHERE due = @due AND number = @number;
             DELETE FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK) WHERE due = @due AND number = @number;
             SET @is_taken = @@ROWCOUNT;
@@ -1484,16 +1666,22 @@ BEGIN
         ELSE
         BEGIN
             SELECT @from = from_service_name, @to = to_service_name, @contract = ISNULL(contract_name, N'DEFAULT'),
-                @instance = broker_instance, @key = order_key, @type = message_type_name, @body = message_body
+                @instance = broker_instance, @key = order_key, @type = message_type_name, @body = message_body,
+                @requires_encryption = requires_encryption
             FROM [ssbroker].[delayed_messages] WITH (UPDLOCK) WHERE id = @number;
             DELETE FROM [ssbroker].[delayed_messages] WHERE id = @number;
             SET @is_taken = @@ROWCOUNT;
         END;
-        -- The trigger on delayed_messages rejects these names, but older rows may have them.
-        IF @is_taken = 1 AND 1 IN ([ssbroker_internal].[is_reserved](@from), [ssbroker_internal].[is_reserved](@to))
+        SET @problem = CASE
+            WHEN @requires_encryption = 1 THEN (SELECT encryption_mark FROM [ssbroker_internal].[codes])
+                + N'no pool with encryption sent the delayed message when it was due, and the pump cannot require encryption'
+            -- The trigger on delayed_messages rejects these names, but older rows may have them.
+            WHEN 1 IN ([ssbroker_internal].[is_reserved](@from), [ssbroker_internal].[is_reserved](@to))
+                THEN N'the services of the pump and of watches are internal' END;
+        IF @is_taken = 1 AND @problem IS NOT NULL
             INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
-                message_type_name, reason, message_body)
-            VALUES (@now, @from, @to, @contract, @instance, @type, N'the services of the pump and of watches are internal', @body);
+                message_type_name, reason, message_body, message_sequence_number)
+            VALUES (@now, @from, @to, @contract, @instance, @type, @problem, @body, IIF(@key IS NULL, 0, NULL));
         ELSE IF @is_taken = 1 EXEC [ssbroker_internal].[append] @from, @to, @contract, @instance, @key, @type, @body;
     END;
     COMMIT;
@@ -1550,9 +1738,9 @@ BEGIN
     SET NOCOUNT ON;
     SET @plan = 'shared';
     IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 0 RETURN;
-    DECLARE @has_key bit = (SELECT CASE WHEN @lane < unordered_lane THEN 1 ELSE 0 END FROM [ssbroker_internal].[codes]);
-    IF [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key) = 1 OR @lane = (SELECT separate_lane FROM [ssbroker_internal].[codes])
-        SET @plan = 'separate';
+    DECLARE @has_key bit, @separate_lane int;
+    SELECT @has_key = IIF(@lane < unordered_lane, 1, 0), @separate_lane = separate_lane FROM [ssbroker_internal].[codes];
+    IF @lane = @separate_lane OR [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key) = 1 SET @plan = 'separate';
     IF @has_key = 0 RETURN;
     IF @plan = 'separate'
     BEGIN
@@ -1607,15 +1795,16 @@ AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @rejected TABLE (number bigint NOT NULL, from_service nvarchar(256) NOT NULL, to_service nvarchar(256) NOT NULL,
-        contract nvarchar(256) NOT NULL, instance nvarchar(128) NULL, body varbinary(max) NULL);
+        contract nvarchar(256) NOT NULL, instance nvarchar(128) NULL, body varbinary(max) NULL, lane int NOT NULL);
     BEGIN TRANSACTION;
     DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
     OUTPUT deleted.number, deleted.from_service_name, deleted.to_service_name, deleted.contract_name, deleted.broker_instance,
-        deleted.message_body
+        deleted.message_body, deleted.lane
     INTO @rejected WHERE number <= @last AND route = @route AND message_type_name = @type;
     INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance, message_type_name,
-        error_code, reason, message_body)
-    SELECT SYSUTCDATETIME(), from_service, to_service, contract, instance, @type, @error, @reason, body FROM @rejected ORDER BY number;
+        error_code, reason, message_body, message_sequence_number)
+    SELECT SYSUTCDATETIME(), from_service, to_service, contract, instance, @type, @error, @reason, body, IIF(lane >= c.unordered_lane, 0, NULL)
+    FROM @rejected CROSS JOIN [ssbroker_internal].[codes] AS c ORDER BY number;
     COMMIT;
 END;
 GO
@@ -1676,29 +1865,33 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_rows] @rows [ssbroker_internal].[log_rows] READONLY AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @last bigint = (SELECT MAX(number) FROM @rows);
-    IF @last IS NULL RETURN;
+    DECLARE @runs TABLE (run bigint NOT NULL, number bigint NOT NULL, PRIMARY KEY (run, number));
+    INSERT INTO @runs
+    SELECT DENSE_RANK() OVER (ORDER BY part, route, lane), number
+    FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r;
+    IF @@ROWCOUNT = 0 RETURN;
+
     DECLARE @run bigint, @next_run bigint, @number bigint, @route binary(32), @lane int, @hold bigint, @from nvarchar(256), @to nvarchar(256),
         @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier,
-        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10);
+        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10), @last_sent bigint, @last bigint;
     DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL);
     DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT DENSE_RANK() OVER (ORDER BY part, route, lane) AS run, number
-        FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r ORDER BY run, number;
+        SELECT run, number FROM @runs ORDER BY run, number;
     OPEN messages;
     FETCH NEXT FROM messages INTO @next_run, @number;
     WHILE @next_run IS NOT NULL
     BEGIN
-        SELECT @run = @next_run, @route = NULL, @handle = NULL, @type = NULL;
+        SELECT @run = @next_run, @type = NULL, @last_sent = NULL;
         SELECT @route = route, @lane = lane, @hold = hold_id, @from = from_service_name, @to = to_service_name,
-            @contract = contract_name, @instance = broker_instance
-        FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-        IF @route IS NOT NULL AND NOT EXISTS (SELECT 1 FROM @stopped WHERE route = @route AND lane = @lane)
+            @contract = contract_name, @instance = broker_instance,
+            @handle = (SELECT TOP (1) d.conversation_handle FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+                WHERE d.route = o.route AND d.lane = o.lane AND d.is_retired = 0)
+        FROM [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK)
+        WHERE number = @number AND NOT EXISTS (SELECT 1 FROM @stopped AS s WHERE s.route = o.route AND s.lane = o.lane);
+        IF @@ROWCOUNT = 1
         BEGIN TRY
             IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
                 THROW 51001, N'The queue of the target service is disabled.', 1;
-            SELECT @handle = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
-            WHERE route = @route AND lane = @lane AND is_retired = 0;
             IF @handle IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
                 WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
             BEGIN
@@ -1716,10 +1909,11 @@ BEGIN
                     WHERE route = @route AND lane = @lane AND is_retired = 0);
                 WHILE @next_run = @run
                 BEGIN
-                    SELECT @type = message_type_name, @body = ISNULL(message_body, 0x)
-                    FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-                    DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
-                    IF @@ROWCOUNT = 1
+                    SELECT @type = message_type_name, @body = ISNULL(message_body, 0x), @last_sent = number
+                    FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, UPDLOCK) WHERE number = @number;
+                    -- A negative number can be used again, so the DELETE below must get only the rows that are locked here.
+                    IF @@ROWCOUNT = 0 DELETE FROM @runs WHERE run = @run AND number = @number;
+                    ELSE
                     BEGIN
                         IF @plan <> 'shared'
                             EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
@@ -1731,6 +1925,9 @@ BEGIN
                     FETCH NEXT FROM messages INTO @next_run, @number;
                     IF @plan = 'one' BREAK;
                 END;
+                DELETE o FROM @runs AS r JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
+                WHERE r.run = @run AND (@plan <> 'one' OR r.number = @last_sent);
+
                 IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
                 ELSE IF @hold > 0
                 BEGIN
@@ -1749,7 +1946,10 @@ BEGIN
             INSERT INTO @stopped VALUES (@route, @lane);
             -- A service, contract or message type is missing or invalid, so no later attempt would succeed.
             IF @type IS NOT NULL AND @error IN (208, 8412, 8413, 8431, 8432)
+            BEGIN
+                SET @last = (SELECT MAX(number) FROM @rows);
                 EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
+            END
             -- The next call replaces a dialog that has just ended.
             ELSE IF @error NOT IN (8426, 8429)
                 EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
@@ -1806,10 +2006,9 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     DECLARE @rows [ssbroker_internal].[log_rows];
-    DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
-    SELECT @fence_lane = fence_lane, @fence_hold = fence_hold FROM [ssbroker_internal].[codes];
+    DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int, @has_subscribers bit, @has_holds bit;
     -- A scan can skip a row just before its commit, and then take a later row with the same key. So the first scan only chooses the
     -- last number. Whatever must precede a row up to that number was committed before the second scan begins.
     SELECT @last = MAX(number), @count = COUNT(*) FROM (
@@ -1817,14 +2016,23 @@ BEGIN
         WHERE hold_id = 0 ORDER BY number) AS oldest;
     SET @is_busy = @count;
     IF @count > 0
-    BEGIN
         INSERT INTO @rows SELECT number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         WHERE hold_id = 0 AND number <= @last;
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) OR EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches])
-            EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
-    END;
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) OR EXISTS (SELECT 1 FROM @rows WHERE lane = @fence_lane)
-        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = @fence_hold)
+
+    SELECT @fence_lane = c.fence_lane, @fence_hold = c.fence_hold,
+        @has_subscribers = CASE
+            WHEN @count = 0 THEN 0
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) THEN 1
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches]) THEN 1
+            ELSE 0 END,
+        @has_holds = CASE
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) THEN 1
+            WHEN EXISTS (SELECT 1 FROM @rows WHERE lane = c.fence_lane) THEN 1
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = c.fence_hold) THEN 1
+            ELSE 0 END
+    FROM [ssbroker_internal].[codes] AS c;
+    IF @has_subscribers = 1 EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
+    IF @has_holds = 1
     BEGIN
         EXEC [ssbroker_internal].[hold_rows] @rows, @fence_lane, @fence_hold;
         DELETE FROM @rows WHERE lane = @fence_lane;
@@ -1838,11 +2046,14 @@ END;
 GO
 -- State: what `doctor`, the activator and monitoring can ask. Nothing here changes a row or shows a body.
 
--- What keeps the server from running the pump: its 'role', one of its 'objects', its 'queue', its 'activation', or else NULL.
+-- What keeps the server from running the pump: its 'role', a 'hidden' catalog, one of its 'objects', its 'queue', its 'activation',
+-- or else NULL.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[pump_obstacle] () RETURNS nvarchar(10) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     -- Without the role, the objects are hidden.
     IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 RETURN N'role';
+    -- A denial binds the members of db_owner too.
+    IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0 RETURN N'hidden';
     DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = N'//ssbroker/pump');
     IF @queue IS NULL OR OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NULL RETURN N'objects';
     RETURN (SELECT CASE WHEN activation_procedure IS NULL THEN N'objects' WHEN is_receive_enabled = 0 THEN N'queue'
@@ -1966,6 +2177,48 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.delivery_state') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[delivery_state] TO [public];
 GO
+-- The text of an error can quote its message. So a row needs RECEIVE on the queue of one of its two services.
+CREATE OR ALTER VIEW [ssbroker].[rejections] AS
+SELECT noted, conversation_handle, from_service_name, to_service_name, error_code, reason FROM [ssbroker_internal].[rejections]
+WHERE 1 = CASE WHEN IS_MEMBER(N'db_owner') = 1 THEN 1
+    WHEN HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(from_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(from_queue_id)), N'OBJECT', N'RECEIVE') = 1 THEN 1
+    ELSE HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(to_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(to_queue_id)), N'OBJECT', N'RECEIVE') END;
+GO
+-- The number of stored errors and the latest one for each pair of services, of which one is on the queue with the object_id @queue,
+-- or on any queue. Everybody may call it, and gets what the view shows them. A monitor also gets the other pairs, without the text.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[rejection_state] @queue int = NULL AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @is_owner bit = IS_MEMBER(N'db_owner'), @is_monitor bit = IS_MEMBER(N'ssbroker_monitor');
+    DECLARE @own TABLE (id int NOT NULL, name nvarchar(600) NOT NULL);
+    IF ISNULL(@is_owner, 0) = 0 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK))
+    BEGIN
+        -- In two steps, because HAS_PERMS_BY_NAME would wait for a lock on any other queue.
+        INSERT INTO @own SELECT object_id, QUOTENAME(SCHEMA_NAME(schema_id)) + N'.' + QUOTENAME(name) FROM sys.service_queues WITH (NOLOCK)
+        WHERE is_ms_shipped = 0 AND object_id = ISNULL(@queue, object_id);
+        DELETE FROM @own WHERE ISNULL(HAS_PERMS_BY_NAME(name, N'OBJECT', N'RECEIVE'), 0) = 0;
+    END;
+
+    WITH recent AS (
+        SELECT noted, conversation_handle, from_service_name, to_service_name,
+            CASE WHEN @is_owner = 1 OR from_queue_id IN (SELECT id FROM @own) OR to_queue_id IN (SELECT id FROM @own) THEN 1 ELSE 0 END AS is_own
+        FROM [ssbroker_internal].[rejections] WITH (NOLOCK)
+        WHERE noted >= DATEADD(day, -7, @now) AND (@queue IS NULL OR @queue IN (from_queue_id, to_queue_id))
+    ), ranked AS (
+        SELECT noted, conversation_handle, is_own, COUNT_BIG(*) OVER (PARTITION BY from_service_name, to_service_name) AS total,
+            ROW_NUMBER() OVER (PARTITION BY from_service_name, to_service_name ORDER BY noted DESC) AS position
+        FROM recent WHERE is_own = 1 OR @is_monitor = 1
+    )
+    SELECT r.from_service_name AS from_service, r.to_service_name AS service, l.total AS count, DATEDIFF(second, r.noted, @now) AS seconds,
+        r.error_code AS code, CASE WHEN l.is_own = 1 THEN LEFT(r.reason, 1000) END AS reason
+    FROM ranked AS l JOIN [ssbroker_internal].[rejections] AS r WITH (NOLOCK) ON r.noted = l.noted AND r.conversation_handle = l.conversation_handle
+    WHERE l.position = 1 ORDER BY r.from_service_name, r.to_service_name;
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.rejection_state') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[rejection_state] TO [public];
+GO
 -- Main loop: the procedure that the server activates, and its activation.
 
 -- Removes up to 1,000 expired rows from the history of each queue, in case its consumers have stopped. @has_more says that more
@@ -1986,21 +2239,22 @@ BEGIN
     END;
 END;
 GO
--- The activated procedure. Every message on its queue only wakes it. It keeps a timer running, as a safety net.
+-- The activated procedure. Apart from errors, the messages on its queue only wake it. It keeps a timer running, as a safety net.
 --
 -- The server does not start a procedure again that has ended without a RECEIVE, and nothing starts one that has ended without a
 -- timer. So every error leads to the RECEIVE, and the procedure returns only after it has set the timer.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
     SET TEXTSIZE 2147483647;
     -- The pump loses every deadlock, and one locked row cannot stop it for long.
     SET DEADLOCK_PRIORITY -10;
     SET LOCK_TIMEOUT 250;
-    DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
+    DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, handle uniqueidentifier NOT NULL, body varbinary(max) NULL);
+    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1, @is_timer_fresh bit = 0, @is_done bit = 0, @timeout int = 0;
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
         @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1, @failure nvarchar(2400), @logged nvarchar(2400) = N'';
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
@@ -2008,6 +2262,7 @@ BEGIN
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     BEGIN TRY
         EXEC [ssbroker_internal].[set_timer] 5;
+        SET @is_timer_fresh = 1;
     END TRY
     BEGIN CATCH
         -- The first sweep tries again, and logs the error.
@@ -2015,22 +2270,48 @@ BEGIN
     END CATCH;
     WHILE 1 = 1
     BEGIN
-        DELETE FROM @received;
+        IF @is_woken = 1 DELETE FROM @received;
         BEGIN TRY
-            WAITFOR (RECEIVE message_type_name FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @wait;
-            SET @is_woken = @@ROWCOUNT;
+            BEGIN TRANSACTION;
+            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @timeout;
+            SELECT @is_woken = @@ROWCOUNT, @failed = NULL;
         END TRY
         BEGIN CATCH
+            IF XACT_STATE() <> 0 ROLLBACK;
             -- A queue that is disabled starts the procedure again when it is enabled.
             IF ERROR_NUMBER() NOT IN (1205, 1222) THROW;
             CONTINUE;
         END CATCH;
+
+        -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
+        BEGIN TRY
+            IF @is_woken = 1
+                SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
+                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+            IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
+            COMMIT;
+        END TRY
+        BEGIN CATCH
+            -- After a lock conflict, the message returns to the queue. Any other failure would repeat, and block the queue for good.
+            IF ERROR_NUMBER() NOT IN (601, 1205, 1222)
+            BEGIN
+                PRINT CONCAT(N'Cannot store the error of conversation ', @failed, N': ', ERROR_MESSAGE());
+                IF XACT_STATE() = 1 COMMIT;
+            END;
+            IF XACT_STATE() <> 0 ROLLBACK;
+        END CATCH;
+
         SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL;
-        IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
+        IF @is_woken = 1
+            IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
+
+        -- When the work is done, one more RECEIVE only has to find the queue empty.
+        IF @is_woken = 1 OR @is_done = 0
         BEGIN TRY
             IF @now >= @next_sweep
             BEGIN
-                EXEC [ssbroker_internal].[set_timer] 5;
+                IF @is_timer_fresh = 0 EXEC [ssbroker_internal].[set_timer] 5;
+                SET @is_timer_fresh = 0;
                 -- Each recurring schedule has a dialog, so there can be thousands. The sweep gets at most a tenth of the time.
                 IF @now >= @no_sweep_before
                 BEGIN
@@ -2058,17 +2339,29 @@ BEGIN
             -- Once in each run of this procedure, until nothing is left.
             IF OBJECT_ID(N'ssbroker.finished_jobs', N'U') IS NULL SET @is_removing = 0;
             IF @is_removing = 1 EXEC [ssbroker_internal].[remove_finished_jobs] @is_removing OUTPUT;
+            IF @has_old_errors = 1
+            BEGIN
+                DELETE TOP (1000) r FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+                WHERE noted < DATEADD(day, -7, @now);
+                IF @@ROWCOUNT < 1000 SET @has_old_errors = 0;
+            END;
 
             SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
                 SELECT ISNULL(@next_due, '99990101') UNION ALL
                 SELECT ISNULL(@separate_due, '99990101') UNION ALL
                 SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
-                SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 OR @is_removing = 1 THEN 250
+                SELECT DATEADD(millisecond, CASE
+                    WHEN @is_reading = 1 THEN 0
+                    WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE hold_id = 0)
+                        THEN 0
+                    WHEN 1 IN (@is_polling, @is_removing, @has_old_errors) THEN 250
                     ELSE 10000 END, @now)
             ) AS reasons (moment);
+            SET @is_done = IIF(@wait >= 1000 AND @now >= @stay_until, 1, 0);
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
+            SET @is_done = 0;
             IF ERROR_NUMBER() IN (601, 1205, 1222, 51222)
                 SET @wait = CASE WHEN @is_busy = 1 THEN 0 ELSE 250 END;
             ELSE
@@ -2094,11 +2387,11 @@ BEGIN
                 EXEC [ssbroker].[wake_pump];
                 RETURN;
             END;
-            SET @wait = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
+            SET @timeout = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
-            SET @wait = 1000;
+            SELECT @timeout = 1000, @is_done = 0;
         END CATCH;
     END;
 END;
@@ -2116,6 +2409,7 @@ IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 SET NOEXEC ON;
 GO
 -- ssbroker.send: sends a message from T-SQL with one call, if and only if the caller's transaction commits.
 --
+--   EXEC ssbroker.send @queue = N'mail', @text = N'ann@example.com';
 --   EXEC ssbroker.send @from = N'//shop/web', @to = N'//shop/orders', @text = N'one teapot', @key = N'customer 7';
 --
 -- Run it after 15-pump.sql, as a member of db_owner. A member of the role ssbroker_sender can send from the services whose queues
@@ -2128,7 +2422,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.send')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/16-send.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -2137,6 +2431,21 @@ IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
 BEGIN
     RAISERROR(N'Run sql/16-send.sql as a member of db_owner.', 16, 1);
     SET NOEXEC ON;
+END;
+GO
+-- @problem says that an object was not found. This returns the real cause if the pump's user cannot see the catalog.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[explain_missing] (@problem nvarchar(1800)) RETURNS nvarchar(2000) AS
+BEGIN
+    IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
+        RETURN N'the user ssbroker_pump is no longer in the role db_owner; run `ssbroker setup upgrade --yes` to add it again';
+    -- A denial binds the members of db_owner too.
+    IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
+        RETURN N'the user ssbroker_pump sees no service, because VIEW DEFINITION on the database is denied to it or to one of its roles; '
+            + N'revoke that, as in REVOKE VIEW DEFINITION FROM public, and deny it to a role of your own instead';
+    IF EXISTS (SELECT 1 FROM sys.database_permissions WITH (NOLOCK)
+        WHERE state = 'D' AND type = 'VW' AND grantee_principal_id IN (USER_ID(), DATABASE_PRINCIPAL_ID(N'public')))
+        RETURN @problem + N'; a denied VIEW DEFINITION can also hide an object from the user ssbroker_pump';
+    RETURN @problem;
 END;
 GO
 -- Lets the pump send the library's delayed messages when no program does. They get the same checks of their services as a call
@@ -2148,11 +2457,14 @@ BEGIN
     SET ROWCOUNT 0;
     -- A client that goes on after an error can create this trigger although 15-pump.sql has failed.
     IF OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NULL RETURN;
-    IF EXISTS (SELECT 1 FROM inserted
+    -- One statement can insert hundreds of rows, which usually have the same services.
+    IF EXISTS (SELECT 1
+        FROM (SELECT DISTINCT from_service_name COLLATE Latin1_General_BIN2, to_service_name COLLATE Latin1_General_BIN2 FROM inserted)
+            AS pairs (from_service_name, to_service_name)
         WHERE 1 IN ([ssbroker_internal].[is_reserved](from_service_name), [ssbroker_internal].[is_reserved](to_service_name)))
         THROW 50000, N'A delayed message cannot be sent from or to a service of the pump or of a watch, which are internal.', 1;
     DECLARE @queues TABLE (name nvarchar(600) NULL);
-    DECLARE @is_denied bit = 0;
+    DECLARE @is_denied bit = 0, @problem nvarchar(2048);
     INSERT INTO @queues SELECT DISTINCT QUOTENAME(OBJECT_SCHEMA_NAME(s.service_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(s.service_queue_id))
     FROM inserted AS i LEFT JOIN sys.services AS s ON s.name = i.from_service_name COLLATE Latin1_General_BIN2;
     EXECUTE AS CALLER;
@@ -2160,9 +2472,17 @@ BEGIN
         SELECT @is_denied = COUNT(*) FROM @queues WHERE name IS NULL OR ISNULL(HAS_PERMS_BY_NAME(name, N'OBJECT', N'RECEIVE'), 0) = 0;
     REVERT;
     IF @is_denied = 1
-        THROW 50000, N'A member of ssbroker_sender needs RECEIVE on the queue of the service that sends a delayed message.', 1;
-    DECLARE @problem nvarchar(2048) = (SELECT TOP (1) CONCAT(N'A delayed message cannot be stored: ', REPLACE(problem, N'%', N'%%'), N'.')
-        FROM (SELECT [ssbroker_internal].[key_problem](to_service_name, broker_instance) FROM inserted WHERE order_key IS NOT NULL) AS keyed (problem)
+    BEGIN
+        SET @problem = [ssbroker_internal].[explain_missing](
+            N'A member of ssbroker_sender needs RECEIVE on the queue of the service that sends a delayed message') + N'.';
+        THROW 50000, @problem, 1;
+    END;
+    SET @problem = (SELECT TOP (1) CONCAT(N'A delayed message cannot be stored: ', REPLACE(problem, N'%', N'%%'), N'.')
+        FROM (
+            SELECT [ssbroker_internal].[key_problem](service, instance)
+            FROM (SELECT DISTINCT to_service_name COLLATE Latin1_General_BIN2, broker_instance FROM inserted WHERE order_key IS NOT NULL)
+                AS targets (service, instance)
+        ) AS keyed (problem)
         WHERE problem IS NOT NULL);
     IF @problem IS NOT NULL THROW 50000, @problem, 1;
     EXEC [ssbroker].[wake_pump];
@@ -2170,50 +2490,110 @@ END;
 GO
 IF EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK)) EXEC [ssbroker].[wake_pump];
 GO
--- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @queue is that of the sending
--- service. @problem is NULL if the message can be sent.
+-- Turns the @queue of @procedure into its two services. Both mail and dbo.mail_queue stand for the objects of `ssbroker init mail`.
+-- The target must exist or have a route, because a message to a misspelled one would wait for ever.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[resolve_queue]
+    @procedure nvarchar(30), @queue nvarchar(4000), @from nvarchar(4000) OUTPUT, @to nvarchar(4000) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @problem nvarchar(2048) = @procedure + CASE WHEN @queue IS NULL THEN N': pass either @queue or @from.'
+        WHEN COALESCE(@from, @to) IS NOT NULL THEN N': pass either @queue or the names of services, not both.' END;
+    IF @problem IS NOT NULL THROW 50000, @problem, 3;
+
+    -- Longer than any name, so that a name is never truncated to another one.
+    DECLARE @name nvarchar(300) = @queue;
+    SELECT @from = N'//' + @name + N'/client', @to = N'//' + @name + N'/service';
+    IF EXISTS (SELECT 1 FROM sys.services WHERE name = @from) AND EXISTS (SELECT 1 FROM sys.services WHERE name = @to) RETURN;
+
+    IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @from) AND PARSENAME(@name, 3) IS NULL
+    BEGIN
+        DECLARE @queue_id int = OBJECT_ID(@name, N'SQ');
+        DECLARE @stem nvarchar(128) = OBJECT_NAME(@queue_id);
+        SET @stem = CASE WHEN @stem LIKE N'%[_]queue' THEN LEFT(@stem, LEN(@stem) - 6) END;
+        IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//' + @stem + N'/service' AND service_queue_id = @queue_id) SET @name = @stem;
+    END;
+    SELECT @from = N'//' + @name + N'/client', @to = N'//' + @name + N'/service';
+    DECLARE @missing nvarchar(4000) = CASE
+        WHEN NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @from) THEN @from
+        WHEN NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @to)
+            AND NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN @to END;
+    IF @missing IS NULL RETURN;
+
+    SET @problem = [ssbroker_internal].[explain_missing](CONCAT(N'the queue of jobs "', LEFT(@queue, 300),
+        N'" does not exist in this database; there is no service "', @missing,
+        N'", so check the name, which is case-sensitive, or run the script of `ssbroker init`'));
+    -- THROW reads a percent sign as a format specification.
+    SET @problem = CONCAT(@procedure, N': ', REPLACE(@problem, N'%', N'%%'), N'.');
+    THROW 50000, @problem, 1;
+END;
+GO
+-- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @problem is NULL if the message
+-- can be sent. @queue returns the name of the sender's queue, and @target_queue the id of the target's.
+--
+-- An open dialog proves none of this. It is open before its target has seen it, and a service can move to another queue. So each
+-- call reads the catalog, in one statement.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_message]
-    @from nvarchar(4000), @to nvarchar(4000), @queue nvarchar(600), @is_denied bit, @text nvarchar(max), @body varbinary(max) OUTPUT,
+    @from nvarchar(4000), @to nvarchar(4000), @queue nvarchar(600) OUTPUT, @is_denied bit, @text nvarchar(max), @body varbinary(max) OUTPUT,
     @contract nvarchar(4000) OUTPUT, @type nvarchar(4000) OUTPUT, @after_seconds int, @problem nvarchar(2048) OUTPUT,
-    @key nvarchar(4000) = NULL
+    @key nvarchar(4000) = NULL, @target_queue int = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
     SELECT @contract = ISNULL(@contract, N'DEFAULT'), @type = ISNULL(@type, N'DEFAULT');
-    DECLARE @contract_id int = (SELECT service_contract_id FROM sys.service_contracts WHERE name = @contract),
-        @target_id int = (SELECT service_id FROM sys.services WHERE name = @to);
-    DECLARE @validation char(1) = (SELECT LEFT(validation, 1) FROM sys.service_message_types WHERE name = @type),
+    DECLARE @queue_id int, @contract_id int, @validation char(1), @allows_type bit, @accepts_contract bit, @may_reject_key bit,
         @content varbinary(max) = COALESCE(@body, CAST(@text AS varbinary(max)), 0x);
+    SELECT @queue_id = f.service_queue_id,
+        @target_queue = t.service_queue_id,
+        @contract_id = c.service_contract_id,
+        @validation = LEFT(m.validation, 1),
+        @allows_type = CASE
+            WHEN EXISTS (SELECT 1 FROM sys.service_contract_message_usages AS u
+                WHERE u.service_contract_id = c.service_contract_id AND u.message_type_id = m.message_type_id
+                    AND u.is_sent_by_initiator = 1) THEN 1
+            ELSE 0 END,
+        -- Only a target in this database can be checked.
+        @accepts_contract = CASE
+            WHEN t.service_id IS NULL THEN 1
+            WHEN EXISTS (SELECT 1 FROM sys.service_contract_usages AS u
+                WHERE u.service_id = t.service_id AND u.service_contract_id = c.service_contract_id) THEN 1
+            WHEN EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN 1
+            ELSE 0 END,
+        @may_reject_key = CASE
+            WHEN @key IS NULL THEN 0
+            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK)
+                WHERE service_name = @to AND setting = 'separate') THEN 1
+            ELSE 0 END
+    FROM (VALUES (1)) AS one (n)
+    LEFT JOIN sys.services AS f ON f.name = @from
+    LEFT JOIN sys.services AS t ON t.name = @to
+    LEFT JOIN sys.service_contracts AS c ON c.name = @contract
+    LEFT JOIN sys.service_message_types AS m ON m.name = @type;
+    SET @queue = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id));
+
     SET @problem = CASE
         WHEN @text IS NOT NULL AND @body IS NOT NULL THEN N'pass either @text or @body, not both'
         WHEN @after_seconds < 0 THEN N'@after_seconds is negative'
         WHEN ISNULL(DATALENGTH(@to), 0) NOT BETWEEN 2 AND 512 THEN N'@to must be a service name of 1 to 256 characters'
         WHEN [ssbroker_internal].[is_reserved](@from) = 1 THEN CONCAT(N'the service "', @from, N'" is internal')
         WHEN [ssbroker_internal].[is_reserved](@to) = 1 THEN CONCAT(N'the service "', @to, N'" is internal')
-        -- Without its role, the pump's user sees no service.
-        WHEN ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
-            THEN N'the user ssbroker_pump is no longer in the role db_owner; run `ssbroker setup upgrade --yes` to add it again'
-        WHEN @queue IS NULL
-            THEN CONCAT(N'the sending service "', @from, N'" does not exist in this database; names are case-sensitive')
+        WHEN @queue IS NULL OR ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 THEN [ssbroker_internal].[explain_missing](
+            CONCAT(N'the sending service "', @from, N'" does not exist in this database; names are case-sensitive'))
         WHEN @is_denied = 1
             THEN CONCAT(N'a member of ssbroker_sender needs RECEIVE on the queue ', @queue, N' to send from "', @from, N'"')
-        WHEN @contract_id IS NULL THEN CONCAT(N'the contract "', @contract, N'" does not exist in this database')
-        WHEN NOT EXISTS (SELECT 1 FROM sys.service_contract_message_usages AS u JOIN sys.service_message_types AS t
-                ON t.message_type_id = u.message_type_id
-                WHERE u.service_contract_id = @contract_id AND t.name = @type AND u.is_sent_by_initiator = 1)
-            THEN CONCAT(N'the contract "', @contract, N'" does not let the initiator send the message type "', @type,
-                N'"; check @contract and @type')
-        WHEN @target_id IS NOT NULL
-            AND NOT EXISTS (SELECT 1 FROM sys.service_contract_usages
-                WHERE service_id = @target_id AND service_contract_id = @contract_id)
-            AND NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to)
+        WHEN @contract_id IS NULL
+            THEN [ssbroker_internal].[explain_missing](CONCAT(N'the contract "', @contract, N'" does not exist in this database'))
+        WHEN @allows_type = 0
+            THEN [ssbroker_internal].[explain_missing](CONCAT(N'the contract "', @contract,
+                N'" does not let the initiator send the message type "', @type, N'"; check @contract and @type'))
+        WHEN @accepts_contract = 0
             THEN CONCAT(N'the service "', @to, N'" does not accept the contract "', @contract, N'"; check @contract')
         -- The target would fail the whole dialog.
         WHEN DATALENGTH(@content) = 0 OR @validation = 'N' THEN NULL
         WHEN @validation = 'E' THEN CONCAT(N'the message type "', @type, N'" requires an empty body')
         WHEN TRY_CAST(@content AS xml) IS NULL THEN CONCAT(N'the message type "', @type, N'" requires well-formed XML')
         END;
-    IF @problem IS NULL AND @key IS NOT NULL SET @problem = [ssbroker_internal].[key_problem](@to, NULL);
+    IF @problem IS NULL AND @may_reject_key = 1 SET @problem = [ssbroker_internal].[key_problem](@to, NULL);
     SET @body = @content;
 END;
 GO
@@ -2247,7 +2627,7 @@ BEGIN
     COMMIT;
 END;
 GO
--- The library and the command line call the next seven procedures. A consumer calls this one at its start: it keeps shared dialogs
+-- The library and the command line call the next eight procedures. A consumer calls this one at its start: it keeps shared dialogs
 -- open, so the services of its queue are no longer unknown.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[record_reader] @queue nvarchar(600) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
@@ -2284,7 +2664,11 @@ BEGIN
     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'SO';
     DECLARE @from nvarchar(256) = (SELECT name FROM sys.services WHERE service_id = @service_id),
         @contract nvarchar(256) = (SELECT name FROM sys.service_contracts WHERE service_contract_id = @contract_id);
-    IF @to IS NULL OR [ssbroker_internal].[is_reserved](@to) = 1 THROW 50000, N'The pump takes only a new dialog to a service that is not internal.', 1;
+    IF @from IS NULL OR @to IS NULL OR [ssbroker_internal].[is_reserved](@to) = 1
+    BEGIN
+        DECLARE @problem nvarchar(2048) = [ssbroker_internal].[explain_missing](N'The pump takes only a new dialog to a service that is not internal') + N'.';
+        THROW 50000, @problem, 1;
+    END;
 
     DECLARE @queue nvarchar(600) = [ssbroker_internal].[queue_of_service](@from), @may_send bit = 0, @lane int;
     EXECUTE AS CALLER;
@@ -2348,6 +2732,28 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.read_rule') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[read_rule] TO [public];
 GO
+-- Tells a consumer to store a dead letter if it ends this conversation with an error. The sender on one of the pump's separate
+-- dialogs keeps no copy. The error reaches nobody if the conversation has failed, or if either side has ended it.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[keeps_rejected] @handle uniqueidentifier, @keeps bit OUTPUT
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier;
+    SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle AND state IN ('SO', 'SI', 'CO');
+    SET @keeps = 1;
+    IF @conversation IS NULL RETURN;
+    SELECT @initiator = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
+    -- The initiator's side vanishes if it ends WITH CLEANUP. The table is scanned only without it.
+    IF @initiator IS NULL
+        SELECT @initiator = conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_id = @conversation;
+    SELECT @keeps = COUNT(*) FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator;
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.keeps_rejected') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[keeps_rejected] TO [public];
+GO
 -- Calls learn_from_end for a dialog of the library. Another replica may have ended a dialog that has vanished, so that counts only
 -- if the queue of @from has an activation procedure.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_pool]
@@ -2374,12 +2780,13 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[announce_end] @handle uniqueidentifier WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @is_shared bit, @conversation uniqueidentifier;
+    DECLARE @is_shared bit, @conversation uniqueidentifier, @group nchar(36);
     EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
-    IF @is_shared = 0 RETURN;
     SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
-    SELECT @handle = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
-    EXEC [ssbroker_internal].[explain_end] @handle;
+    SELECT @handle = conversation_handle, @group = conversation_group_id
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
+    -- That mark in the group is for the dialog of `ssbroker send --lines`.
+    IF @is_shared = 1 OR @group LIKE N'55B0C0DF-%' EXEC [ssbroker_internal].[explain_end] @handle;
 END;
 GO
 -- For `doctor` and `setup upgrade`: the targets about which something is known, and the pump's dialogs for each pair of services.
@@ -2412,27 +2819,33 @@ END;
 GO
 -- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
 CREATE OR ALTER PROCEDURE [ssbroker].[send]
-    @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
-    @to nvarchar(4000),
+    @from nvarchar(4000) = NULL, -- Longer than any name, so that a name is never truncated to another one.
+    @to nvarchar(4000) = NULL,
     @text nvarchar(max) = NULL,
     @body varbinary(max) = NULL,
     @contract nvarchar(4000) = NULL,
     @type nvarchar(4000) = NULL,
     @key nvarchar(4000) = NULL,
-    @after_seconds int = NULL
+    @after_seconds int = NULL,
+    @queue nvarchar(4000) = NULL -- A queue of jobs, instead of @from and @to.
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET ROWCOUNT 0;
-    DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
-    DECLARE @queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id)),
-        @problem nvarchar(2048);
+    -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
+    SET CONCAT_NULL_YIELDS_NULL ON;
+    IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
+        EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.send', @queue, @from OUTPUT, @to OUTPUT;
+    DECLARE @is_denied bit, @from_queue nvarchar(600), @target_queue int, @problem nvarchar(2048);
+    EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue OUTPUT, 0, @text, @body, @contract OUTPUT, @type OUTPUT,
+        @after_seconds, @problem OUTPUT, @key, @target_queue OUTPUT;
     EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@from_queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
-    EXEC [ssbroker_internal].[check_message] @from, @to, @queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
-        @after_seconds, @problem OUTPUT, @key;
+    -- A missing permission is reported after an invalid argument, but before anything about the contract or the target.
+    IF @is_denied = 1
+        EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue, 1, @text, @body, @contract, @type, @after_seconds, @problem OUTPUT;
     IF @problem IS NOT NULL
     BEGIN
         -- THROW reads a percent sign as a format specification.
@@ -2441,6 +2854,7 @@ BEGIN
     END;
 
     SET XACT_ABORT ON;
+    IF @body IS NULL SET @body = ISNULL(CAST(@text AS varbinary(max)), 0x);
     DECLARE @is_sent bit = 0, @is_new bit = 0, @number bigint, @handle uniqueidentifier;
     BEGIN TRANSACTION;
     IF @after_seconds > 0
@@ -2450,7 +2864,8 @@ BEGIN
             contract_name, message_type_name, message_body)
         VALUES (DATEADD(second, @after_seconds, SYSUTCDATETIME()), @number, @key, @from, @to, @contract, @type, @body);
     END
-    ELSE IF @key IS NULL AND [ssbroker_internal].[needs_own_dialog](@to, NULL, 0) = 1
+    ELSE IF @key IS NOT NULL EXEC [ssbroker_internal].[append] @from, @to, @contract, NULL, @key, @type, @body;
+    ELSE IF [ssbroker_internal].[rule_with_queue](@to, NULL, @target_queue) NOT LIKE 'shared%'
     BEGIN
         EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, NULL, NULL, @handle OUTPUT;
         EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
@@ -2458,7 +2873,7 @@ BEGIN
     END
     ELSE
     BEGIN
-        IF @key IS NULL EXEC [ssbroker_internal].[try_send] @from, @to, @contract, @type, @body, @is_sent OUTPUT, @is_new OUTPUT;
+        EXEC [ssbroker_internal].[try_send] @from, @to, @contract, @type, @body, @is_sent OUTPUT, @is_new OUTPUT;
         IF @is_sent = 0 EXEC [ssbroker_internal].[append] @from, @to, @contract, NULL, @key, @type, @body;
     END;
     -- The pump also looks after a new dialog.
@@ -2487,7 +2902,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.schedule')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/17-schedules.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -2499,7 +2914,7 @@ BEGIN
 END;
 GO
 -- An older pump would never send what the procedures accept.
-IF OBJECT_ID(N'ssbroker_internal.check_message', N'P') IS NULL
+IF OBJECT_ID(N'ssbroker_internal.resolve_queue', N'P') IS NULL
     OR ISNULL(CHARINDEX(N'run_schedules', OBJECT_DEFINITION(OBJECT_ID(N'ssbroker_internal.pump'))), 0) = 0
 BEGIN
     RAISERROR(N'Run sql/15-pump.sql and sql/16-send.sql of this version before sql/17-schedules.sql.', 16, 1);
@@ -3067,7 +3482,8 @@ BEGIN
     DECLARE @problem nvarchar(2048) = CASE
         WHEN @queue IS NULL AND (@is_denied = 1 OR @hash IS NOT NULL
                 AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[schedules] WITH (NOLOCK) WHERE name_hash = @hash))
-            THEN CONCAT(N'The sending service "', LEFT(@from, 256), N'" does not exist in this database; names are case-sensitive.')
+            THEN [ssbroker_internal].[explain_missing](
+                CONCAT(N'The sending service "', LEFT(@from, 256), N'" does not exist in this database; names are case-sensitive')) + N'.'
         WHEN @is_denied = 1
             THEN CONCAT(N'A member of ssbroker_sender needs RECEIVE on the queue ', @queue, N' to change the schedules of "', @from, N'".')
         END;
@@ -3077,19 +3493,25 @@ BEGIN
 END;
 GO
 -- Removes a schedule. If @found is 1 and the transaction commits, the message that waited will never be sent.
-CREATE OR ALTER PROCEDURE [ssbroker].[unschedule] @from nvarchar(4000), @name nvarchar(4000), @found bit = NULL OUTPUT
+CREATE OR ALTER PROCEDURE [ssbroker].[unschedule]
+    @from nvarchar(4000) = NULL, @name nvarchar(4000), @found bit = NULL OUTPUT, @queue nvarchar(4000) = NULL
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
     SET ROWCOUNT 0;
+    -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
+    SET CONCAT_NULL_YIELDS_NULL ON;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     IF ISNULL(DATALENGTH(@name), 0) NOT BETWEEN 2 AND 400 THROW 50000, N'ssbroker.unschedule: @name must have 1 to 200 characters.', 3;
-    DECLARE @is_denied bit = 0, @queue nvarchar(600) = [ssbroker_internal].[queue_of](@from),
+    DECLARE @to nvarchar(4000);
+    IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
+        EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.unschedule', @queue, @from OUTPUT, @to OUTPUT;
+    DECLARE @is_denied bit = 0, @from_queue nvarchar(600) = [ssbroker_internal].[queue_of](@from),
         @hash binary(32) = [ssbroker_internal].[hash_of_name](@from, @name);
     EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@from_queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
-    EXEC [ssbroker_internal].[check_caller] @from, @queue, @is_denied, @hash;
+    EXEC [ssbroker_internal].[check_caller] @from, @from_queue, @is_denied, @hash;
     SET XACT_ABORT ON;
     BEGIN TRANSACTION;
     EXEC [ssbroker_internal].[lock_name] @hash;
@@ -3435,8 +3857,8 @@ GO
 --
 -- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
 CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
-    @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
-    @to nvarchar(4000),
+    @from nvarchar(4000) = NULL, -- Longer than any name, so that a name is never truncated to another one.
+    @to nvarchar(4000) = NULL,
     @name nvarchar(4000),
     @text nvarchar(max) = NULL,
     @body varbinary(max) = NULL,
@@ -3447,24 +3869,29 @@ CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
     @at datetimeoffset(7) = NULL,
     @cron nvarchar(4000) = NULL,
     @time_zone nvarchar(4000) = NULL,
-    @keep_due bit = 0
+    @keep_due bit = 0,
+    @queue nvarchar(4000) = NULL -- A queue of jobs, instead of @from and @to.
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET ROWCOUNT 0;
+    -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
+    SET CONCAT_NULL_YIELDS_NULL ON;
     -- The caller's level returns when the procedure ends.
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    DECLARE @is_denied bit = 0, @queue nvarchar(600) = [ssbroker_internal].[queue_of](@from), @problem nvarchar(2048),
+    IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
+        EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.schedule', @queue, @from OUTPUT, @to OUTPUT;
+    DECLARE @is_denied bit = 0, @from_queue nvarchar(600) = [ssbroker_internal].[queue_of](@from), @problem nvarchar(2048),
         @zone nvarchar(128) = N'UTC', @due datetime2(3);
     EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@from_queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
-    EXEC [ssbroker_internal].[check_message] @from, @to, @queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
+    EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
         @after_seconds, @problem OUTPUT, @key;
     IF @time_zone <> N'UTC' COLLATE Latin1_General_CI_AS
         SET @zone = (SELECT TOP (1) name FROM sys.time_zone_info WHERE name = @time_zone COLLATE Latin1_General_CI_AS);
-    DECLARE @state tinyint = CASE WHEN @problem IS NULL THEN 3 WHEN @is_denied = 1 AND @queue IS NOT NULL THEN 4 ELSE 1 END;
+    DECLARE @state tinyint = CASE WHEN @problem IS NULL THEN 3 WHEN @is_denied = 1 AND @from_queue IS NOT NULL THEN 4 ELSE 1 END;
     SET @problem = CASE
         WHEN @problem IS NOT NULL THEN @problem
         WHEN ISNULL(DATALENGTH(@name), 0) NOT BETWEEN 2 AND 400 THEN N'@name must have 1 to 200 characters'
@@ -3544,7 +3971,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker_internal.read_watches')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/17-watches.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -4549,11 +4976,16 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_watches] @is_busy bit OUTPUT, @is_polling bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
-    SET @is_busy = 0;
-    EXEC [ssbroker_internal].[pass_fences] @is_busy OUTPUT, @is_polling OUTPUT;
-    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK)
-        WHERE tracked_version IS NOT NULL OR backfill_step IS NOT NULL) RETURN;
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
+    DECLARE @has_fences bit, @has_steps bit;
+    SELECT @is_busy = 0, @is_polling = 0,
+        @has_fences = IIF(EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = c.fence_hold), 1, 0),
+        @has_steps = IIF(EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK)
+            WHERE tracked_version IS NOT NULL OR backfill_step IS NOT NULL), 1, 0)
+    FROM [ssbroker_internal].[codes] AS c;
+    IF @has_fences = 1 EXEC [ssbroker_internal].[pass_fences] @is_busy OUTPUT, @is_polling OUTPUT;
+    IF @has_steps = 0 RETURN;
+
     SET @is_polling = 1;
     DECLARE @name nvarchar(100), @is_backfill bit, @procedure nvarchar(300), @rows bigint, @error int, @begin_version bigint,
         @now datetime2(3) = SYSUTCDATETIME();
@@ -4786,7 +5218,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.set_jobs')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
 BEGIN
     PRINT N'Skipped sql/12-job-control.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -4952,9 +5384,11 @@ ALTER PROCEDURE [ssbroker].[set_jobs] @queue nvarchar(max), @paused bit = NULL, 
     @keep_seconds int = NULL, @reason nvarchar(max) = NULL AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 006';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 007';
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     DECLARE @id int = OBJECT_ID(CAST(@queue AS nvarchar(600)), N'SQ'), @name nvarchar(600), @rate_count int, @rate_seconds int;
+    -- Unless a queue has that very name, mail stands for dbo.mail_queue.
+    IF @id IS NULL AND LEN(@queue) <= 122 SET @id = OBJECT_ID(N'dbo.' + QUOTENAME(CAST(@queue AS nvarchar(122)) + N'_queue'), N'SQ');
     SELECT @name = QUOTENAME(SCHEMA_NAME(schema_id)) + N'.' + QUOTENAME(name) FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @id;
     IF @rate LIKE N'_%/_' AND LEN(@rate) <= 9
     BEGIN
@@ -5170,6 +5604,7 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'sender', N'ssbroker_internal.learn_from_pool', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.announce_end', N'EXECUTE'),
     (N'sender', N'ssbroker.unsent', N'INSERT'),
+    (N'sender', N'ssbroker.rejections', N'SELECT'),
     (N'sender', N'ssbroker.delayed_messages', N'INSERT'),
     (N'sender', N'ssbroker.sent_messages', N'SELECT, INSERT, DELETE'),
     (N'sender', N'ssbroker.pool_dialogs', N'SELECT, INSERT, UPDATE'),
@@ -5184,6 +5619,7 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'consumer', N'ssbroker.resume_watches', N'EXECUTE'),
     (N'consumer', N'ssbroker.watch_states', N'EXECUTE'),
     (N'consumer', N'ssbroker.unsent', N'INSERT'),
+    (N'consumer', N'ssbroker.rejections', N'SELECT'),
     (N'consumer', N'ssbroker.attempts', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'consumer', N'ssbroker.dead_letters', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'consumer', N'ssbroker.retries', N'SELECT, INSERT, UPDATE, DELETE'),
@@ -5241,7 +5677,7 @@ DECLARE @procedure nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[chang
 WITH EXECUTE AS ''ssbroker_leases'' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = ''-- ssbroker schema version 006'';
+    DECLARE @schema_version char(30) = ''-- ssbroker schema version 007'';
     DECLARE @queue nvarchar(300), @now datetime2(3) = SYSUTCDATETIME();
     SELECT @queue = queue_name
     FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
@@ -5285,7 +5721,7 @@ IF OBJECT_ID(N'ssbroker.work_items_by_queue') IS NULL OR OBJECT_ID(N'ssbroker.jo
     DROP PROCEDURE IF EXISTS [ssbroker].[change_lease];
 -- The procedure of a later version stays.
 ELSE IF NOT EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.change_lease')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 006')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 007')
     EXEC sp_executesql N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;
         IF USER_ID(N''ssbroker_leases'') IS NULL CREATE USER [ssbroker_leases] WITHOUT LOGIN;
         IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''

@@ -1,0 +1,29 @@
+//! The public items that commit ad0acdc6 added, used as they were declared.
+
+#![allow(dead_code)]
+
+use ssbroker::client::ErrorBody;
+use ssbroker::client::server_codes::NESTED_IN_AGGREGATE;
+use ssbroker::{Broker, Delivery, Handler, HandlerResult, JobQueue, Result, Sender, Worker};
+use ssbroker_emulator::Emulator;
+
+const CODE: u32 = NESTED_IN_AGGREGATE;
+
+async fn job_queue<H: Handler>(broker: &Broker, handler: H) -> Result<(Sender, Worker<H>)> {
+    let queue: JobQueue = broker.job_queue("mail");
+    queue.create().await?;
+    Ok((queue.sender(), queue.worker(handler)))
+}
+
+fn on_error<H: Handler>(worker: Worker<H>) -> Worker<H> {
+    worker.on_error(|_: Delivery, _: ErrorBody| async { HandlerResult::Ok(()) })
+}
+
+fn work_counters(emulator: &Emulator) -> [u64; 4] {
+    let work = emulator.work_counters("application");
+    [work.statements, work.row_writes, work.conversation_writes, work.commits]
+}
+
+fn on_this_machine(name: ssbroker_kerberos::ServiceName) -> ssbroker_kerberos::ServiceName {
+    name.on_this_machine()
+}
