@@ -29,7 +29,8 @@ while (input.ReadLine() is { } line)
     else if (version != 1) throw new NotSupportedException($"feed protocol {version} is not supported");
 }
 
-// Does the work and returns the reply, if there is one. After an exception, the message is tried again.
+// Does the work. Its result is used only with `ssbroker init --reply`, as the reply.
+// After an exception, the message is tried again.
 // The message is done when it returns, so await everything that it starts. Reject and Postpone are described below.
 //
 // A message can arrive more than once, always with the same "conversation" and "sequence". Use both as an

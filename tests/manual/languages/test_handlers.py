@@ -120,6 +120,25 @@ def test_an_error_names_its_innermost_cause(desk: Desk, language: Language, is_s
     assert [json.loads(line)["fail"].split("\nStack trace:")[0] for line in output[1::2]] == [*language.errors.values()]
 
 
+def test_a_crash_ends_stderr_with_its_error(desk: Desk, language: Language) -> None:
+    handler = init(desk, language)
+    desk.edit(handler, *language.body)
+    crashes = ["raise SystemExit('Error: no paper')"]
+    if language is NODE:
+        error = "Object.assign(new Error('no paper'), {details: Array(99).fill('x'.repeat(99))})"
+        causes = [
+            f"setTimeout(() => {{ throw {error}; }})",
+            f"Promise.reject({error})",
+            f"setTimeout(() => process.stderr.emit('error', {error}))",
+        ]
+        crashes = [f"new Promise(() => {{ {cause}; }})" for cause in causes]
+
+    for code in crashes:
+        message = json.dumps({"id": 1, "attempt": 1, "body": {"text": code}}) + "\n"
+        output = desk.run(f"{language.program} {handler} 2>&1 || echo exit $?", message)
+        assert output.splitlines()[-2:] == ["Error: no paper", "exit 1"]
+
+
 def test_a_handler_runs_as_the_main_module_of_its_folder(desk: Desk, language: Language) -> None:
     handler = desk.folder / init(desk, language)
     (desk.folder / "package.json").write_text(json.dumps({"main": handler.name}))

@@ -5,7 +5,8 @@ import { Postpone, Reject, isMain, runFeed } from './ssbroker_runtime.mjs';
 
 export { Postpone, Reject };
 
-// Does the work and returns the reply, if there is one. After an exception, the message is tried again.
+// Does the work. Its result is used only with `ssbroker init --reply`, as the reply.
+// After an exception, the message is tried again.
 // The message is done when it returns, so await everything that it starts.
 // `throw new Reject('why')` makes it a dead letter, and `throw new Postpone(30)` delays it by 30 seconds.
 //

@@ -8,7 +8,8 @@ export { Postpone, Reject };
 // Without responses, every success is answered with 204, as `success = [204]` in activator.toml expects.
 const SENDS_RESPONSES = true;
 
-// Does the work and returns the response, if there is one. After an exception, the message is tried again.
+// Does the work. Its result is used only with `ssbroker init --reply`, as the reply.
+// After an exception, the message is tried again.
 // The message is done when it returns, so await everything that it starts.
 // `throw new Reject('why')` makes it a dead letter, and `throw new Postpone(30)` delays it by 30 seconds.
 // A message can arrive more than once, always with the same id.

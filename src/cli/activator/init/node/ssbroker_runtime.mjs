@@ -88,6 +88,7 @@ export async function runFeed(handle) {
   // From here on, console.log and process.stdout write to stderr, and so to the activator's log.
   const write = process.stdout.write.bind(process.stdout);
   process.stdout.write = process.stderr.write.bind(process.stderr);
+  process.on('uncaughtExceptionMonitor', reportCrash);
 
   // Each line after the greeting is a message. The activator closes stdin when the handler is to exit.
   for await (const line of lines(process.stdin)) {
@@ -103,6 +104,15 @@ export async function runFeed(handle) {
 
   // An open connection pool or timer would keep the process alive.
   process.stderr.write('', () => process.exit(0));
+}
+
+// The activator lists a crash with the last line of stderr, where Node.js would print its own version.
+function reportCrash(error) {
+  // The application may handle the error itself.
+  if (process.listenerCount('uncaughtException') > 0 || process.hasUncaughtExceptionCaptureCallback()) return;
+  console.error(error);
+  console.error(describe(error).split('\n')[0]);
+  process.exit(1);
 }
 
 // Returns the text of a body, or undefined if it is binary. A large body arrives as a file.

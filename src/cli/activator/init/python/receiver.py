@@ -12,9 +12,10 @@ SENDS_RESPONSES = True
 
 
 def handle(message_id: str, text: str) -> str | None:
-    """Does the work and returns the response, if there is one. After an exception, the message is tried again.
+    """Does the work. Its result is used only with `ssbroker init --reply`, as the reply.
 
-    It may also be `async def`. The message is done when it returns, so wait for every task or thread that it starts.
+    After an exception, the message is tried again.
+    The function may also be `async def`. The message is done when it returns, so wait for every task or thread that it starts.
     `raise Reject("why")` makes it a dead letter, and `raise Postpone(seconds=30)` delays it.
 
     A message can arrive more than once, always with the same id.

@@ -23,7 +23,8 @@ while (true)
     _ = Task.Run(() => Respond(context));
 }
 
-// Does the work and returns the response, if there is one. After an exception, the message is tried again.
+// Does the work. Its result is used only with `ssbroker init --reply`, as the reply.
+// After an exception, the message is tried again.
 // The message is done when it returns, so await everything that it starts. Reject and Postpone are described below.
 // A message can arrive more than once, always with the same id.
 static async Task<string?> Handle(string? id, string text)
