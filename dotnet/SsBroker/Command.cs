@@ -31,7 +31,7 @@ internal sealed class Command(string text, CommandType type = CommandType.Stored
         var json = JobJson.Write(job);
         hasQueue = destination.Queue is not null;
         With("@from", destination.From).With("@to", destination.To).With("@queue", destination.Queue);
-        With("@contract", destination.Contract).With("@type", destination.MessageType);
+        With("@contract", destination.Contract).With("@type", destination.MessageType).With("@key", destination.Key);
         return mayUseEnvelope && destination.UseEnvelope
             ? With("@body", Envelope.Wrap(json, Guid.NewGuid(), Activity.Current))
             : With("@text", json);

@@ -33,6 +33,12 @@ public sealed class Destination(string from, string to)
     /// </summary>
     public bool UseEnvelope { get; init; } = true;
 
+    /// <summary>
+    /// Messages with the same key, services and contract arrive in order. A key is case-sensitive, and has no effect on jobs,
+    /// which run in any order. A recurring schedule cannot have one.
+    /// </summary>
+    public string? Key { get; init; }
+
     /// <summary>The value for <c>@queue</c>, with which a procedure checks that the target exists.</summary>
     internal string? Queue { get; }
 

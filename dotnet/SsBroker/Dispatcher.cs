@@ -13,12 +13,13 @@ namespace SsBroker;
 internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> handlers, JobOptions options, IServiceProvider services)
 {
     private const string Dead = "dead";
+    private const string UnknownKind = "unknown";
     private const int MaxReasonLength = 2000;
     // A longer outer exception would leave no room for its cause.
     private const int MaxWrapperLength = 500;
 
-    private static readonly Func<ILogger, Guid, int, IDisposable?> BeginJobScope =
-        LoggerMessage.DefineScope<Guid, int>("Job {JobId}, attempt {Attempt}");
+    private static readonly Func<ILogger, Guid, int, string, IDisposable?> BeginJobScope =
+        LoggerMessage.DefineScope<Guid, int, string>("Job {JobId}, attempt {Attempt}, type {JobType}");
 
     private readonly Signatures signatures = new(options);
     private readonly HandledJobs? handled = string.IsNullOrEmpty(options.Queue) ? null : new(options.Queue);
@@ -43,23 +44,27 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
             await FailAsync(http, new(StatusCodes.Status401Unauthorized, problem)).ConfigureAwait(false);
             return;
         }
+
+        var (json, kind, unreadable) = Parse(body);
+        var loggedKind = kind is null ? UnknownKind : Printable(kind);
         var context = new JobContext(http.Request.Headers, handled);
         using var activity = ContinueTrace(http.Request.Headers);
-        using var scope = BeginJobScope(logger, context.Id, context.Attempt);
+        using var scope = BeginJobScope(logger, context.Id, context.Attempt, loggedKind);
         var webhookId = http.Request.Headers["webhook-id"].ToString();
-        var failure = await running.RunOnceAsync(webhookId, body, () => RunAsync(http, context, body), http.RequestAborted).ConfigureAwait(false);
+        var failure = unreadable
+            ?? await running.RunOnceAsync(webhookId, body, () => RunAsync(http, context, json, kind), http.RequestAborted).ConfigureAwait(false);
         if (failure is not null)
         {
-            await FailAsync(http, failure).ConfigureAwait(false);
+            await FailAsync(http, failure, loggedKind).ConfigureAwait(false);
             return;
         }
         http.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
-    private Task FailAsync(HttpContext http, Failure failure)
+    private Task FailAsync(HttpContext http, Failure failure, string kind = UnknownKind)
     {
         var reason = Shorten(failure.Reason);
-        LogFailure(logger, failure.Level, failure.Error, failure.Status, reason);
+        LogFailure(logger, failure.Level, failure.Error, failure.Status, kind, reason);
         http.Response.StatusCode = failure.Status;
         http.Response.Headers["ssbroker-decision"] = failure.Decision;
         http.Response.ContentType = "text/plain; charset=utf-8";
@@ -67,6 +72,9 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
     }
 
     private static string Shorten(string text, int length = MaxReasonLength) => text[..Math.Min(text.Length, length)];
+
+    /// <summary>Escapes the control characters, so that a sender cannot forge a line of the log.</summary>
+    private static string Printable(string kind) => Shorten(JsonEncodedText.Encode(kind).Value, MaxWrapperLength);
 
     /// <summary>Returns the body, or null if it is above the limit.</summary>
     private async Task<byte[]?> ReadBodyAsync(HttpContext http)
@@ -89,29 +97,33 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
         return body.ToArray();
     }
 
-    private async Task<Failure?> RunAsync(HttpContext http, JobContext context, byte[] body)
+    private static (JsonElement Json, string? Kind, Failure? Unreadable) Parse(byte[] body)
+    {
+        try
+        {
+            // The parser does not check the bytes inside strings.
+            var json = Utf8.IsValid(body) ? JsonSerializer.Deserialize<JsonElement>(body) : throw new JsonException("It is not UTF-8.");
+            return (json, JobJson.KindOf(json), null);
+        }
+        catch (Exception error) when (error is JsonException or InvalidOperationException)
+        {
+            // The second exception means that the kind has half of a surrogate pair.
+            return (default, null, new(StatusCodes.Status400BadRequest, $"the body is not valid JSON: {error.Message}", Dead));
+        }
+    }
+
+    private async Task<Failure?> RunAsync(HttpContext http, JobContext context, JsonElement json, string? kind)
     {
         if (stopping.IsCancellationRequested)
         {
             return Failure.ShuttingDown;
         }
-        JsonElement json;
         try
         {
-            // The parser does not check the bytes inside strings.
-            json = Utf8.IsValid(body) ? JsonSerializer.Deserialize<JsonElement>(body) : throw new JsonException("It is not UTF-8.");
-        }
-        catch (JsonException error)
-        {
-            return new(StatusCodes.Status400BadRequest, $"the body is not valid JSON: {error.Message}", Dead);
-        }
-        try
-        {
-            var kind = JobJson.KindOf(json);
             if (kind is null || !handlers.TryGetValue(kind, out var handler))
             {
                 // A newer replica may know it.
-                var what = kind is null ? "a job without the JSON property \"type\"" : $"the type \"{JsonEncodedText.Encode(kind)}\"";
+                var what = kind is null ? "a job without the JSON property \"type\"" : $"the type \"{Printable(kind)}\"";
                 return new(StatusCodes.Status501NotImplemented, $"no handler is mapped for {what}");
             }
             return await CallAsync(handler, JobJson.Read(json, handler.JobType), http, context).ConfigureAwait(false);
@@ -164,6 +176,6 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
             ? new Activity("SsBroker.Job") { TraceStateString = headers.TraceState }.SetParentId(parent).Start()
             : null;
 
-    [LoggerMessage(EventId = 1, Message = "A job was not done (status {Status}): {Reason}")]
-    private static partial void LogFailure(ILogger logger, LogLevel level, Exception? error, int status, string reason);
+    [LoggerMessage(EventId = 1, Message = "A job was not done (status {Status}, type {JobType}): {Reason}")]
+    private static partial void LogFailure(ILogger logger, LogLevel level, Exception? error, int status, string jobType, string reason);
 }

@@ -38,9 +38,16 @@ internal static class JobJson
     }
 
     /// <summary>Returns the kind of a received job, or null if it names none.</summary>
-    public static string? KindOf(JsonElement json) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(KindProperty, out var kind)
-            && kind.ValueKind == JsonValueKind.String ? kind.GetString() : null;
+    /// <remarks>The event of a watch has the kind <c>schema.table</c>. No class has such a name, so only a [JobType] gets the event.</remarks>
+    public static string? KindOf(JsonElement json)
+    {
+        if (Member(json, KindProperty).ValueKind != JsonValueKind.Undefined)
+        {
+            return Text(json, KindProperty);
+        }
+        var source = Member(json, "source");
+        return (Text(json, "op"), Text(source, "schema"), Text(source, "table")) is (not null, { } schema, { } table) ? $"{schema}.{table}" : null;
+    }
 
     /// <summary>Throws if a handler would not get a class as it was sent. Senders are not checked, because any program may be their reader.</summary>
     /// <returns>The auto-properties that are not sent. A class may not need them, so they deserve only a warning.</returns>
@@ -69,6 +76,11 @@ internal static class JobJson
     }
 
     public static object? Read(JsonElement json, Type type) => json.Deserialize(type, Options);
+
+    private static JsonElement Member(JsonElement json, string name) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value) ? value : default;
+
+    private static string? Text(JsonElement json, string name) => Member(json, name) is { ValueKind: JsonValueKind.String } text ? text.GetString() : null;
 
     private static void Adjust(JsonTypeInfo contract)
     {

@@ -33,6 +33,12 @@ public sealed class Schedule
         return new(command => command.With("@cron", expression).With("@time_zone", zone), isRecurring: true);
     }
 
-    internal Command Save(Destination destination, string name, object job) =>
-        addTime(new Command("ssbroker.schedule").WithJob(destination, job, mayUseEnvelope: !isRecurring).With("@name", name));
+    internal Command Save(Destination destination, string name, object job)
+    {
+        if (isRecurring && destination is { Key: not null })
+        {
+            throw new ArgumentException("A recurring schedule cannot have a key. Use a Destination without Key.", nameof(destination));
+        }
+        return addTime(new Command("ssbroker.schedule").WithJob(destination, job, mayUseEnvelope: !isRecurring).With("@name", name));
+    }
 }

@@ -28,9 +28,10 @@ internal static class ManualTests
         Contains("success = [204]", await File.ReadAllTextAsync(Path.Combine(stage.Folder, "activator/activator.toml")));
 
         var plainCall = $"connection.Open(); var transaction = connection.BeginTransaction(); {Block("ssbroker.send")} transaction.Commit();";
+        await File.WriteAllTextAsync(Path.Combine(stage.Folder, "shop/Examples.cs"), Examples(Block("AddHealthChecks"), Block("OrderChange")));
         await File.WriteAllTextAsync(Path.Combine(stage.Folder, "shop/Program.cs"), program
             .Replace("Microsoft.Data.SqlClient", typeof(SqlConnection).Namespace, StringComparison.Ordinal)
-            .Replace("app.Run()", $"{plainCall} app.Run()", StringComparison.Ordinal));
+            .Replace("app.Run()", $"{plainCall} _ = Examples.RunAsync(app.Configuration); app.Run()", StringComparison.Ordinal));
         await File.WriteAllTextAsync(
             Path.Combine(stage.Folder, "shop/Directory.Build.props"),
             $"""<Project><ItemGroup><Reference Include="{typeof(SqlConnection).Assembly.Location}" /></ItemGroup></Project>""");
@@ -41,7 +42,39 @@ internal static class ManualTests
         using var shop = stage.Start("dotnet", "run", "--project", "shop");
         await shop.LineWithAsync("Welcome, ann@example.com");
         await shop.LineWithAsync("Welcome, bob@example.com");
+        Equal("health: Healthy", await shop.LineWithAsync("health: "));
     }
+
+    /// <summary>A class that maps the example for watches in an application of its own, and prints the result of the health check.</summary>
+    private static string Examples(string healthCheck, string watch) => $$"""
+        using {{typeof(SqlConnection).Namespace}};
+        using Microsoft.Extensions.Diagnostics.HealthChecks;
+        using SsBroker;
+
+        static class Examples
+        {
+            public static async Task RunAsync(IConfiguration configuration)
+            {
+                try
+                {
+                    var builder = WebApplication.CreateBuilder();
+                    var connectionString = configuration["SSBROKER_CONNECTION"];
+                    builder.Services.AddSingleton<ISearch>(_ => null!);
+                    {{healthCheck}}
+                    var app = builder.Build();
+                    {{watch[..watch.IndexOf("[JobType", StringComparison.Ordinal)]}}
+                    Console.WriteLine($"health: {(await app.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status}");
+                }
+                catch (Exception error)
+                {
+                    Console.WriteLine($"health: {error}");
+                }
+            }
+        }
+
+        interface ISearch { Task ClearAsync(); Task RemoveAsync(int id); Task SaveAsync(Order order); }
+        {{watch[watch.IndexOf("[JobType", StringComparison.Ordinal)..]}}
+        """;
 
     /// <summary>Copies what the package needs of a clone, and keeps the tools away from the user's files and from the network.</summary>
     private static async Task PrepareFolderAsync(Stage stage)

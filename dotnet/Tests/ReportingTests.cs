@@ -29,6 +29,17 @@ internal static class ReportingTests
         Contains("x ---> TimeoutException: no route\n", (await site.PostAsync("""{"type":"Welcome","address":"a"}""")).Text);
     }
 
+    public static async Task TheLogOfAFailureNamesTheTypeOfTheJob()
+    {
+        var warnings = new Warnings();
+        await using var site = await Site.StartAsync(
+            jobs => jobs.On((Welcome _) => Task.FromException(new RejectJobException("no such customer"))),
+            builder => builder.Services.AddSingleton<ILogger<JobEndpoint>>(warnings));
+        await site.PostAsync("""{"type":"Welcome","address":"a"}""");
+        Contains("type Welcome", warnings.Scopes.Single());
+        Contains("type Welcome): no such customer", warnings.Lines.Single());
+    }
+
     private sealed record Notify([property: JsonPropertyName("channel")] int Type);
 
     private class Entity
@@ -66,7 +77,13 @@ internal static class ReportingTests
     {
         public List<string> Lines { get; } = [];
 
-        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+        public List<string?> Scopes { get; } = [];
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull
+        {
+            Scopes.Add(state.ToString());
+            return null;
+        }
 
         public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
 

@@ -42,6 +42,7 @@ internal static class SchedulingTests
         await Throws<DbException>("61", () => connection.ScheduleAsync(Stage.Jobs, "bad", ann, Schedule.Cron("61 * * * *")));
         await Throws<DbException>("Mars/Base", () => connection.ScheduleAsync(Stage.Jobs, "bad", ann, Schedule.Cron("@daily", "Mars/Base")));
         await Throws<DbException>("@name", () => connection.ScheduleAsync(Stage.Jobs, "", ann, Tomorrow));
+        await Throws<ArgumentException>("key", () => connection.ScheduleAsync(new("shop") { Key = "7" }, "bad", ann, Schedule.Cron("@daily")));
         Equal(false, await connection.UnscheduleAsync(Stage.Jobs, "bad"));
     }
 

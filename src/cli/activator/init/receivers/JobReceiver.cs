@@ -18,4 +18,4 @@ jobs.On((Hello job, JobContext context) => Console.WriteLine($"{context.Id} Hell
 app.Run($"http://{url.Authority}");
 
 // The job {"type":"Hello","name":"Ann"}.
-record Hello(string Name);
+sealed record Hello(string Name);
