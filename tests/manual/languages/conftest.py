@@ -1,6 +1,7 @@
 """A user's folder and terminals. The variable SSBROKER has the path of the program."""
 
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -12,6 +13,8 @@ from pathlib import Path
 import pytest
 
 DEADLINE_SECONDS = 120
+PASSWORD = "Secret-1"
+DOCS = Path(__file__).resolve().parents[3] / "docs"
 
 
 def until(condition: Callable[[], object], explain: Callable[[], str]) -> None:
@@ -19,6 +22,12 @@ def until(condition: Callable[[], object], explain: Callable[[], str]) -> None:
     while not condition():
         assert time.monotonic() < deadline, explain()
         time.sleep(0.1)
+
+
+def blocks_under(page: str, heading: str) -> list[str]:
+    """Returns the code blocks of one section of the manual."""
+    section = (DOCS / f"{page}.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return re.findall(r"(?ms)^```\w+\n(.*?)^```", section)
 
 
 class Terminal:
@@ -64,6 +73,16 @@ class Desk:
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         holder.bind(("127.0.0.1", 0))
         return str(holder.getsockname()[1])
+
+    def start_emulator(self) -> str:
+        """Returns its port. Later commands log in to the database Shop as sa."""
+        port = self.reserve_port()
+        self.environment["SSBROKER_EMULATOR_PASSWORD"] = PASSWORD
+        self.environment["SSBROKER_CONNECTION"] = (
+            f"Server=127.0.0.1,{port};Database=Shop;User ID=sa;Password={PASSWORD};TrustServerCertificate=true"
+        )
+        self.start(f"ssbroker emulator --listen 127.0.0.1:{port} --database Shop").expect("listening on")
+        return port
 
     def write(self, name: str, text: str) -> None:
         (self.folder / name).write_text(text)

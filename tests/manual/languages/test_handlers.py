@@ -157,15 +157,11 @@ def test_an_import_has_no_side_effects(desk: Desk, language: Language) -> None:
 
 
 def test_another_module_can_log_and_reject(desk: Desk, language: Language) -> None:
-    port = desk.reserve_port()
-    desk.environment["SSBROKER_EMULATOR_PASSWORD"] = "Secret-1"
-    desk.environment["SSBROKER_CONNECTION"] = (
-        f"Server=127.0.0.1,{port};Database=Shop;User ID=sa;Password=Secret-1;TrustServerCertificate=true"
-    )
+    desk.start_emulator()
     desk.edit(init(desk, language), *language.body)
     module, call = language.work
     desk.write(f"work.{language.extension}", module)
-    desk.start(f"ssbroker emulator --listen 127.0.0.1:{port} --database Shop --script setup.sql").expect("listening on")
+    desk.run("ssbroker setup run setup.sql")
 
     desk.run("ssbroker jobs add mail -", call)
     desk.start("ssbroker activator run").expect("mail sent", "moved to the dead letters")

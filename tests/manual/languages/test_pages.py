@@ -1,6 +1,6 @@
 """Follows the tutorials for Python, Node.js and launching from top to bottom.
 
-Only the ports and the source of the packages differ.
+Only the ports and the source of the packages differ. test_frameworks.py has the sections for other web frameworks.
 """
 
 import re
@@ -137,7 +137,7 @@ class Reader:
 
 @pytest.mark.parametrize("language", ["python", "node"])
 def test_every_block_works(desk: Desk, language: str) -> None:
-    reader = Reader(desk, language, read_page(language))
+    reader = Reader(desk, language, read_page(language).split("\n## Fast")[0])
     reader.set_up()
     reader.run_first_jobs()
 

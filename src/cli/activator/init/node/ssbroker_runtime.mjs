@@ -170,7 +170,9 @@ export function requestListener(handle, secret, { sendsResponses = false } = {})
 // Returns the status, the body and the header ssbroker-decision.
 async function answerRequest(handle, request, key, sendsResponses) {
   // The signature covers the exact bytes, which a body parser does not keep.
-  if (request.readableEnded) return [500, 'the body was already read; add this route before any body parser'];
+  if (request.readableEnded) {
+    return [500, "the body was already read; add this route before any body parser, or use Fastify's hook onRequest"];
+  }
   if (!(Number(request.headers['content-length']) <= MAX_REQUEST_BYTES)) {
     // The activator sees the response only if it can finish its request.
     await finished(request.resume());
