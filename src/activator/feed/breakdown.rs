@@ -30,18 +30,32 @@ impl Breakdown {
     }
 
     /// The reason for the failure of the message in flight. `dlq list` shows only the first line, so that line
-    /// repeats the last line of stderr, which usually names the exception.
+    /// repeats the line of stderr that probably names the exception.
     pub(super) fn reason(&self) -> String {
         let Self::Exited(Exit { outcome, stderr }) = self else { return self.to_string() };
         let mut reason = format!("the handler ended with {outcome}");
-        let Some(last_line) = stderr.lines().last() else { return reason };
-        let summary: String = last_line.trim().chars().take(MAX_SUMMARY).collect();
+        let Some(line) = error_of_node(stderr).or(stderr.lines().last()) else { return reason };
+        let summary: String = line.trim().chars().take(MAX_SUMMARY).collect();
         reason += &format!(": {summary}");
         if summary != stderr.trim() {
             reason += &format!("\nits last lines on stderr:\n{}", end_of(stderr));
         }
         reason
     }
+}
+
+/// The error with which Node.js has crashed. Node.js prints a line of source, a line of `^`, the error with its stack
+/// and its properties, and at last its own version.
+fn error_of_node(stderr: &str) -> Option<&str> {
+    let lines: Vec<&str> = stderr.lines().filter(|line| !line.trim().is_empty()).collect();
+    let (_, report) = lines.split_last().filter(|(last, _)| last.starts_with("Node.js v"))?;
+    let is_marker = |line: &&str| line.trim().chars().all(|it| it == '^');
+    if let Some(marker) = report.iter().rposition(is_marker) {
+        return report.get(marker + 1).copied();
+    }
+
+    // A very long line of source gets no marker. The stack and the properties are indented.
+    report.iter().rev().find(|line| line.starts_with(char::is_alphabetic)).copied()
 }
 
 /// The last whole lines that fit into [`MAX_STDERR`] bytes. If the last line alone is longer, returns the end of it.
@@ -86,6 +100,23 @@ mod tests {
             reason(Outcome::Code(1), "Traceback\nKeyError: 'vat'"),
             "the handler ended with exit code 1: KeyError: 'vat'\nits last lines on stderr:\nTraceback\nKeyError: 'vat'"
         );
+    }
+
+    #[test]
+    fn a_crash_of_node_is_named_by_its_error() {
+        let source = "handling 7\nfile:///a.mjs:2\n  print();\n  ^^^^^\n";
+        for (before, error, after) in [
+            (source, "Error: no paper", "\nin tray 2\n    at print (file:///a.mjs:2:3) {\n  code: 'E1'\n}"),
+            (
+                source,
+                "no paper",
+                "\n(Use `node --trace-uncaught ...` to show where the exception was thrown)",
+            ),
+            ("handling 7\n", "TypeError: x", "\n    at print (file:///a.mjs:1:9000) {\n  code: 'E1'\n}"),
+        ] {
+            let reason = reason(Outcome::Code(1), &format!("{before}\n{error}{after}\n\nNode.js v20.20.2"));
+            assert_eq!(reason.lines().next(), Some(&*format!("the handler ended with exit code 1: {error}")));
+        }
     }
 
     #[test]
