@@ -1,7 +1,7 @@
 //! Searches the bodies and errors in every place where a message can be, and records what it could not search.
 
-use super::jobs::JobId;
 use super::jobs::incoming::IncomingAccess;
+use super::jobs::{JobId, WebhookId};
 use super::statements::job_control::incoming;
 use super::statements::places::INCOMING;
 use super::statements::search as texts;
@@ -22,6 +22,8 @@ pub(crate) struct FoundMessage {
     pub(crate) source: Place,
     /// Its number as a job, retry, dead letter, unsent message or delayed message.
     pub(crate) id: Option<i64>,
+    /// The id that a dead letter had as a job.
+    dead_job: Option<i64>,
     /// The name of its schedule.
     pub(crate) name: Option<String>,
     /// The quoted name of its queue. For a message that has not arrived, that of its target if this database has it.
@@ -69,8 +71,21 @@ impl FoundMessage {
 
     /// The id under which `ssbroker jobs` knows it.
     pub(crate) fn job_id(&self) -> Option<JobId> {
-        let number = self.id.filter(|_| !matches!(self.place(), "unsent" | "dead-letter"))?;
-        Some(JobId { place: self.source.clone(), number })
+        if self.number().is_some() {
+            return self.dead_job.map(|number| JobId { place: Place::Jobs, number });
+        }
+        self.id.map(|number| JobId { place: self.source.clone(), number })
+    }
+
+    /// The number under which `ssbroker dlq` or `ssbroker unsent` knows it.
+    pub(crate) fn number(&self) -> Option<i64> {
+        self.id.filter(|_| matches!(self.place(), "unsent" | "dead-letter"))
+    }
+
+    /// The number and the message of a dead letter.
+    fn letter(&self) -> Option<(i64, WebhookId)> {
+        let number = self.number().filter(|_| self.source == Place::DeadLetters)?;
+        Some((number, WebhookId { conversation: self.conversation?, sequence: self.sequence? }))
     }
 
     pub(super) fn from_row(source: &Place, row: &Row) -> Result<Self> {
@@ -83,6 +98,7 @@ impl FoundMessage {
         Ok(Self {
             source: source.clone(),
             id: optional(row, "id")?,
+            dead_job: None,
             name: optional(row, "name")?,
             queue,
             service: row.get("service")?,
@@ -126,7 +142,20 @@ impl Admin<'_> {
                 Err(error) => found.add_failure(&place.described(), error)?,
             }
         }
+        self.add_dead_jobs(&mut found).await?;
         Ok(found)
+    }
+
+    async fn add_dead_jobs(self, found: &mut Found) -> Result<()> {
+        let letters: Vec<_> = found.messages.iter().filter_map(FoundMessage::letter).collect();
+        let jobs = match self.jobs_of_letters(&letters).await {
+            Ok(jobs) => jobs,
+            Err(error) => return found.add_failure("the ids of the dead jobs", error),
+        };
+        for message in &mut found.messages {
+            message.dead_job = message.letter().and_then(|(number, _)| jobs.get(&number).copied());
+        }
+        Ok(())
     }
 
     async fn search_in(self, place: &Place, text: &str, rows: i32) -> Result<Results> {

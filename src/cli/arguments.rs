@@ -58,7 +58,13 @@ impl Words {
                 argument.unwrap_or("...")
             );
         }
-        self.hide_in(error.render().to_string().trim_end().to_owned())
+
+        let message = self.hide_in(error.render().to_string().trim_end().to_owned());
+        let is_positional = argument.is_some_and(|name| !name.starts_with('-'));
+        match value.filter(|_| is_positional).and_then(|word| super::guesses::queue_tip(&self.0, word)) {
+            Some(tip) => format!("{}\n\n  tip: {tip}", message.lines().next().unwrap_or_default()),
+            None => message,
+        }
     }
 
     /// Whether the word may contain a password, or may be the rest of one that the shell has split.

@@ -24,6 +24,8 @@ const HELP: &str = "It searches the schedules, delayed and pending messages, uns
 letters and finished jobs, and takes no locks. It reads 1,000,000 messages of each table or queue, shows 100 matches of \
 each, and prints the first 64 KiB of a body. Standard error lists what it could not search.
 
+The `jobs` commands take the id. The `dlq` and `unsent` commands take the number.
+
 Examples:
   ssbroker find ann@example.com
   ssbroker find 'order 4711' --json";
@@ -50,7 +52,7 @@ struct Line<'a> {
     queue: Option<&'a str>,
     service: &'a str,
     id: Option<i64>,
-    /// What `jobs cancel` takes.
+    /// What the `jobs` commands take.
     job_id: Option<JobId>,
     /// What `schedule remove --id` takes.
     delayed_id: Option<DelayedId>,
@@ -69,8 +71,8 @@ struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    const HEADING: [&'static str; 7] =
-        ["place", "queue or service", "id", "state", "time (UTC)", "body", "error"];
+    const HEADING: [&'static str; 8] =
+        ["place", "queue or service", "id", "number", "state", "time (UTC)", "body", "error"];
 
     fn of(message: &'a FoundMessage) -> Self {
         let start = message.is_body_cut.then(|| readable_start(&message.body));
@@ -96,14 +98,15 @@ impl<'a> Line<'a> {
         }
     }
 
-    fn cells(&self) -> [String; 7] {
+    fn cells(&self) -> [String; 8] {
         let seconds = |time: &String| time.get(..19).unwrap_or(time).replace('T', " ");
         let due = self.due.as_ref().map(|due| format!("due {}", seconds(due)));
         let job_id = self.job_id.as_ref().map(JobId::to_string);
         [
             Some(self.place.to_owned()),
             Some(self.queue.unwrap_or(self.service).to_owned()),
-            job_id.or(self.id.map(|id| id.to_string())).or(self.name.map(str::to_owned)),
+            job_id.or(self.name.map(str::to_owned)),
+            self.message.number().map(|number| number.to_string()),
             self.state.map(str::to_owned),
             due.or(self.since.as_ref().map(seconds)),
             Some(preview(&self.message.body)),

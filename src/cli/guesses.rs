@@ -1,5 +1,8 @@
 //! The commands that users expect under another name. clap suggests only names that are spelled alike. Pure.
 
+use crate::admin::jobs::WebhookId;
+use crate::printable::shell_word;
+
 /// A command, or none for the program; words that are guessed after it; and the command that does what they mean.
 const GUESSES: &[(&str, &[&str], &str)] = &[
     ("", &["new", "create"], "init"),
@@ -32,8 +35,7 @@ const GUESSES: &[(&str, &[&str], &str)] = &[
     ("jobs", &["ls", "status"], "jobs list"),
     ("jobs", &["dead", "failed"], "jobs list --state dead"),
     ("jobs", &["history"], "jobs list --state finished"),
-    ("jobs", &["retry"], "jobs run"),
-    ("jobs", &["requeue"], "dlq requeue"),
+    ("jobs", &["requeue", "retry"], "jobs run"),
     ("jobs", &["delete", "kill", "remove", "rm"], "jobs cancel"),
     ("jobs", &["limit"], "jobs set"),
     ("jobs", &["find", "search"], "find"),
@@ -65,6 +67,18 @@ pub(super) fn correction(words: &[String]) -> Option<String> {
             format!("error: there is no command '{}'\n\n  tip: use `ssbroker {command}`", typed.join(" "))
         })
     })
+}
+
+/// The tip for a word that is not an id or a number. Other commands take the name of a queue in that place.
+pub(super) fn queue_tip(words: &[String], word: &str) -> Option<String> {
+    let [parent, command, ..] = words else { return None };
+    let selection = match (parent.as_str(), command.as_str()) {
+        _ if WebhookId::parse(word).is_some() => return None,
+        ("jobs" | "dlq", "list" | "show" | "edit") => "list".to_owned(),
+        ("jobs" | "dlq", "run" | "cancel" | "requeue" | "purge") => format!("{command} --all"),
+        _ => return None,
+    };
+    Some(format!("to select a queue, use `ssbroker {parent} {selection} --queue {}`", shell_word(word)))
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ pub use exit::{CliError, ExitStatus};
 use crate::activator::config::{LogLevel, LogSettings};
 use arguments::Words;
 
-/// A client and external activator for SQL Server Service Broker, which also run background jobs.
+/// A client, job runner and external activator for SQL Server Service Broker.
 #[derive(Debug, Parser)]
 #[command(name = "ssbroker", version, max_term_width = 100)]
 pub struct Arguments {

@@ -12,8 +12,8 @@ use crate::client::{Broker, QueueName};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Purge {
-    /// Ids, as the list shows them
-    #[arg(value_name = "ID", conflicts_with = "all")]
+    /// Numbers, as the list shows them
+    #[arg(value_name = "NUMBER", conflicts_with = "all")]
     ids: Vec<i64>,
     /// Select all messages that the other options leave
     #[arg(long)]

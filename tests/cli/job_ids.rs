@@ -140,3 +140,89 @@ async fn each_state_that_show_prints_lists_jobs_under_ids_that_show_takes() {
     let listed = expect(&server, "sa", "jobs list --state failed", 0).await.out;
     assert!(listed.contains("\nmsg_") && listed.contains("ann"), "{listed}");
 }
+
+/// Makes job 2 the dead letter 1, and job 1 the cancelled dead letter 2. Job 3 waits.
+pub(super) async fn kill_and_cancel(server: &AtServer) {
+    add_jobs(server, "VALUES (N'ann', N'no'), (N'bob', N'no'), (N'eve', N'no')").await;
+    expect(server, "sa", "jobs cancel 2", 0).await;
+    server.batch("UPDATE ssbroker.dead_letters SET cause = N'attempts'").await;
+    expect(server, "sa", "jobs cancel 1", 0).await;
+}
+
+/// The cells of the columns "id" and "number" for the only match of `find`.
+async fn id_and_number(server: &AtServer, text: &str) -> [String; 2] {
+    let table = expect(server, "sa", &format!("find {text}"), 0).await.out;
+    let [heading, row] = Vec::from_iter(table.lines())[..] else { panic!("{table}") };
+    [" id ", " number "]
+        .map(|name| row[heading.find(name).unwrap()..].split_whitespace().next().unwrap().to_owned())
+}
+
+#[tokio::test]
+async fn find_tells_the_id_of_a_dead_job_from_the_number_of_its_letter() {
+    let server = start_with_jobs().await;
+    kill_and_cancel(&server).await;
+    assert_eq!(id_and_number(&server, "bob").await, ["2", "1"]);
+    assert_eq!(id_and_number(&server, "eve").await, ["3", "-"]);
+    let line: Value = serde_json::from_str(&expect(&server, "sa", "find bob --json", 0).await.out).unwrap();
+    assert_eq!(json!([line["id"], line["job_id"]]), json!([1, 2]));
+    assert!(expect(&server, "sa", "dlq list", 0).await.out.starts_with("number "));
+
+    // Another message has got the number, as after a TRUNCATE.
+    server.batch("UPDATE ssbroker.dead_letters SET conversation_handle = NEWID() WHERE id = 1").await;
+    assert_eq!(id_and_number(&server, "bob").await, ["-", "1"]);
+    expect(&server, "sa", "jobs run 2", 1).await;
+}
+
+#[tokio::test]
+async fn a_dead_job_runs_again_by_its_id_and_a_cancelled_one_does_not() {
+    let server = start_with_jobs().await;
+    kill_and_cancel(&server).await;
+    // A user's INSTEAD OF trigger hides the numbers in this way.
+    server.batch("UPDATE ssbroker.dead_jobs SET dead_letter_id = 0; CREATE QUEUE dbo.Other").await;
+    assert_eq!(id_and_number(&server, "bob").await, ["2", "1"]);
+    assert!(expect(&server, "sa", "jobs show 2", 0).await.err.contains("`ssbroker jobs run 2`"));
+
+    for (line, code, text) in [
+        ("jobs run --all --yes", 0, "Skipped 1 dead job"),
+        ("jobs run --containing bob", 0, "`ssbroker dlq requeue --all --containing=bob`"),
+        ("jobs run 2 --queue dbo.Other", 1, "there is no job 2 in [dbo].[Other]"),
+        ("jobs run 1", 1, "job 1 was cancelled; `ssbroker dlq requeue 2`"),
+    ] {
+        let ended = expect(&server, "sa", line, code).await;
+        assert!(ended.err.contains(text), "{line}: {ended:?}");
+    }
+    assert_eq!(show(&server, "sa", 2).await["state"], "dead");
+
+    assert_eq!(expect(&server, "sa", "jobs run 2 2", 0).await.out, "Made 1 job due now.\n");
+    let requeued = show(&server, "sa", 2).await;
+    assert_eq!(json!([requeued["state"], requeued["body"]["text"]]), json!(["due", "bob"]));
+    assert_eq!(show(&server, "sa", 1).await["state"], "cancelled");
+    assert!(expect(&server, "sa", "jobs run 2", 1).await.err.contains("job 2 is now job "));
+}
+
+#[tokio::test]
+async fn a_requeued_job_runs_once_and_a_finished_one_is_not_repeated() {
+    let server = start_with_teams(&["red", "blue"]).await;
+    expect(&server, "red_consumer", "jobs set dbo.red --keep 1d", 0).await;
+    expect(&server, "red_consumer", "jobs resume dbo.red", 0).await;
+    reject_first_job(&server, &server.owner, "dbo.red").await;
+    let body = show(&server, "sa", 1).await["body"].clone();
+    expect(&server, "blue_consumer", "jobs run 1", 1).await;
+    expect(&server, "red_consumer", "jobs run 1", 0).await;
+
+    let handler = |_: Delivery| async { HandlerResult::Ok(()) };
+    let worker =
+        tokio::spawn(server.owner.worker("dbo.red", handler).jobs(1).run_until(std::future::pending::<()>()));
+    let finished = "SELECT COUNT(*) FROM ssbroker.finished_jobs AS f JOIN ssbroker.dead_jobs AS d ON d.id = 1 \
+                    AND f.conversation_handle = d.conversation_handle AND f.message_sequence_number = d.message_sequence_number";
+    until_number(&server.owner, finished, |count| count == 1).await;
+    worker.abort();
+
+    let job = show(&server, "sa", 1).await;
+    assert!(job["body"] == body && job["id"] != 1, "{job}");
+    for id in [json!(1), job["id"].clone()] {
+        assert!(
+            expect(&server, "red_consumer", &format!("jobs run {id}"), 1).await.err.contains("has finished")
+        );
+    }
+}

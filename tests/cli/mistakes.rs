@@ -184,7 +184,14 @@ async fn a_guessed_command_names_the_real_one() {
         ("migrate", "setup upgrade"),
         ("status", "activator status"),
         ("jobs retry 1", "jobs run"),
+        ("jobs requeue 1", "jobs run"),
         ("dlq retry 1", "dlq requeue"),
+        ("jobs list mail", "jobs list --queue mail"),
+        ("jobs show mail", "jobs list --queue mail"),
+        ("jobs run e-mail", "jobs run --all --queue e-mail"),
+        ("jobs purge dbo.mail_queue", "jobs purge --all --queue dbo.mail_queue"),
+        ("dlq list mail", "dlq list --queue mail"),
+        ("dlq requeue mail --all", "dlq requeue --all --queue mail"),
         ("schedule delete report", "schedule remove"),
     ] {
         let ended = Ended::from(without_server(&Vec::from_iter(guess.split(' '))).output().await.unwrap());

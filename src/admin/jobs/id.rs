@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use super::Job;
 use crate::admin::{Place, Selector};
-use crate::client::ConversationHandle;
+use crate::client::{ConversationHandle, DeadLetter};
 
 /// Each table numbers its rows, so all but those of jobs need a prefix. A finished job keeps its id.
 const PREFIXES: [(&str, Place); 4] = [
@@ -79,13 +79,17 @@ impl serde::Serialize for JobId {
 }
 
 /// The header `webhook-id` of an HTTP request. A message keeps both of its parts in every table.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WebhookId {
     pub(crate) conversation: ConversationHandle,
     pub(crate) sequence: i64,
 }
 
 impl WebhookId {
+    pub(crate) fn of(letter: &DeadLetter) -> Self {
+        Self { conversation: letter.conversation, sequence: letter.sequence_number }
+    }
+
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let (handle, sequence) = text.strip_prefix("msg_")?.split_once('_')?;
         let conversation = ConversationHandle::from_uuid(handle.parse().ok()?);

@@ -1,4 +1,4 @@
-//! The methods of [`Admin`] with which `ssbroker jobs` and the console read and steer jobs.
+//! The methods of [`Admin`] with which `ssbroker jobs` and the console read and manage jobs.
 //!
 //! A `queue` of type `&str` is a quoted name, as the tables store it.
 
@@ -22,7 +22,7 @@ use crate::client::inspect::snapshot::Jobs;
 use crate::client::statements::{Statement, jobs};
 use crate::client::values::QueueName;
 pub(crate) use id::{JobId, WebhookId};
-pub(crate) use model::{Activity, Backlog, Job, JobGroup, QueueAccess};
+pub(crate) use model::{Activity, Backlog, DeadJob, Job, JobGroup, QueueAccess};
 
 /// How often a change tries a job or a conversation group that is locked, and the pause in between.
 const LOCKED_TRIES: u32 = 10;
@@ -125,20 +125,44 @@ impl Admin<'_> {
         Ok(self.list_jobs((table, &filter), None, 1, BodyPart::Whole).await?.pop())
     }
 
-    /// The id of the dead letter that a job has become, and a selector that finds its message in any table.
-    pub(crate) async fn dead_job(self, id: i64) -> Result<Option<(i64, Selector)>> {
+    /// The record that a job has left when it became a dead letter.
+    pub(crate) async fn dead_job(self, id: i64) -> Result<Option<DeadJob>> {
         let rows = self.rows(&texts::dead_job(id)).await;
-        let Some(row) = rows.map_err(|error| or_upgrade(error, "the ids of dead jobs"))?.pop() else {
-            return Ok(None);
-        };
-        let message = Some((row.get("conversation_handle")?, row.get("message_sequence_number")?));
-        Ok(Some((row.get("dead_letter_id")?, Selector { message, ..Selector::default() })))
+        rows.map_err(|error| or_upgrade(error, "the ids of dead jobs"))?
+            .last()
+            .map(DeadJob::from_row)
+            .transpose()
     }
 
-    /// The ids of the jobs that have become the dead letters from `first` to `last`, by the id of the letter.
-    pub(crate) async fn jobs_of_letters(self, first: i64, last: i64) -> Result<BTreeMap<i64, i64>> {
-        let rows = self.rows(&texts::jobs_of_letters(first, last)).await?;
-        rows.iter().map(|row| Ok((row.get("dead_letter_id")?, row.get("id")?))).collect()
+    /// The id of the job that each of these dead letters was, by the letter's number. It is empty if the database keeps
+    /// no such ids, or if this login may not read them.
+    ///
+    /// The message identifies the job, because a user's trigger can hide a number, and a TRUNCATE uses the numbers again.
+    pub(crate) async fn jobs_of_letters(self, letters: &[(i64, WebhookId)]) -> Result<BTreeMap<i64, i64>> {
+        let mut jobs = BTreeMap::new();
+        for batch in letters.chunks(JOB_BATCH as usize) {
+            let messages: Vec<WebhookId> = batch.iter().map(|(_, message)| *message).collect();
+            let rows = match self.rows(&texts::dead_jobs_of(&messages)).await {
+                Err(error)
+                    if matches!(error.kind(), ErrorKind::ObjectMissing | ErrorKind::PermissionDenied) =>
+                {
+                    break;
+                }
+                rows => rows?,
+            };
+            let dead = rows.iter().map(DeadJob::from_row).collect::<Result<Vec<_>>>()?;
+
+            for &(number, message) in batch {
+                // A message that has died again after a requeue has had several ids.
+                let matches = dead.iter().filter(|job| {
+                    job.message == message && (job.letter == number || job.has_unique_message())
+                });
+                jobs.extend(
+                    matches.max_by_key(|job| (job.letter == number, job.id)).map(|job| (number, job.id)),
+                );
+            }
+        }
+        Ok(jobs)
     }
 
     /// Counts the matching jobs for each queue and state, and with `by_error` for each last error. It returns at most

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{JOB_BATCH, JobState, JobTable};
+use super::{JOB_BATCH, JobState, JobTable, WebhookId};
 use crate::admin::optional;
 use crate::client::error::Result;
 use crate::client::values::{Body, ConversationHandle, Row, SqlDateTime};
@@ -82,6 +82,30 @@ impl Job {
     /// Whether `body` lacks the end of the body.
     pub(crate) fn is_cut(&self) -> bool {
         (self.body.len() as u64) < self.length
+    }
+}
+
+/// A row of `ssbroker.dead_jobs`.
+pub(crate) struct DeadJob {
+    pub(crate) id: i64,
+    /// The number that its dead letter got, or 0 if a user's trigger has hidden it.
+    pub(crate) letter: i64,
+    pub(crate) message: WebhookId,
+}
+
+impl DeadJob {
+    /// Whether no other message has its conversation and sequence number. Timer messages share a negative number.
+    pub(crate) fn has_unique_message(&self) -> bool {
+        self.message.sequence >= 0
+    }
+
+    pub(crate) fn from_row(row: &Row) -> Result<Self> {
+        let (conversation, sequence) = (row.get("conversation_handle")?, row.get("message_sequence_number")?);
+        Ok(Self {
+            id: row.get("id")?,
+            letter: row.get("dead_letter_id")?,
+            message: WebhookId { conversation, sequence },
+        })
     }
 }
 

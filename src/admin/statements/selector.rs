@@ -37,6 +37,11 @@ impl Selector {
         Self { ids: Some(vec![id]), ..Self::default() }
     }
 
+    /// Narrows a selection of dead letters to those that are neither cancelled nor requeued.
+    pub(crate) fn only_failed(&self) -> Self {
+        Self { other_than: vec![DeadLetterCause::Cancelled, DeadLetterCause::Requeued], ..self.clone() }
+    }
+
     /// Builds a statement around the condition for the rows of a place, and binds the condition's parameters. A part
     /// that is not set is left out, so that the server can choose an index.
     pub(super) fn apply(

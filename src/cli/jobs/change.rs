@@ -8,7 +8,7 @@ use crate::admin::jobs::{JOB_BATCH, JobChange, JobId, JobOutcome, JobTable};
 use crate::admin::repairs::RowChange;
 use crate::admin::search::FoundMessage;
 use crate::cli::exit::CliError;
-use crate::client::{Broker, Error, counted};
+use crate::client::{Broker, counted};
 
 /// One change to any number of jobs.
 pub(in crate::cli) struct Changing<'a> {
@@ -68,6 +68,16 @@ impl<'a> Changing<'a> {
         Ok(())
     }
 
+    /// Requeues the dead letter of a job. Returns false if that letter is gone or already requeued.
+    pub(super) async fn requeue(&mut self, id: &JobId, letter: i64) -> Result<bool, CliError> {
+        let outcomes = self.broker.admin().change_next_rows(&[letter], RowChange::RequeueOnce).await;
+        let is_requeued = outcomes.map_err(|error| self.stopped(error))? == [true];
+        if is_requeued {
+            self.outcomes.push((id.clone(), JobOutcome::Changed));
+        }
+        Ok(is_requeued)
+    }
+
     /// Returns how many of these messages it has cancelled.
     pub(super) async fn cancel_delayed(
         &mut self,
@@ -82,10 +92,10 @@ impl<'a> Changing<'a> {
         Ok(self.delayed - before)
     }
 
-    pub(super) fn stopped(&self, error: Error) -> CliError {
+    pub(super) fn stopped(&self, error: impl Into<CliError>) -> CliError {
         match self.changed() {
             0 => error.into(),
-            _ => CliError::from(error).after(format_args!("{}, then stopped", self.summary())),
+            _ => error.into().after(format_args!("{}, then stopped", self.summary())),
         }
     }
 

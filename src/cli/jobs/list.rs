@@ -8,7 +8,6 @@ use serde_json::json;
 use super::dead::{self, Fate};
 use super::unlisted;
 use crate::activator::{BodyFields, Content, Decoding, rfc3339};
-use crate::admin::Place;
 use crate::admin::jobs::{BodyPart, Job, JobId, JobState, JobTable, JobTables, WebhookId};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
@@ -159,7 +158,7 @@ async fn list_dead(arguments: &ListArguments, environment: &Environment) -> Resu
     if matches!(arguments.state, Some(State::Cancelled)) {
         selector.cause = Some(DeadLetterCause::Cancelled);
     } else {
-        selector.other_than = vec![DeadLetterCause::Cancelled, DeadLetterCause::Requeued];
+        selector = selector.only_failed();
     }
     if !arguments.ids.is_empty() {
         selector.ids = Some(dead::letters_of(&broker, &arguments.ids).await?);
@@ -182,7 +181,7 @@ pub(super) async fn show(
     }
     let broker = arguments.server.connect(environment).await?;
     let fate = match &arguments.id {
-        AnyId::Job(id) => fate_of(&broker, id).await?,
+        AnyId::Job(id) => dead::fate_of(&broker, id).await?,
         AnyId::Webhook(id) => dead::locate(&broker, &id.selector()).await?.ok_or_else(|| {
             CliError::not_well(format!(
                 "there is no job {id}; it may have finished, or be an ordered message (see `ssbroker find {id}`)"
@@ -203,11 +202,18 @@ pub(super) async fn show(
         }
     };
 
+    let present_id = JobId::of(&job);
+    // A finished job keeps its id in another place.
+    if let AnyId::Job(id) = &arguments.id
+        && id.to_string() != present_id.to_string()
+    {
+        terminal::remark(format_args!("job {id} was a dead letter, and was requeued as {present_id}"));
+    }
     if arguments.json {
         return print(&[job], true, "");
     }
     let first = [
-        ("Id", JobId::of(&job).to_string()),
+        ("Id", present_id.to_string()),
         ("State", job.state.word().to_owned()),
         ("Queue", job.queue.clone()),
     ];
@@ -225,23 +231,6 @@ pub(super) async fn show(
         terminal::say(format_args!("\n{label}:\n{text}"));
     }
     Ok(ExitStatus::Done)
-}
-
-async fn fate_of(broker: &Broker, id: &JobId) -> Result<Fate, CliError> {
-    let stored = match id.place {
-        Place::Retries => broker.admin().job(JobTable::Retries, id.number).await?,
-        Place::DeadLetters => broker.admin().job(JobTable::Requeued, id.number).await?,
-        _ => find(broker, id.number).await?,
-    };
-    if let Some(job) = stored {
-        return Ok(Fate::Job(Box::new(job)));
-    }
-
-    let fate = dead::follow(broker, id).await?;
-    if let Fate::Job(job) = &fate {
-        terminal::remark(format_args!("job {id} was a dead letter, and was requeued as {}", JobId::of(job)));
-    }
-    Ok(fate)
 }
 
 /// A job with its body, from the table or else from the history.

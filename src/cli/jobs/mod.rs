@@ -35,7 +35,7 @@ pub(super) enum Command {
     /// Show a job with its body, errors, host and running time, also if it is dead or cancelled
     #[command(after_help = "Example:\n  ssbroker jobs show 1")]
     Show(list::ShowArguments),
-    /// Run jobs now that wait for their next attempt
+    /// Run jobs now that wait for their next attempt, or run a dead job again by its id
     #[command(after_help = "Examples:\n  ssbroker jobs run 1\n  ssbroker jobs run --error timeout --yes")]
     Run(select::Arguments),
     /// Cancel jobs, which makes them dead letters with the cause `cancelled`

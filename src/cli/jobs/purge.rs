@@ -10,7 +10,7 @@ use crate::cli::selector::{LISTED, SelectorArguments, ShortNames};
 use crate::cli::server::ServerArguments;
 
 #[derive(Debug, clap::Args)]
-#[command(group = selection())]
+#[command(group = selection(), mut_arg("ids", |ids| ids.value_name("ID").help("Ids, as the list shows them")))]
 pub(in crate::cli) struct Arguments {
     #[command(flatten)]
     purge: Purge,

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::change::Changing;
 use super::incoming::Incoming;
-use super::{Report, backlog, list};
-use crate::admin::Selector;
+use super::{Report, backlog, dead, list, unlisted};
 use crate::admin::jobs::{BodyPart, JOB_BATCH, JobChange, JobId, JobOutcome, JobState, JobTable};
+use crate::admin::{Place, Selector};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::selector::{LISTED, SelectorArguments, ShortNames};
@@ -67,9 +67,20 @@ pub(super) async fn run(
         command.note_unchecked("every table", Err(error.into()))?;
     }
     if change == JobChange::Run {
+        command.report.notes.extend(unlisted::skipped_dead_jobs(&broker, &command.selector).await);
         command.selector.state = Some(JobState::Waiting);
     }
     if arguments.yes { command.by_filter().await?.print() } else { command.dry_run().await }
+}
+
+fn no_such_job(id: &JobId, queue: Option<&str>) -> CliError {
+    let place = queue.map(|queue| format!(" in {queue}")).unwrap_or_default();
+    let fate = if id.is_delayed() {
+        "have been sent, be locked, or not be for a queue of jobs"
+    } else {
+        "have finished or become a dead letter, which `ssbroker jobs show` reports"
+    };
+    CliError::not_well(format!("there is no job {id}{place}; it may {fate}"))
 }
 
 /// One run of the command.
@@ -100,22 +111,54 @@ impl Selected<'_> {
                 Selector { ids: Some(JobId::numbers_in(ids, &table.place())), ..self.selector.clone() };
             found.extend(self.change_rows(table, &selector).await?);
         }
-        let place = self.selector.queue.as_ref().map(|queue| format!(" in {queue}")).unwrap_or_default();
-        let failures = &mut self.report.failures;
+
+        let mut missing: Vec<JobId> = Vec::new();
         for id in ids.iter().filter(|id| !found.contains(id)).chain(self.changing.ids(JobOutcome::Gone)) {
-            let fate = if id.is_delayed() {
-                "have been sent, be locked, or not be for a queue of jobs"
-            } else {
-                "have finished or become a dead letter, which `ssbroker jobs show` reports"
-            };
-            failures.push(CliError::not_well(format!("there is no job {id}{place}; it may {fate}")));
+            if !missing.contains(id) {
+                missing.push(id.clone());
+            }
         }
+        let has_jobs = self.tables.iter().any(|table| table.place() == Place::Jobs);
+        for id in &missing {
+            if self.change == JobChange::Run && id.place == Place::Jobs && has_jobs {
+                self.run_dead(id).await?;
+            } else {
+                self.report.failures.push(no_such_job(id, self.selector.queue.as_deref()));
+            }
+        }
+
+        let failures = &mut self.report.failures;
         if !failures.is_empty() {
             failures.extend(denied.into_iter().map(CliError::from));
         }
         let spared = self.changing.ids(JobOutcome::SystemMessage);
         failures.extend(spared.map(|id| CliError::not_well(format!("job {id} is not a user message"))));
         self.finish().await
+    }
+
+    /// Requeues a job if it is dead, and otherwise reports why it cannot run.
+    async fn run_dead(&mut self, id: &JobId) -> Result<(), CliError> {
+        let letter = match dead::letter_to_run(self.broker, id, self.selector.queue.as_deref()).await {
+            Ok(letter) => letter,
+            Err(error) if error.status() == ExitStatus::Unreachable => {
+                return Err(self.changing.stopped(error));
+            }
+            Err(error) => {
+                self.report.failures.push(error);
+                return Ok(());
+            }
+        };
+
+        if self.changing.requeue(id, letter.id).await? {
+            self.queues.insert(letter.queue);
+            self.report.notes.push(format!(
+                "Job {id} was dead, and is requeued under a new id. `ssbroker jobs show {id}` follows it."
+            ));
+        } else {
+            let text = format!("another session has meanwhile requeued or deleted the dead job {id}");
+            self.report.failures.push(CliError::not_well(text));
+        }
+        Ok(())
     }
 
     /// Visits the places in the order in which a message passes them, so that none slips through by moving on.

@@ -103,8 +103,7 @@ pub(in crate::cli) async fn apply(
     }
     match jobs.consumer_seconds {
         None if change.paused != Some(false) => report.notes.push(format!(
-            "No consumer of jobs has been seen on {name}. Ordered consumers, launched handlers and version 0.2.0 ignore \
-             its settings."
+            "No consumer of jobs has been seen on {name}. Ordered consumers and launched handlers ignore its settings."
         )),
         Some(seconds @ CONSUMER_SILENCE..) => {
             report.notes.push(format!("A consumer of jobs was last seen on {name} {} ago.", age(seconds)));
@@ -123,12 +122,14 @@ async fn watch_pause(broker: &Broker, name: &str) -> Result<Report, CliError> {
     if later.has_starts_since(&earlier) {
         let failure = CliError::not_well(format!(
             "jobs of {name} still start, because a consumer ignores the pause: an ordered consumer, a launched \
-             handler, version 0.2.0, or one that may not read ssbroker.job_queues; stop that consumer"
+             handler, an outdated ssbroker, or one that may not read ssbroker.job_queues; stop that consumer"
         ));
         return Ok(Report { failures: vec![failure], ..Report::of(format!("Stored the pause of {name}.")) });
     }
-    let mut report =
-        Report::of(format!("Paused {name}. No job was seen to start in {} seconds.", WATCHED.as_secs()));
+    let mut report = Report::of(format!(
+        "Paused {name}. The check took {} seconds, and saw no job start.",
+        (LAST_TAKE + WATCHED).as_secs()
+    ));
     if later.running() > 0 {
         report.notes.push(format!("Still running: {}.", counted(later.running(), "job")));
     }

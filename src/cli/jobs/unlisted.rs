@@ -1,4 +1,4 @@
-//! Counts the jobs that `jobs list` does not show: those that are still in their queue, and the dead letters.
+//! Counts the jobs that `jobs list` and `jobs run` leave out: those that are still in their queue, and the dead letters.
 
 use super::backlog::is_for_jobs;
 use crate::admin::{Place, Selector};
@@ -21,9 +21,7 @@ pub(super) async fn notes(broker: &Broker, selector: &Selector) -> Vec<String> {
         Err(error) => notes.extend(note(Err(error), "queued job", "queues")),
     }
 
-    // The list itself has the requeued letters.
-    let other_than = vec![DeadLetterCause::Cancelled, DeadLetterCause::Requeued];
-    let dead = Selector { other_than, ..selector.clone() };
+    let dead = selector.only_failed();
     let cancelled = Selector { cause: Some(DeadLetterCause::Cancelled), ..selector.clone() };
     for (selector, noun, cause) in
         [(dead, "dead letter", "failed"), (cancelled, "cancelled job", "cancelled")]
@@ -32,6 +30,24 @@ pub(super) async fn notes(broker: &Broker, selector: &Selector) -> Vec<String> {
         notes.extend(note(count, noun, &format!("dlq list --cause {cause}")));
     }
     notes
+}
+
+/// Counts the dead jobs that match a selection of `jobs run`, and names the command that selects the same ones.
+pub(super) async fn skipped_dead_jobs(broker: &Broker, selector: &Selector) -> Option<String> {
+    let mut command = "dlq requeue --all".to_owned();
+    for (option, value) in
+        [("queue", &selector.queue), ("containing", &selector.containing), ("error", &selector.error)]
+    {
+        // With `=`, the value may begin with a hyphen.
+        command.extend(value.as_ref().map(|value| format!(" --{option}={}", shell_word(value))));
+    }
+    match broker.admin().count_selected(&Place::DeadLetters, &selector.only_failed()).await {
+        Ok(count @ 1..) => Some(format!(
+            "Skipped {}. To run a dead job, give its id, or use `ssbroker {command}`.",
+            counted(count, "dead job")
+        )),
+        none_or_error => note(none_or_error, "dead job", &command),
+    }
 }
 
 /// The queues whose messages can match.

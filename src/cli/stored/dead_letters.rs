@@ -59,8 +59,8 @@ With --from it is sent again on a new dialog of that service.";
 pub(in crate::cli) struct ListArguments {
     #[command(flatten)]
     page: Page,
-    /// List only these ids
-    #[arg(value_name = "ID")]
+    /// List only the dead letters with these numbers
+    #[arg(value_name = "NUMBER")]
     ids: Vec<i64>,
     #[command(flatten)]
     filter: LetterArguments,
@@ -70,7 +70,8 @@ pub(in crate::cli) struct ListArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ShowArguments {
-    /// Id of the dead letter
+    /// Number of the dead letter, which is not the id of its job
+    #[arg(value_name = "NUMBER")]
     id: i64,
     /// Print only the body, byte for byte; on a terminal, control characters are escaped
     #[arg(long, conflicts_with = "encoding")]
@@ -83,7 +84,8 @@ pub(in crate::cli) struct ShowArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct EditArguments {
-    /// Id of the dead letter
+    /// Number of the dead letter, which is not the id of its job
+    #[arg(value_name = "NUMBER")]
     id: i64,
     /// The new body; `-` reads it from standard input
     #[arg(required_unless_present = "file")]
@@ -96,8 +98,8 @@ pub(in crate::cli) struct EditArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct RequeueArguments {
-    /// Ids, as the list shows them
-    #[arg(required_unless_present_any = ["all", "containing", "error", "cause"], conflicts_with = "all")]
+    /// Numbers, as `dlq list` shows them; `jobs run` takes the id of a job
+    #[arg(value_name = "NUMBER", required_unless_present_any = ["all", "containing", "error", "cause"], conflicts_with = "all")]
     ids: Vec<i64>,
     /// Select all dead letters that the other options leave; cancelled jobs need --cause
     #[arg(long)]
@@ -107,7 +109,7 @@ pub(in crate::cli) struct RequeueArguments {
     /// Send them again, on new dialogs from this service
     #[arg(long, value_name = "SERVICE")]
     from: Option<String>,
-    /// Confirm a selection without ids, which is otherwise only listed
+    /// Confirm a selection without numbers, which is otherwise only listed
     #[arg(long)]
     yes: bool,
     #[command(flatten)]

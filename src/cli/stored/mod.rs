@@ -21,8 +21,8 @@ pub(super) use unsent::{Command as UnsentCommand, run as unsent};
 /// Which part of a table is listed.
 #[derive(Debug, clap::Args)]
 struct Page {
-    /// List only rows after this id
-    #[arg(long, value_name = "ID", default_value_t = 0)]
+    /// List only rows whose first column is above this number
+    #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     after: i64,
     /// Maximum number of rows
     #[arg(long, value_name = "NUMBER", default_value_t = 100)]

@@ -85,7 +85,7 @@ impl<'a> ShownLetter<'a> {
     }
 
     pub(super) const HEADING: [&'static str; 7] =
-        ["id", "age", "queue", "type", "attempts", "cause", "reason"];
+        ["number", "age", "queue", "type", "attempts", "cause", "reason"];
 
     pub(super) fn cells(&self) -> [String; 7] {
         [
@@ -133,7 +133,7 @@ impl<'a> ShownUnsent<'a> {
         }
     }
 
-    pub(super) const HEADING: [&'static str; 7] = ["id", "age", "from", "to", "type", "code", "reason"];
+    pub(super) const HEADING: [&'static str; 7] = ["number", "age", "from", "to", "type", "code", "reason"];
 
     pub(super) fn cells(&self) -> [String; 7] {
         [

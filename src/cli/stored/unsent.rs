@@ -51,8 +51,8 @@ pub(in crate::cli) struct PurgeArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ResendArguments {
-    /// Ids, as the list shows them
-    #[arg(required_unless_present = "all", conflicts_with = "all")]
+    /// Numbers, as the list shows them
+    #[arg(value_name = "NUMBER", required_unless_present = "all", conflicts_with = "all")]
     ids: Vec<i64>,
     /// Send all unsent messages
     #[arg(long)]

@@ -1,4 +1,4 @@
-//! The statements with which `ssbroker jobs` and the console read and steer jobs.
+//! The statements with which `ssbroker jobs` and the console read and manage jobs.
 //!
 //! Reads take no locks. A change seeks each row by its id, and skips a row that another session has locked. The statements
 //! are in the folder `sql`, and the Rust files fill their placeholders and bind their parameters.
@@ -8,6 +8,9 @@ pub(crate) mod changes;
 pub(crate) mod incoming;
 pub(crate) mod lists;
 
+use std::collections::BTreeSet;
+
+use crate::admin::jobs::WebhookId;
 use crate::client::statements::Statement;
 use crate::client::statements::template::template;
 use crate::client::values::{END_OF_STREAM, MessageTypeName};
@@ -48,19 +51,21 @@ pub(crate) fn queue_access(queue: &str) -> Statement<'static> {
 /// The dead letter that a job has become, and its message: one row, or none.
 pub(crate) fn dead_job(id: i64) -> Statement<'static> {
     Statement::look(
-        "SELECT TOP (1) dead_letter_id, conversation_handle, message_sequence_number FROM [ssbroker].[dead_jobs] \
+        "SELECT TOP (1) id, dead_letter_id, conversation_handle, message_sequence_number FROM [ssbroker].[dead_jobs] \
          WITH (NOLOCK) WHERE id = @id ORDER BY dead_letter_id DESC;",
     )
     .bind_value("@id", "bigint", Some(id))
 }
 
-/// The `id` and the `dead_letter_id` of the jobs whose letters are in this range.
-pub(crate) fn jobs_of_letters(first: i64, last: i64) -> Statement<'static> {
-    Statement::look(
-        "SELECT id, dead_letter_id FROM [ssbroker].[dead_jobs] WITH (NOLOCK) WHERE dead_letter_id BETWEEN @first AND @last;",
-    )
-    .bind_value("@first", "bigint", Some(first))
-    .bind_value("@last", "bigint", Some(last))
+/// The dead jobs that have one of these sequence numbers and one of these conversations. There must be a message.
+pub(crate) fn dead_jobs_of(messages: &[WebhookId]) -> Statement<'static> {
+    let list = |value: fn(&WebhookId) -> String| {
+        Vec::from_iter(messages.iter().map(value).collect::<BTreeSet<_>>()).join(", ")
+    };
+    Statement::look(template!("sql/dead_jobs_of.sql").fill(&[
+        ("sequences", &list(|message| message.sequence.to_string())),
+        ("conversations", &list(|message| format!("'{}'", message.conversation.as_uuid()))),
+    ]))
 }
 
 /// Fails if the database has no settings for jobs, or if this login may not read them.
@@ -84,6 +89,7 @@ pub(crate) fn set_jobs(queue: &str, settings: &JobSettings) -> Statement<'static
 #[cfg(test)]
 pub(super) fn examples() -> Vec<Statement<'static>> {
     use super::selector::Selector;
+    use crate::client::ConversationHandle;
     use lists::{BodyPart, JobState, JobTable};
 
     let (queue, text) = ("[dbo].[a ]]queue]", || Some("text".to_owned()));
@@ -100,7 +106,10 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         super::later::failed_jobs(None, 0, 50),
         job_columns(),
         dead_job(1),
-        jobs_of_letters(1, 9),
+        dead_jobs_of(&[WebhookId {
+            conversation: ConversationHandle::from_uuid(uuid::Uuid::nil()),
+            sequence: 1,
+        }]),
         incoming::search(queue, "a&b", 9, 9),
         queue_access(queue),
         check_settings(),
