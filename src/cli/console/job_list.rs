@@ -30,10 +30,14 @@ impl Selection {
     pub(super) fn from_fields(fields: &Fields) -> Result<Self, CliError> {
         let state =
             |word: &str| JobState::from_word(word).ok_or_else(|| CliError::usage("there is no such state"));
+        Ok(Self::without_state(fields)?.in_state(fields.get("state").map(state).transpose()?))
+    }
+
+    /// Like `from_fields`, but it ignores the field `state`.
+    pub(super) fn without_state(fields: &Fields) -> Result<Self, CliError> {
         let search = Some(fields.text("q").trim()).filter(|text| !text.is_empty());
         let filter = Selector {
             queue: fields.get("queue").map(QueueName::new).transpose()?.map(|queue| queue.quoted()),
-            state: fields.get("state").map(state).transpose()?,
             either: search.map(parse_searched).transpose().map_err(CliError::usage)?,
             ..Selector::default()
         };

@@ -1,7 +1,7 @@
 //! A common representation of dead letters and unsent messages, and how they are searched and grouped.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, Path};
@@ -12,6 +12,7 @@ use super::ids::{Ids, MAX_IDS};
 use super::observation::{Observation, Total};
 use super::visit::{Fields, Visit};
 use super::{Console, pages, reasons};
+use crate::admin::jobs::WebhookId;
 use crate::admin::repairs::{Start, StoredTable};
 use crate::admin::{Selector, parse_searched};
 use crate::cli::preview::preview;
@@ -86,15 +87,11 @@ impl Store {
         })
     }
 
-    /// The start of each body, by id.
-    pub(super) async fn previews(
-        self,
-        broker: &Broker,
-        messages: &[Stored],
-    ) -> Result<HashMap<i64, String>, Error> {
+    pub(super) async fn previews(self, broker: &Broker, messages: &[Stored]) -> Result<Previews, Error> {
         let ids: Vec<i64> = messages.iter().map(|message| message.id).collect();
         let starts = broker.admin().body_starts(self.table(), &ids).await?;
-        Ok(starts.iter().map(|(id, start)| (*id, preview(start))).collect())
+        let bodies = starts.iter().map(|(id, start)| (*id, preview(start))).collect();
+        Ok(Previews { bodies, job_ids: job_ids(broker, messages).await? })
     }
 
     /// The matches among the next messages before an id, newest first.
@@ -148,6 +145,19 @@ impl Store {
     }
 }
 
+/// The ids of the jobs that these messages were, by the number of the dead letter.
+pub(super) async fn job_ids(broker: &Broker, messages: &[Stored]) -> Result<BTreeMap<i64, i64>, Error> {
+    let letters: Vec<_> = messages.iter().filter_map(|it| Some((it.id, it.webhook_id?))).collect();
+    broker.admin().jobs_of_letters(&letters).await
+}
+
+/// What a list reads only for the messages that it shows, by their numbers.
+pub(super) struct Previews {
+    /// The start of each body.
+    pub(super) bodies: HashMap<i64, String>,
+    pub(super) job_ids: BTreeMap<i64, i64>,
+}
+
 pub(super) struct Found {
     /// The newest first.
     pub(super) messages: Vec<Stored>,
@@ -158,6 +168,8 @@ pub(super) struct Found {
 /// A dead letter or an unsent message.
 pub(super) struct Stored {
     pub(super) id: i64,
+    /// Only for a dead letter.
+    webhook_id: Option<WebhookId>,
     pub(super) at: SqlDateTime,
     /// The quoted queue of a dead letter, or the target service of an unsent message.
     pub(super) destination: String,
@@ -177,6 +189,7 @@ pub(super) struct Stored {
 
 impl From<DeadLetter> for Stored {
     fn from(letter: DeadLetter) -> Self {
+        let webhook_id = Some(WebhookId::of(&letter));
         let details = vec![
             ("Cause", letter.cause.as_str().to_owned()),
             ("Attempts", letter.attempts.to_string()),
@@ -191,6 +204,7 @@ impl From<DeadLetter> for Stored {
         let summary = reasons::summary(&reason);
         Self {
             id,
+            webhook_id,
             at: parked,
             destination: queue,
             message_type,
@@ -214,6 +228,7 @@ impl From<UnsentMessage> for Stored {
         summary.extend(code.map(|code| format!(" (error {code})")));
         Self {
             id,
+            webhook_id: None,
             at: noted,
             destination: to,
             message_type,
@@ -259,8 +274,23 @@ pub(super) struct Filter {
     pub(super) pattern: Option<String>,
     /// A text in the body, or in any case in another field.
     pub(super) search: Option<String>,
-    /// Whether it selects only cancelled jobs.
-    pub(super) only_cancelled: bool,
+    pub(super) cause: Option<Cause>,
+}
+
+/// Whether a dead letter has failed or was cancelled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    Failed,
+    Cancelled,
+}
+
+impl Cause {
+    pub(super) fn word(self) -> &'static str {
+        match self {
+            Self::Failed => "failed",
+            Self::Cancelled => "cancelled",
+        }
+    }
 }
 
 impl Filter {
@@ -272,14 +302,16 @@ impl Filter {
             destination: fields.get("to").map(str::to_owned),
             pattern: fields.get("reason").map(str::to_owned),
             search: Some(fields.text("q").trim().to_owned()).filter(|text| !text.is_empty()),
-            only_cancelled: fields.get("cause") == Some(DeadLetterCause::Cancelled.as_str()),
+            cause: [Cause::Failed, Cause::Cancelled]
+                .into_iter()
+                .find(|cause| cause.word() == fields.text("cause")),
         }
     }
 
     /// The filter as form fields, without the ids.
     pub(super) fn to_fields(&self) -> Vec<(&'static str, String)> {
         let Self { destination, pattern, search, .. } = self.clone();
-        let cause = self.only_cancelled.then(|| DeadLetterCause::Cancelled.as_str().to_owned());
+        let cause = self.cause.map(|cause| cause.word().to_owned());
         let fields = [("to", destination), ("reason", pattern), ("q", search), ("cause", cause)];
         fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
@@ -293,7 +325,7 @@ impl Filter {
             with_text.contains(message.id) || fields.any(|field| field.to_lowercase().contains(&text))
         };
         !message.is_requeued
-            && (message.is_cancelled || !self.only_cancelled)
+            && self.cause.is_none_or(|cause| message.is_cancelled == (cause == Cause::Cancelled))
             && self.ids.as_ref().is_none_or(|ids| ids.contains(message.id))
             && self.destination.as_ref().is_none_or(|destination| *destination == message.destination)
             && self.pattern.as_ref().is_none_or(|pattern| *pattern == reasons::pattern(&message.summary))

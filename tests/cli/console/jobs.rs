@@ -9,6 +9,7 @@ use ssbroker::{Delivery, HandlerResult};
 use tokio::sync::{Semaphore, oneshot};
 
 use super::{Console, LETTERS, add_letters, field, number, send, tab};
+use crate::cli::job_ids::kill_and_cancel;
 use crate::cli::jobs::{add_jobs, start_with_jobs};
 
 const JOBS: &str = "SELECT COUNT(*) FROM ssbroker.work_items";
@@ -157,4 +158,36 @@ async fn a_cancelled_job_is_no_failure_even_after_it_is_requeued() {
     console.shows("/", &[&tile("0"), "pending for 1 failed message; the most common error: down"]).await;
     add_letters(&server, "SELECT N'bad' FROM GENERATE_SERIES(1, 1001)").await;
     console.shows("/", &[&tile("1,001")]).await;
+}
+
+#[tokio::test]
+async fn a_failed_job_has_a_tab_and_keeps_its_id() {
+    const JOB_ID: &str = "data-label=\"Job id\">2<";
+    let server = start_with_jobs().await;
+    kill_and_cancel(&server).await;
+    let console = Console::start(&server).await;
+
+    console.shows("/retries", &[&tab("Failed", 1), "/retries?state=failed"]).await;
+    let page = console.shows("/retries?state=failed", &[&tab("Waiting", 1), JOB_ID, ">bob<"]).await;
+    assert!(!page.contains(">ann<") && !page.contains(">eve<"), "{page}");
+    console.shows("/find?q=bob", &[JOB_ID, "Dead letter 1"]).await;
+    console.shows("/dead-letters/message?id=1", &["Job id</dt><dd>2<"]).await;
+
+    // The tab's buttons spare the cancelled job, which it does not show.
+    let delete = "/dead-letters/confirm?cause=failed&amp;action=delete";
+    assert!(page.contains(delete), "{page}");
+    console.shows(&delete.replace("&amp;", "&"), &["Delete 1 dead letter?", JOB_ID]).await;
+}
+
+#[tokio::test]
+#[ignore = "slow, portable"]
+async fn a_queue_whose_jobs_all_run_is_not_said_to_be_stalled() {
+    let server = start_with_jobs().await;
+    add_jobs(&server, "VALUES (N'ann', NULL)").await;
+    server.batch("UPDATE ssbroker.work_items SET lease = NEWID(), leased_until = due").await;
+    let console = Console::start(&server).await;
+    console.shows("/", &["all running"]).await;
+
+    add_jobs(&server, "VALUES (N'bob', N'no')").await;
+    console.shows("/", &["not draining"]).await;
 }

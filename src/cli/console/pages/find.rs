@@ -52,7 +52,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
 }
 
 fn results(visit: &Visit, found: &Found) -> Markup {
-    let headings = ["Place", "Body", "Queue or service", "State", "Time (UTC)"];
+    let headings = ["Place", "Job id", "Body", "Queue or service", "State", "Time (UTC)"];
     html! {
         @if !found.gaps.is_empty() {
             details.notice.warning open[found.gaps.len() == 1] {
@@ -74,6 +74,7 @@ fn row(visit: &Visit, message: &FoundMessage) -> Markup {
     let (label, address) = place(visit, message);
     html! {
         th.name scope="row" { a href=(address) { (label) } }
+        td.name data-label="Job id" { (parts::id_or_dash(message.job_id())) }
         td.wide {
             code.preview { (preview(&message.body)) }
             @if let Some(error) = &message.error { span.muted { (reason(&reasons::summary(error))) } }

@@ -105,7 +105,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
         header.page {
             h1 { (title) }
             a.button.end href=(address(&visit, "/retries", &jobs)) { "Show the jobs" }
-            p { "These settings hold for all replicas. Ordered consumers, launched handlers and version 0.2.0 ignore them." }
+            p { "These settings hold for all replicas. Ordered consumers and launched handlers ignore them." }
         }
         h2 { "Limits and history" }
         form.card.settings method="post" action=(address(&visit, PATH, &jobs)) {

@@ -5,6 +5,7 @@
 
 pub(super) mod applications;
 mod chart;
+mod failed_jobs;
 pub(super) mod find;
 pub(super) mod job;
 pub(super) mod job_queues;

@@ -57,6 +57,10 @@ pub(super) fn total(total: Total) -> Markup {
     }
 }
 
+pub(super) fn id_or_dash(id: Option<impl Display>) -> String {
+    id.map_or_else(|| "–".to_owned(), |id| id.to_string())
+}
+
 pub(super) fn age_or_dash(seconds: Option<i64>) -> String {
     seconds.map_or_else(|| "–".to_owned(), age)
 }

@@ -71,6 +71,7 @@ pub(super) fn empty_in(queue: &QueueView, rate: Option<i64>) -> Markup {
             Some(_) if queue.is_paused() => span.muted { "paused" },
             Some((depth, rate)) => @match seconds_until_empty(depth, rate) {
                 Some(seconds) => (age(seconds)),
+                None if queue.jobs().is_some_and(|jobs| jobs.running == depth) => span.muted { "all running" },
                 None => span.muted { "not draining" },
             },
             None => "–",

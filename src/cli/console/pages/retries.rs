@@ -1,4 +1,4 @@
-//! The page of jobs, retries and delayed messages.
+//! The Jobs page, which also lists retries and delayed messages.
 
 use axum::response::Response;
 use maud::{Markup, html};
@@ -7,7 +7,7 @@ use super::job::{self, state_badge, state_label};
 use super::parts::{
     self, empty, loaded, moment, number, paged, properties, reason, search_form, table, tick,
 };
-use super::{frame, job_queues, problem, queue};
+use super::{failed_jobs, frame, job_queues, problem, queue};
 use crate::admin::Selector;
 use crate::admin::jobs::{BodyPart, Job, JobState, JobTable};
 use crate::admin::later::DelayedMessage;
@@ -33,6 +33,7 @@ struct Found {
     summary: Summary,
     rows: Vec<Job>,
     has_more: bool,
+    failed: failed_jobs::Tab,
 }
 
 pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
@@ -60,7 +61,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
             h1 { (TITLE) }
             (search_form(&visit, "Body or error…", &kept))
             a.button href=(visit.link_with(&[])) { "Reload" }
-            p { "Messages that have left their queue: jobs that are running, and whatever waits for its next attempt." }
+            p { "Messages that have left their queue: jobs that are running or have failed, and whatever waits for its next attempt." }
         }
         @if !conditions.is_empty() {
             div.card.filter { (properties(conditions)) a.button href=(visit.to("/retries")) { "Show all" } }
@@ -75,19 +76,28 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
 }
 
 async fn read(visit: &Visit) -> Result<Found, CliError> {
-    let (broker, selection) = (visit.broker(), Selection::from_fields(&visit.query)?);
+    let (broker, shows_failed) = (visit.broker(), failed_jobs::is_chosen(visit));
+    let selection = if shows_failed {
+        Selection::without_state(&visit.query)?
+    } else {
+        Selection::from_fields(&visit.query)?
+    };
     let mut tables = job_list::tables(visit).await?;
     let summary = job_list::summary(broker, &tables, &selection).await?;
-    if selection.filter.state == Some(JobState::Finished) {
+    let failed = failed_jobs::Tab::read(visit, &selection).await?;
+
+    if shows_failed {
+        tables.clear();
+    } else if selection.filter.state == Some(JobState::Finished) {
         tables = vec![JobTable::Finished];
     }
     let start = visit.query.parsed("after");
     let (rows, has_more) =
         job_list::rows(broker, (&tables, &selection), start, parts::PAGE, BodyPart::Start).await?;
-    Ok(Found { selection, summary, rows, has_more })
+    Ok(Found { selection, summary, rows, has_more, failed })
 }
 
-fn tabs(visit: &Visit, Found { selection, summary, .. }: &Found) -> Markup {
+fn tabs(visit: &Visit, Found { selection, summary, failed, .. }: &Found) -> Markup {
     // The history has no errors.
     let has_history = selection.pattern.is_none() && !visit.seen().snapshot.jobs.is_empty();
     let states = JobState::ALL.into_iter().filter(|state| has_history || *state != JobState::Finished);
@@ -95,16 +105,20 @@ fn tabs(visit: &Visit, Found { selection, summary, .. }: &Found) -> Markup {
         nav.tabs aria-label="States" {
             @for state in [None].into_iter().chain(states.map(Some)) {
                 a href=(visit.link("/retries", &selection.in_state(state).to_fields()))
-                    aria-current=[(state == selection.filter.state).then_some("true")] {
+                    aria-current=[(state == selection.filter.state && !failed_jobs::is_chosen(visit)).then_some("true")] {
                     (state.map_or("Unfinished", state_label))
                     @if state != Some(JobState::Finished) { " " span.count { (number(summary.count(state))) } }
                 }
             }
+            (failed.link(visit, selection))
         }
     }
 }
 
-fn results(visit: &Visit, Found { selection, summary, rows, has_more }: &Found) -> Markup {
+fn results(visit: &Visit, Found { selection, summary, rows, has_more, failed }: &Found) -> Markup {
+    if let Some(list) = failed.list(visit) {
+        return list;
+    }
     let is_history = selection.filter.state == Some(JobState::Finished);
     if rows.is_empty() {
         return nothing(visit, selection);
@@ -112,8 +126,8 @@ fn results(visit: &Visit, Found { selection, summary, rows, has_more }: &Found) 
     let (causes, cause_pager) = paged(visit, "groups", &summary.causes, GROUPS);
     let has_ticks = visit.can_change() && !is_history;
     let headings = match is_history {
-        true => ["Number", "Body", "State", "Queue", "#Attempts", "Finished (UTC)"],
-        false => ["Number", "Last error and body", "State", "Queue", "#Failures", "Due or started (UTC)"],
+        true => ["Id", "Body", "State", "Queue", "#Attempts", "Finished (UTC)"],
+        false => ["Id", "Last error and body", "State", "Queue", "#Failures", "Due or started (UTC)"],
     };
     let headings: Vec<&str> = has_ticks.then_some(parts::TICK).into_iter().chain(headings).collect();
     let next = rows.last().filter(|_| *has_more).map(|last| RowKey::of(last).to_string());
@@ -202,7 +216,7 @@ fn row(visit: &Visit, job: &Job, has_tick: bool) -> Markup {
     }
 }
 
-/// The cells that identify a row: its number, its last error with its body, its state and its queue.
+/// The cells that identify a row: its id, its last error with its body, its state and its queue.
 pub(super) fn cells(visit: &Visit, job: &Job) -> Markup {
     html! {
         th.name scope="row" {

@@ -128,7 +128,7 @@ fn summary(visit: &Visit, rows: &[Job], sample: &[Job]) -> Markup {
             (table(&["Last error", "Queue", "#Count"], causes.iter().take(GROUPS).map(cause)))
             (and_more(causes.len(), GROUPS))
         }
-        (table(&["Number", "Last error and body", "State", "Queue"], sample.iter().map(|job| cells(visit, job))))
+        (table(&["Id", "Last error and body", "State", "Queue"], sample.iter().map(|job| cells(visit, job))))
         (and_more(rows.len(), SAMPLE))
     }
 }

@@ -11,7 +11,7 @@ use super::parts::{
 };
 use super::{frame, missing, queue};
 use crate::cli::console::ids::{Ids, MAX_IDS};
-use crate::cli::console::stored::{Filter, Found, Group, Store, Stored, groups};
+use crate::cli::console::stored::{Cause, Filter, Found, Group, Previews, Store, Stored, groups};
 use crate::cli::console::visit::Visit;
 use crate::cli::exit::CliError;
 use crate::client::{Error, counted};
@@ -19,19 +19,9 @@ use crate::client::{Error, counted};
 /// The groups on one page.
 const GROUPS: usize = 10;
 
-/// The start of each shown body, by id.
-type Previews = HashMap<i64, String>;
-
 pub(in crate::cli::console) async fn page(visit: Visit, store: Store) -> Response {
     let filter = Filter { ids: None, ..Filter::from_fields(&visit.query) };
-    let read = async {
-        let found =
-            store.page(visit.broker(), &filter, visit.query.parsed("before").unwrap_or(i64::MAX)).await?;
-        let shown = paged(&visit, "page", &found.messages, parts::PAGE).0;
-        let previews = store.previews(visit.broker(), shown).await?;
-        Ok::<_, Error>((found, previews))
-    };
-    let found = visit.read(read).await;
+    let found = visit.read(read(&visit, store, &filter)).await;
     let group = Filter { search: None, ..filter.clone() }.to_fields();
     let pending = visit.seen().waiting_to_be_sent().count;
     let content = html! {
@@ -57,14 +47,29 @@ pub(in crate::cli::console) async fn page(visit: Visit, store: Store) -> Respons
     frame(&visit, store.path(), store.title(), &content)
 }
 
-fn results(visit: &Visit, store: Store, filter: &Filter, found: &Found, previews: &Previews) -> Markup {
+/// The matches that one page covers, and the previews of those that it shows.
+pub(super) async fn read(visit: &Visit, store: Store, filter: &Filter) -> Result<(Found, Previews), Error> {
+    let found = store.page(visit.broker(), filter, visit.query.parsed("before").unwrap_or(i64::MAX)).await?;
+    let shown = paged(visit, "page", &found.messages, parts::PAGE).0;
+    let previews = store.previews(visit.broker(), shown).await?;
+    Ok((found, previews))
+}
+
+pub(super) fn results(
+    visit: &Visit,
+    store: Store,
+    filter: &Filter,
+    found: &Found,
+    previews: &Previews,
+) -> Markup {
     let groups = groups(&found.messages);
     let (shown_groups, group_pager) = paged(visit, "groups", &groups, GROUPS);
     let (shown, pager) = paged(visit, "page", &found.messages, parts::PAGE);
     let to = store.either("Queue", "To");
     let is_partial = found.continues_before.is_some() || visit.query.get("before").is_some();
-    let headings = ["Number", "Reason and body", to, "Type", "Stored (UTC)"];
-    let headings: Vec<&str> = visit.can_change().then_some(parts::TICK).into_iter().chain(headings).collect();
+    let mut headings = Vec::from_iter(visit.can_change().then_some(parts::TICK));
+    headings.extend(first_headings(store));
+    headings.extend(["Reason and body", to, "Type", "Stored (UTC)"]);
     let rows = shown.iter().map(|it| html! { (tick(visit, "id", it.id)) (row(visit, store, it, previews)) });
     let requeue = format!("{}…", store.requeue_label());
     html! {
@@ -101,8 +106,8 @@ fn results(visit: &Visit, store: Store, filter: &Filter, found: &Found, previews
 
 fn group_row(visit: &Visit, store: Store, filter: &Filter, group: &Group<'_>) -> Markup {
     let (to, pattern) = (Some(group.newest.destination.clone()), Some(group.pattern.clone()));
-    let filter =
-        Filter { destination: to, pattern, only_cancelled: group.newest.is_cancelled, ..filter.clone() };
+    let cause = group.newest.is_cancelled.then_some(Cause::Cancelled).or(filter.cause);
+    let filter = Filter { destination: to, pattern, cause, ..filter.clone() };
     html! {
         th.wide scope="row" { a href=(visit.link(store.path(), &filter.to_fields())) { (reason(group.label.as_str())) } }
         td.name { (queue::link_or_name(visit, &group.newest.destination)) }
@@ -116,6 +121,7 @@ fn row(visit: &Visit, store: Store, message: &Stored, previews: &Previews) -> Ma
     let address = visit.link(&format!("{}/message", store.path()), &[("id", message.id.to_string())]);
     html! {
         th scope="row" { a href=(address) { (message.id) } }
+        (job_cell(store, message, previews))
         td.wide { (reason(&message.summary)) (preview(message, previews)) }
         td.name { (queue::link_or_name(visit, &message.destination)) }
         td.name data-label="Type" { (message.message_type) }
@@ -123,8 +129,18 @@ fn row(visit: &Visit, store: Store, message: &Stored, previews: &Previews) -> Ma
     }
 }
 
+fn first_headings(store: Store) -> Vec<&'static str> {
+    store.either(vec!["Number", "Job id"], vec!["Number"])
+}
+
+fn job_cell(store: Store, message: &Stored, previews: &Previews) -> Markup {
+    html! {
+        @if store == Store::DeadLetters { td data-label="Job id" { (parts::id_or_dash(previews.job_ids.get(&message.id))) } }
+    }
+}
+
 fn preview(message: &Stored, previews: &Previews) -> Markup {
-    html! { @if let Some(text) = previews.get(&message.id).filter(|text| !text.is_empty()) { code.preview { (text) } } }
+    html! { @if let Some(text) = previews.bodies.get(&message.id).filter(|text| !text.is_empty()) { code.preview { (text) } } }
 }
 
 fn change_links(visit: &Visit, store: Store, filter: &Filter, suffix: &str) -> Markup {
@@ -145,7 +161,7 @@ fn describe(store: Store, filter: &Filter) -> Markup {
         (store.either("Queue", "To"), filter.destination.clone()),
         ("Reason", filter.pattern.as_deref().map(reason)),
         ("Contains", filter.search.clone()),
-        ("Cause", filter.only_cancelled.then(|| "cancelled".to_owned())),
+        ("Cause", filter.cause.map(|cause| cause.word().to_owned())),
     ];
     properties(conditions.into_iter().filter_map(|(label, value)| Some((label, html! { (value?) }))))
 }
@@ -207,7 +223,7 @@ async fn count(visit: &Visit, store: Store, is_requeue: bool) -> Result<Counted,
     let filter = Filter::from_fields(&visit.query);
     let mut found = store.all(visit.broker(), &filter).await?;
     let all = found.messages.len();
-    if is_requeue && filter.ids.is_none() && !filter.only_cancelled {
+    if is_requeue && filter.ids.is_none() && filter.cause != Some(Cause::Cancelled) {
         found.messages.retain(|message| !message.is_cancelled);
     }
     let (matches, mut is_missing) = (found.messages.len(), HashMap::new());
@@ -238,11 +254,16 @@ fn sample(visit: &Visit, store: Store, messages: &[Stored], previews: &Previews)
         }
     };
     let message = |message: &Stored| {
-        html! { th scope="row" { (message.id) } td.wide { (reason(&message.summary)) (preview(message, previews)) } }
+        html! {
+            th scope="row" { (message.id) }
+            (job_cell(store, message, previews))
+            td.wide { (reason(&message.summary)) (preview(message, previews)) }
+        }
     };
+    let headings = [first_headings(store), vec!["The newest of them"]].concat();
     html! {
         (table(&["Reason", store.either("Queue", "To"), "#Count"], groups.iter().take(GROUPS).map(group)))
         (and_more(groups.len(), GROUPS))
-        (table(&["Number", "The newest of them"], messages.iter().take(SAMPLE).map(message)))
+        (table(&headings, messages.iter().take(SAMPLE).map(message)))
     }
 }

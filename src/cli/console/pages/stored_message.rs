@@ -4,10 +4,10 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::parts::{attachment, error_card, loaded, message_body, moment, properties};
+use super::parts::{attachment, error_card, id_or_dash, loaded, message_body, moment, properties};
 use super::{frame, missing, queue};
 use crate::cli::console::body;
-use crate::cli::console::stored::{Store, Stored};
+use crate::cli::console::stored::{Store, Stored, job_ids};
 use crate::cli::console::visit::Visit;
 use crate::client::Body;
 
@@ -43,6 +43,10 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
         None if draft.is_some() => Err("The message is no longer there.".to_owned()),
         None => return missing(visit, store.path(), &format!("No such {}", store.noun())),
     };
+    let jobs = visit
+        .read(job_ids(visit.broker(), message.as_ref().ok().map(std::slice::from_ref).unwrap_or_default()))
+        .await;
+    let job_id = loaded(&jobs, |jobs| html! { (id_or_dash(jobs.get(&id))) });
     let title = format!("{} {id}", store.either("Dead letter", "Unsent message"));
     let content = message.as_ref().ok().and_then(|message| message.body.clone()).unwrap_or_default();
     let can_change = visit.can_change() && message.as_ref().is_ok_and(|message| !message.is_requeued);
@@ -57,7 +61,7 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
             @if message.is_requeued {
                 p.notice { "This message is requeued, and waits for a consumer among the " a href=(visit.to("/retries")) { "retries" } "." }
             }
-            (details(visit, store, message))
+            (details(visit, store, message, &job_id))
             h2 { "Body" }
             div.card { (message_body(&content, BODY_LIMIT, &address(visit, store, "body", id))) }
         }))
@@ -97,8 +101,10 @@ fn actions(visit: &Visit, store: Store, id: i64, has_editor: bool) -> Markup {
     }
 }
 
-fn details(visit: &Visit, store: Store, message: &Stored) -> Markup {
+fn details(visit: &Visit, store: Store, message: &Stored, job_id: &Markup) -> Markup {
+    let job = store.either(Some(("Job id", job_id.clone())), None);
     let first = [
+        ("Number", html! { (message.id) }),
         (store.either("Queue", "To"), queue::link_or_name(visit, &message.destination)),
         ("Type", html! { (message.message_type) }),
         ("Stored (UTC)", moment(message.at)),
@@ -106,7 +112,7 @@ fn details(visit: &Visit, store: Store, message: &Stored) -> Markup {
     let others = message.details.iter().map(|(label, value)| (*label, html! { (value) }));
     html! {
         (error_card("Reason", &message.reason))
-        div.card { (properties(first.into_iter().chain(others))) }
+        div.card { (properties(job.into_iter().chain(first).chain(others))) }
     }
 }
 
