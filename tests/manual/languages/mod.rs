@@ -30,6 +30,12 @@ fn the_page_for_node_works_as_printed() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn the_recipes_work_with_the_production_logins() {
+    run_pytest("test_recipes.py", "recipes", "python");
+}
+
+#[test]
 #[ignore = "slow, portable"]
 fn python_handlers_take_modules_loggers_and_wrapped_errors() {
     run_pytest("test_handlers.py", "python", "python");
