@@ -25,6 +25,7 @@ PAGES = {
     "queue": f"queue?name={ORDERS}",
     "free": f"queue/free?name={ORDERS}",
     "retries": "retries",
+    "failed-jobs": "retries?state=failed",
     "retries-confirm": "retries/confirm?action=dead-letter",
     "job": "retries/job?id=jobs-1",
     "job-settings": f"retries/settings?queue={ORDERS}",
