@@ -93,4 +93,6 @@ pub use state::journal;
 pub(crate) use state::state_file::replace as replace_private_file;
 #[doc(hidden)]
 pub use supervisor::{ProcessRecord, Record, slots};
+#[cfg(feature = "cli")]
+pub(crate) use watch::live_check::REENABLE_MISSING;
 pub use watch::live_check::{LiveFinding, Severity, check_live};

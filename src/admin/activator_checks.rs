@@ -84,6 +84,12 @@ impl Admin<'_> {
         results.first_row().map(|row| row.get("is_receive_enabled")).transpose()
     }
 
+    /// Whether the queue with this `object_id` has poison message handling on; `None` if that is hidden.
+    pub(crate) async fn detects_poison(self, queue: &QueueLocation, id: i32) -> Result<Option<bool>> {
+        let results = self.session().await?.execute(&texts::poison_handling(queue, id)).await?;
+        results.first_row().map_or(Ok(None), |row| row.get("detects_poison"))
+    }
+
     /// Whether the login has a permission on an object; `None` if the object is missing or hidden.
     pub(crate) async fn has_permission(self, object: &str, permission: &str) -> Result<Option<bool>> {
         let row = self.only_row(&texts::object_permission(object, permission)).await?;

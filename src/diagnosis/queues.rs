@@ -29,7 +29,10 @@ pub(super) fn enable(facts: &Facts<'_>, queue: &Queue) -> String {
 pub(super) fn off(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues().filter(|queue| !queue.is_receive_enabled) {
         let why = match queue.detects_poison {
-            true => "; the server disables a queue after five consecutive rollbacks of a RECEIVE",
+            true => {
+                "; the server disables a queue after five consecutive rollbacks of a RECEIVE, which can come from a \
+                     failing message or from a stop of busy readers"
+            }
             false => "",
         };
         found.add(

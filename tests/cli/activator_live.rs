@@ -264,6 +264,13 @@ async fn what_switching_a_queue_on_again_takes_is_checked_where_it_is_asked_for(
     assert_eq!(code, 0, "{text}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_disabled_queue_has_a_stop_as_a_possible_cause() {
+    let place = Place::new().await;
+    place.run("ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
+    assert!(place.check(ORDERS).await.1.contains("a stop of busy readers [queue-disabled]"));
+}
+
 /// The runs table is checked if the configuration asks for it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_table_of_runs_is_told() {
@@ -479,4 +486,31 @@ async fn the_database_of_another_environment_is_questioned_before_its_notificati
         cure(&text, "notification-elsewhere").starts_with("/* Check on.database first: it names Sales"),
         "{text}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stop_that_can_leave_the_queue_disabled_is_a_warning() {
+    let place = Place::new().await;
+    for (keys, is_warned) in [
+        ("max = 5", true),
+        ("max = 8\nkind = \"resident\"", true),
+        ("max = 4", false),
+        ("max = 5\nreenable = {}", false),
+    ] {
+        let (code, text) = place.check(&format!("{ORDERS}\n{keys}")).await;
+        assert_eq!((code, text.contains("[reenable-missing]")), (0, is_warned), "{keys}: {text}");
+        assert!(!text.contains("convert"), "{text}");
+    }
+
+    let eight = format!("{ORDERS}\nmax = 8").replace("on = {", "on = { server = \"SSBROKER\",");
+    let toml = place.write(&place.embedded.emulator.connection_string("Sales"), &eight);
+    let mut convert = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let xml = place.folder.path().join("EAService.config");
+    std::fs::write(&xml, convert.args(["activator", "convert"]).arg(toml).output().await.unwrap().stdout)
+        .unwrap();
+    let (code, text) = told(&check(&xml).await);
+    assert!(code == 0 && cure(&text, "reenable-missing").contains("activator convert"), "{text}");
+
+    place.run("ALTER QUEUE dbo.Orders WITH POISON_MESSAGE_HANDLING (STATUS = OFF);").await;
+    assert!(!place.check(&eight).await.1.contains("reenable"));
 }

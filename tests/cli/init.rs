@@ -263,3 +263,127 @@ async fn an_old_runtime_is_reported_and_replaced_alone() {
         assert_eq!(project.read("setup.sql"), "edited");
     }
 }
+
+#[tokio::test]
+async fn both_scripts_let_the_login_enable_only_the_queue_of_a_launched_program() {
+    let project = Project::new().await;
+    let altered = "sys.database_permissions WHERE type = 'AL'";
+    let grants = |name: &str| {
+        format!(
+            "grants --from //{name}/client --from-queue {name}_replies --to //{name}/service --to-queue {name}_queue \
+             --activator-login shop"
+        )
+    };
+    project.init("--login ea").await;
+    project.run_printed(&grants("mail")).await;
+    assert_eq!(project.count(altered).await, 0);
+
+    project.run("init old --kind launch --login ea --dir old -- sh", 0).await;
+    project.run("setup run old/setup.sql", 0).await;
+    assert!(project.read("old/activator.toml").contains("\nreenable = "));
+    project.run_as("ea", "activator check --live old/activator.toml", 0).await;
+    assert!(project.run_printed(&grants("old")).await.contains("REVOKE ALTER"));
+    project.run_as("shop", "activator check --live old/activator.toml", 0).await;
+
+    assert_eq!(project.count(altered).await, 2);
+    assert_eq!(project.count(&format!("{altered} AND major_id = OBJECT_ID(N'old_queue')")).await, 2);
+}
+
+#[tokio::test]
+#[ignore = "slow, portable"]
+async fn a_second_application_of_a_watch_is_led_to_a_subscription() {
+    let project = Project::new().await;
+    project.server.batch("CREATE TABLE dbo.Parcels (id int PRIMARY KEY)").await;
+    project.run("watch add dbo.Parcels --capture trigger --yes", 0).await;
+    let set_up = async |name: &str, options: &str, code: i32| {
+        project
+            .run(&format!("init {name} --dir {name} --force {options} --url http://127.0.0.1:8080/"), 0)
+            .await;
+        project.run(&format!("setup run {name}/setup.sql"), code).await
+    };
+    for _ in 0..2 {
+        assert_eq!(set_up("labels", "--watch Parcels", 0).await, "");
+    }
+
+    for source in ["--watch Parcels", "--queue ssbroker_watch.Parcels"] {
+        let printed = set_up("bills", source, 1).await;
+        assert!(printed.contains("`ssbroker watch subscribe Parcels bills --yes`"), "{printed}");
+        assert!(printed.contains("--watch Parcels_bills"), "{printed}");
+    }
+    // Management Studio continues after an error.
+    project.write("ssms.sql", ":on error ignore\n:r bills/setup.sql\n");
+    project
+        .server
+        .command(&["setup", "run", "ssms.sql"])
+        .current_dir(&project.folder)
+        .output()
+        .await
+        .unwrap();
+    assert_eq!(project.count("sys.event_notifications").await, 1);
+
+    project.run("watch subscribe Parcels bills --yes", 0).await;
+    assert_eq!(set_up("bills", "--watch Parcels_bills", 0).await, "");
+    let printed = set_up("third", "--watch Parcels_bills", 1).await;
+    assert!(printed.contains("a subscriber of the watch Parcels."), "{printed}");
+
+    project.server.batch("DROP EVENT NOTIFICATION labels_disabled ON QUEUE ssbroker_watch.Parcels").await;
+    let monitor = "CREATE EVENT NOTIFICATION Pager ON QUEUE ssbroker_watch.Parcels FOR BROKER_QUEUE_DISABLED \
+        TO SERVICE '//labels/notifications', 'current database'";
+    project.server.batch(monitor).await;
+    assert!(set_up("third", "--watch Parcels", 0).await.contains("watch subscribe"));
+}
+
+#[tokio::test]
+async fn an_http_application_on_an_existing_queue_counts_as_another_activator() {
+    let project = Project::new().await;
+    project.server.batch("CREATE QUEUE Orders").await;
+    project.run("init hook --queue Orders --minimal --url http://127.0.0.1:8080/ --dir hook", 0).await;
+    project.run("setup run hook/setup.sql", 0).await;
+
+    let printed = project.init("--queue Orders --minimal").await;
+
+    assert!(printed.contains("DROP EVENT NOTIFICATION [hook_disabled]"), "{printed}");
+}
+
+#[tokio::test]
+async fn the_script_warns_of_each_contract_that_forbids_the_reply() {
+    let project = Project::new().await;
+    let objects = "CREATE MESSAGE TYPE ask; CREATE MESSAGE TYPE quote; CREATE MESSAGE TYPE note;
+        CREATE CONTRACT quoting (ask SENT BY INITIATOR, quote SENT BY TARGET, note SENT BY ANY);
+        CREATE CONTRACT one_way ([DEFAULT] SENT BY INITIATOR);
+        CREATE QUEUE Rates; CREATE SERVICE plain ON QUEUE Rates ([DEFAULT]);
+        CREATE QUEUE Other; CREATE SERVICE rates ON QUEUE Other (quoting, one_way);";
+    project.server.batch(objects).await;
+    assert!(!project.init("--minimal --queue Rates --reply").await.contains("contract"));
+
+    project.server.batch("ALTER SERVICE rates ON QUEUE Rates").await;
+    assert!(!project.init("--minimal --queue Rates").await.contains("contract"));
+    for (kind, line) in
+        [("feed", r#"args = ["mail-handler.py", "DEFAULT"]"#), ("http", r#"reply = "DEFAULT""#)]
+    {
+        let printed = project.init(&format!("--minimal --queue Rates --reply --kind {kind}")).await;
+        let allowed = "activator.toml. The contract one_way allows no reply. The contract quoting allows the type note. \
+            The contract quoting allows the type quote.";
+        assert!(printed.contains(allowed) && printed.contains(line), "{printed}");
+        assert!(project.read("activator.toml").contains(line));
+    }
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn the_paths_keep_the_name_of_a_linked_folder() {
+    let root = TempDir::new().unwrap();
+    let root = root.path().canonicalize().unwrap();
+    let (release, link) = (root.join("v1"), root.join("current"));
+    fs::create_dir(&release).unwrap();
+    std::os::unix::fs::symlink(&release, &link).unwrap();
+
+    for (variable, expected) in [(&link, &link), (&root, &release)] {
+        let mut init = super::at_server::without_server(&["init", "orders", "--force", "--", "./reader"]);
+        assert!(init.current_dir(&link).env("PWD", variable).output().await.unwrap().status.success());
+        let written = fs::read_to_string(link.join("activator.toml")).unwrap();
+        let expected = expected.display();
+        assert!(written.contains(&format!("command = \"{expected}/reader\"")), "{written}");
+        assert!(written.contains(&format!("work_dir = \"{expected}\"")), "{written}");
+    }
+}

@@ -53,7 +53,7 @@ pub use source::{doubt_about_secret, read_certificates, read_secret};
 
 use crate::activator::text::file::{Decoded, decode, with_line_feeds};
 use fault::Report;
-use raw::RawConfig;
+use raw::{Format, RawConfig};
 use std::path::{Path, PathBuf};
 
 /// A configuration and its warnings.
@@ -65,6 +65,8 @@ pub struct Loaded {
     /// Settings that are allowed, but probably unintended; ordered by line. The daemon logs them, and `check` prints
     /// them.
     pub warnings: Vec<Fault>,
+    /// Whether the file is XML, which lacks some settings of `activator.toml`.
+    pub(crate) is_xml: bool,
 }
 
 /// Reads and validates the file at `path`, strictly.
@@ -152,10 +154,11 @@ fn judge(
     mut report: Report,
 ) -> Result<Loaded, LoadError> {
     let raw = read_raw(path, bytes, reading, &mut report)?;
+    let is_xml = raw.as_ref().is_some_and(|raw| raw.format != Format::Toml);
     let config = raw.and_then(|raw| validate::validate(raw, folder, Some(resolver), &mut report));
     let warnings = report.finish()?;
     let config = config.expect("a configuration is only withheld together with a fault");
-    Ok(Loaded { config, warnings })
+    Ok(Loaded { config, warnings, is_xml })
 }
 
 /// Decodes a file and parses it with the reader for its format.

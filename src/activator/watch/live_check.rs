@@ -94,6 +94,12 @@ pub(crate) async fn check_servers(config: &Config) -> Vec<LiveFinding> {
     check.findings
 }
 
+/// The id of the warning that a stop can leave a queue disabled.
+pub(crate) const REENABLE_MISSING: &str = "reenable-missing";
+
+/// The server disables a queue after this many rollbacks in a row.
+const DISABLING_ROLLBACKS: u32 = 5;
+
 /// The severity and extra text for tables that a feature requires.
 const NEEDED: (Severity, &str) = (Severity::Fault, "");
 
@@ -302,8 +308,35 @@ impl Check<'_> {
         }
         match &app.kind {
             Kind::Feed(settings) => self.feed(service, app, &state, settings).await,
-            Kind::Launch | Kind::Resident => Ok(()),
+            Kind::Launch | Kind::Resident => self.stop_of_readers(broker, app, &state).await,
         }
+    }
+
+    /// Warns if one stop can roll back enough readers to disable the queue, and nothing would enable it again.
+    async fn stop_of_readers(
+        &mut self,
+        broker: &Broker,
+        app: &Application,
+        state: &QueueState,
+    ) -> client::Result<()> {
+        if app.max < DISABLING_ROLLBACKS || app.reenable.is_some() {
+            return Ok(());
+        }
+        // If the setting is hidden, it probably has its default, which is on.
+        if let Visible::Known(Some(details)) = &state.details
+            && broker.admin().detects_poison(&location(app)?, details.id).await? == Some(false)
+        {
+            return Ok(());
+        }
+
+        let text = format!(
+            "a stop, a takeover or a rename can interrupt {} busy handlers at once; each is a rollback, and poison \
+             message handling disables {} after five in a row, until an administrator enables it",
+            app.max, app.on
+        );
+        let cure = "add `reenable = {}` to the application, which needs ALTER on the queue".to_owned();
+        self.add(Severity::Warning, &app.name, Found { id: REENABLE_MISSING, text, cure });
+        Ok(())
     }
 
     /// Checks the tables that the activator needs to receive for a handler and to dead-letter failed messages.
@@ -441,8 +474,12 @@ impl Check<'_> {
 }
 
 async fn inspect(broker: &Broker, app: &Application) -> client::Result<Option<QueueState>> {
+    broker.inspect_queue(location(app)?).await
+}
+
+fn location(app: &Application) -> client::Result<QueueLocation> {
     let queue = QueueName::in_schema(&app.on.schema, &app.on.queue)?;
-    broker.inspect_queue(QueueLocation::in_database(&app.on.database, queue)).await
+    Ok(QueueLocation::in_database(&app.on.database, queue))
 }
 
 /// The activator can work with fewer permissions. Any other finding breaks something.

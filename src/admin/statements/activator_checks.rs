@@ -35,6 +35,17 @@ pub(crate) fn census(
         .bind("@since", "nvarchar(30)", Argument::Value(since.map(str::to_owned).into()))
 }
 
+/// Whether rollbacks can disable the queue with this `object_id`. Returns one row, `detects_poison`, unless the queue
+/// is hidden.
+pub(crate) fn poison_handling(location: &QueueLocation, id: i32) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT is_poison_message_handling_enabled AS detects_poison FROM {}sys.service_queues WITH (NOLOCK) \
+         WHERE object_id = @queue;",
+        location.prefix()
+    ))
+    .bind("@queue", "int", Argument::Value(SqlValue::I32(id)))
+}
+
 /// Whether the login has a permission on an object. Returns one row: `id`, which is NULL if the object is missing
 /// or hidden, and `granted`.
 pub(crate) fn object_permission<'a>(object: &'a str, permission: &'a str) -> Statement<'a> {

@@ -42,6 +42,7 @@ fn activator_texts() -> Vec<String> {
     vec![
         activator_checks::unlocked_rows(&QueueLocation::from(&queue), false, 10).text().to_owned(),
         activator_checks::object_permission("ssbroker.runs", "INSERT").text().to_owned(),
+        activator_checks::poison_handling(&QueueLocation::from(&queue), 1).text().to_owned(),
         activator_checks::ownership(&queue).text().to_owned(),
         activator_checks::DATABASE_USER.to_owned(),
         activator_checks::SEVERAL_RECEIVERS.to_owned(),

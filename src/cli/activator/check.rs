@@ -9,8 +9,8 @@ use super::super::exit::{CliError, ExitStatus};
 use super::super::terminal;
 use super::configuration;
 use super::init::update::warn_of_old_modules;
-use crate::activator::config::{Config, MacroValues, Reading};
-use crate::activator::{Severity, check_live, programs};
+use crate::activator::config::{Config, Loaded, MacroValues, Reading};
+use crate::activator::{REENABLE_MISSING, Severity, check_live, programs};
 use crate::client::counted;
 
 #[derive(Debug, clap::Args)]
@@ -49,7 +49,7 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
     if !arguments.json {
         terminal::say(format_args!("{}: {summary}", file.display()));
     }
-    if arguments.live { live(&loaded.config, arguments.json) } else { Ok(ExitStatus::Done) }
+    if arguments.live { live(&loaded, arguments.json) } else { Ok(ExitStatus::Done) }
 }
 
 /// Where a runtime module can be: beside the configuration, in a working directory, or beside a handler's script.
@@ -67,8 +67,13 @@ fn source_folders(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
         .collect()
 }
 
-fn live(config: &Config, json: bool) -> Result<ExitStatus, CliError> {
-    let findings = block_on_until_interrupted(async { Ok(check_live(config).await) })?;
+fn live(loaded: &Loaded, json: bool) -> Result<ExitStatus, CliError> {
+    let mut findings = block_on_until_interrupted(async { Ok(check_live(&loaded.config).await) })?;
+    for finding in findings.iter_mut().filter(|finding| loaded.is_xml && finding.id == REENABLE_MISSING) {
+        finding.cure +=
+            "; XML has no such setting, so first write an activator.toml with `ssbroker activator convert`";
+    }
+
     if json {
         terminal::say(serde_json::to_string(&findings).expect("findings are plain data"));
     } else {

@@ -133,12 +133,13 @@ fn recently(parts: &Parts, target: &Target, settings: Reenable) -> Option<Found>
         id: "queue-reenabled",
         text: format!(
             "queue {target} was re-enabled {} of at most {} times within an hour, last at {}: one of its \
-             messages is rolled back repeatedly",
+             messages is rolled back repeatedly, or a stop has interrupted busy handlers",
             times.len(),
             settings.at_most,
             rfc3339(last)
         ),
-        cure: "fix the handler, or have it move the poison message to the dead-letter table, as feed mode \
+        cure: "if a stop was the cause, let the handler finish its message when it is asked to exit; otherwise fix \
+               the handler, or have it move the poison message to the dead-letter table, as feed mode \
                (`kind = \"feed\"`) does; ending the conversation would delete its other unread messages"
             .to_owned(),
     })
@@ -148,13 +149,14 @@ fn gave_up(target: &Target, settings: Reenable) -> Found {
     Found {
         id: "reenable-given-up",
         text: format!(
-            "queue {target} was re-enabled {} times within an hour and is disabled again: it stays disabled",
+            "queue {target} was re-enabled {} times within an hour and is disabled again: it stays disabled; \
+             the cause is a message that is rolled back repeatedly, or stops that interrupt busy handlers",
             settings.at_most
         ),
-        cure:
-            "fix the handler, or have it move the poison message to the dead-letter table, then enable the \
-               queue yourself; ending the conversation would delete its other unread messages"
-                .to_owned(),
+        cure: "unless stops were the cause, fix the handler, or have it move the poison message to the \
+               dead-letter table; then enable the queue yourself; ending the conversation would delete its \
+               other unread messages"
+            .to_owned(),
     }
 }
 

@@ -10,6 +10,8 @@ pub(super) struct Existing {
     pub(super) bytes: Vec<u8>,
     /// The name of its first enabled notification service.
     pub(super) notifications: String,
+    /// The names of all its notification services.
+    pub(super) services: Vec<String>,
     /// Whether each of its applications names a database.
     pub(super) is_pinned: bool,
     /// Whether it was written with `--minimal`.
@@ -37,6 +39,7 @@ impl Existing {
         Ok(Self {
             bytes,
             notifications,
+            services: services(&document),
             is_pinned: is_pinned(&document),
             is_minimal,
             charset,
@@ -65,4 +68,9 @@ fn first_service(document: &toml::Table) -> Option<String> {
         |service: &&toml::Value| service.get("enabled").and_then(toml::Value::as_bool) != Some(false);
     let service = document.get("notification")?.as_array()?.iter().find(is_enabled)?;
     Some(service.get("name")?.as_str()?.to_owned())
+}
+
+fn services(document: &toml::Table) -> Vec<String> {
+    let services = document.get("notification").and_then(toml::Value::as_array).into_iter().flatten();
+    services.filter_map(|service| service.get("name")?.as_str()).map(str::to_owned).collect()
 }

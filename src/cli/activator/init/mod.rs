@@ -30,7 +30,7 @@ use crate::activator::text::errors;
 use crate::client::{BrokerOptions, JobNames, QueueName};
 use existing::Existing;
 use objects::Objects;
-use plan::{CONFIGURATION, Handler, Plan};
+use plan::{CONFIGURATION, Handler, Plan, REPLY_TYPE};
 use starter::{Language, Starter, sends_no_responses};
 
 /// Where the receiver of `--language` listens without `--url`.
@@ -127,7 +127,7 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
 fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let (dir, path) = (&arguments.dir, arguments.dir.join(CONFIGURATION));
     let existing = arguments.add.then(|| read_existing(&path)).transpose()?;
-    let (handler, mut starter) = handler(name, arguments)?;
+    let (handler, mut starter) = handler(name, arguments, environment)?;
     let expects_204 = match (&handler, &mut starter) {
         (Handler::Http { .. }, Some(receiver)) => choose_responses(receiver, arguments),
         _ => false,
@@ -145,6 +145,7 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
         starter,
         expects_204,
         existing_service: existing.as_ref().map(|existing| existing.notifications.as_str()),
+        known_services: existing.as_ref().map_or(&[], |existing| &existing.services),
     };
     let (script, script_path, secret) = (plan.script()?, dir.join(plan.script_file()), new_secret()?);
     let (before, added) = match &existing {
@@ -282,7 +283,11 @@ fn objects(arguments: &Arguments, existing: Option<&Existing>) -> Objects {
     }
 }
 
-fn handler<'a>(name: &str, arguments: &'a Arguments) -> Result<(Handler<'a>, Option<Starter>), CliError> {
+fn handler<'a>(
+    name: &str,
+    arguments: &'a Arguments,
+    environment: &Environment,
+) -> Result<(Handler<'a>, Option<Starter>), CliError> {
     let Arguments { language, kind, reply, .. } = arguments;
     if arguments.jobs && *kind == Some(Kind::Launch) {
         return Err(CliError::usage(
@@ -308,7 +313,7 @@ fn handler<'a>(name: &str, arguments: &'a Arguments) -> Result<(Handler<'a>, Opt
         }
         (_, None, Some(language)) => {
             let starter = Starter::handler(*language, name);
-            let words = [starter.interpreter, &starter.entry].into_iter().chain(reply.then_some("DEFAULT"));
+            let words = [starter.interpreter, &starter.entry].into_iter().chain(reply.then_some(REPLY_TYPE));
             let words = words.map(str::to_owned).collect();
             Ok((
                 Handler::Program { words, work_dir: ".".into(), is_feed: true, replies: *reply },
@@ -316,15 +321,28 @@ fn handler<'a>(name: &str, arguments: &'a Arguments) -> Result<(Handler<'a>, Opt
             ))
         }
         (_, None, None) => {
-            let no_directory = |error| CliError::usage("cannot find the working directory").because(error);
-            let (words, work_dir) =
-                (arguments.command.clone(), std::path::absolute(".").map_err(no_directory)?);
+            let (words, work_dir) = (arguments.command.clone(), working_directory(environment)?);
             Ok((
                 Handler::Program { words, work_dir, is_feed: *kind != Some(Kind::Launch), replies: false },
                 None,
             ))
         }
     }
+}
+
+/// The working directory as the shell names it. A deployment may point a link such as `current` at a new release, and
+/// the handler must follow it.
+fn working_directory(environment: &Environment) -> Result<PathBuf, CliError> {
+    let no_directory = |error| CliError::usage("cannot find the working directory").because(error);
+    let resolved = std::path::absolute(".").map_err(no_directory)?;
+    // A program that starts `init` in another folder often leaves the variable as it was.
+    let is_current =
+        |named: &&Path| named.is_absolute() && named.canonicalize().is_ok_and(|target| target == resolved);
+    Ok(environment
+        .get("PWD")
+        .map(Path::new)
+        .filter(is_current)
+        .map_or_else(|| resolved.clone(), Path::to_owned))
 }
 
 fn new_secret() -> Result<String, CliError> {

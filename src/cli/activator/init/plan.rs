@@ -12,7 +12,7 @@ use crate::cli::server::CONNECTION;
 use crate::cli::setup::{check_name, render};
 use crate::client::statements::setup_tables::{REQUIRE_OWNER, SKIP_UNLESS_OWNER};
 use crate::client::{JobNames, QueueName, WATCH_SCHEMA, quote};
-use crate::printable::{shell_command, shell_word};
+use crate::printable::{shell_command, shell_option, shell_word};
 
 pub(super) const CONFIGURATION: &str = "activator.toml";
 pub(super) const SCRIPT: &str = "setup.sql";
@@ -29,6 +29,13 @@ const NOTIFY_SENDER: &str =
 /// The time limit of a job. Without it, each job that hangs would occupy one of the handlers for ever.
 const JOB_TIMEOUT: &str =
     "timeout = \"10m\" # a job that takes longer has failed and is tried again; raise this for longer jobs\n";
+
+/// The setting for a program that receives by itself. A stop rolls back each busy reader, which can disable the queue.
+const REENABLE: &str = "reenable = { after = \"30s\", at_most = 3 } # enables the queue again if a stop or a failing message \
+                        has disabled it\n";
+
+/// The message type of the replies that `--reply` sets up.
+pub(super) const REPLY_TYPE: &str = "DEFAULT";
 
 const ONLY_204: &str =
     "success = [204] # any other response, such as a fallback page, does not finish a job\n";
@@ -52,6 +59,8 @@ pub(super) struct Plan<'a> {
     pub(super) expects_204: bool,
     /// With `--add`, the notification service of the existing configuration.
     pub(super) existing_service: Option<&'a str>,
+    /// With `--add`, all notification services of the existing configuration.
+    pub(super) known_services: &'a [String],
 }
 
 pub(super) enum Handler<'a> {
@@ -66,6 +75,26 @@ pub(super) enum Handler<'a> {
         is_feed: bool,
         replies: bool,
     },
+}
+
+impl Handler<'_> {
+    fn is_launched_reader(&self) -> bool {
+        matches!(self, Self::Program { is_feed: false, .. })
+    }
+
+    /// The line of the configuration that has the message type of the replies, if there are any.
+    fn reply_line(&self) -> Option<String> {
+        match self {
+            Self::Http { replies, .. } => replies.then(|| format!("reply = \"{REPLY_TYPE}\"")),
+            Self::Program { words, replies, .. } => replies.then(|| arguments_line(words)),
+        }
+    }
+}
+
+/// The key `args` for a command, whose first word is the program.
+fn arguments_line(words: &[String]) -> String {
+    let arguments: Vec<_> = words.iter().skip(1).map(|word| toml_string(word)).collect();
+    format!("args = [{}]", arguments.join(", "))
 }
 
 impl Plan<'_> {
@@ -120,7 +149,7 @@ impl Plan<'_> {
                 concurrency("requests"),
                 toml_string(url),
                 self.secret_file().unwrap_or_default(),
-                if *replies { format!("reply = \"DEFAULT\"\n{NOTIFY_SENDER}") } else { String::new() }
+                if *replies { format!("reply = \"{REPLY_TYPE}\"\n{NOTIFY_SENDER}") } else { String::new() }
             ),
             Handler::Program { words, work_dir, is_feed, replies } => {
                 let program = words.first().map_or("", String::as_str);
@@ -129,12 +158,13 @@ impl Plan<'_> {
                 } else {
                     program.into()
                 };
-                let arguments: Vec<_> = words.iter().skip(1).map(|word| toml_string(word)).collect();
+                let reenable = if *is_feed { "" } else { REENABLE };
                 format!(
-                    "{}\ncommand = {}\nargs = [{}]\nwork_dir = {}\n{}\n{timeout}{}",
+                    "{}\ncommand = {}\n{}{}\nwork_dir = {}\n{}\n{timeout}{reenable}{}",
                     if *is_feed { "kind = \"feed\"" } else { "kind = \"launch\"\npass_connection = true" },
                     toml_string(&program.to_string_lossy()),
-                    arguments.join(", "),
+                    arguments_line(words),
+                    if *replies { " # the last one is the message type of the replies" } else { "" },
                     toml_string(&work_dir.to_string_lossy()),
                     concurrency("processes"),
                     if *replies { format!("\n[app.feed]\n{NOTIFY_SENDER}") } else { String::new() }
@@ -150,6 +180,7 @@ impl Plan<'_> {
     pub(super) fn script(&self) -> Result<String, CliError> {
         let names = [self.database.as_deref(), self.login, self.existing_service].into_iter();
         names.chain(self.sources()).flatten().try_for_each(check_name)?;
+        self.known_services.iter().try_for_each(|service| check_name(service))?;
         let parts = self.sources().map(|watch| self.script_for(watch)).collect::<Result<Vec<_>, _>>()?;
         // The tables do not pass through the template, which would reformat them.
         let mut tables = format!("\n{}", self.objects.script());
@@ -178,6 +209,10 @@ impl Plan<'_> {
     fn script_for(&self, watch: Option<&str>) -> Result<String, CliError> {
         let (schema, queue) = self.queue(watch);
         let names = JobNames::of(self.name);
+        let services = match self.known_services {
+            [] => vec![self.notifications()],
+            known => known.to_vec(),
+        };
         let values = context! {
             database => self.database.as_deref(),
             wrong_database => self.avoids_system_databases().then_some(IN_SYSTEM_DATABASE),
@@ -197,10 +232,23 @@ impl Plan<'_> {
             name => self.name,
             runs_jobs => self.runs_jobs,
             is_launched => matches!(self.handler, Handler::Program { .. }),
-            receives => !matches!(self.handler, Handler::Program { is_feed: false, .. }),
+            receives => !self.handler.is_launched_reader(),
+            reenables => self.handler.is_launched_reader(),
+            notification_services => services,
+            subscription => schema.eq_ignore_ascii_case(WATCH_SCHEMA).then(|| self.subscription(&queue)),
+            reply => self.handler.reply_line().map(|line| context! { message_type => REPLY_TYPE, line }),
         };
         render(include_str!("setup.sql"), values)
             .map_err(|error| CliError::usage("the script cannot be written").because(error))
+    }
+
+    /// How this application gets its own queue for a watch that another one reads.
+    fn subscription(&self, watch: &str) -> String {
+        format!(
+            "For a queue of its own, run `{}`, and then init again with `--force {}`.",
+            shell_command("watch subscribe", &[watch, self.name], "--yes"),
+            shell_option("watch", format!("{watch}_{}", self.name))
+        )
     }
 
     /// The instructions that tell the user what to run next. `dir` holds the files.
@@ -211,8 +259,7 @@ impl Plan<'_> {
         };
         let file = |name: &str| word(Path::new(name));
         let mut lines = vec![String::new()];
-        let has_choice =
-            self.watches.is_empty() && !matches!(self.handler, Handler::Program { is_feed: false, .. });
+        let has_choice = self.watches.is_empty() && !self.handler.is_launched_reader();
         if has_choice && !self.runs_jobs {
             lines.push(
                 "Messages are handled in order. For independent work, such as mail, run init with --jobs."

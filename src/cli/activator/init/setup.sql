@@ -1,4 +1,4 @@
-{% from "shared" import append_rows, check_owner, fail, in_database, user, owner %}
+{% from "shared" import allow_reenable, append_rows, check_owner, fail, in_database, user, owner %}
 {% set owns_queue = not is_watch and not is_existing %}
 {% macro require_free(service, queue) %}
 IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }})
@@ -8,6 +8,25 @@ BEGIN
         ~ "`ssbroker init --queue`. To share the queue on purpose, create the service " ~ service ~ " on it first.")|replace("%", "%%")|text }}, 16, 1);
     SET NOEXEC ON;
 END;
+{% endmacro %}
+{# Whether the event notification `n`, with the event `e`, is that of an activator. `init` gives an HTTP application only NAME_disabled. #}
+{% set is_of_activator = "(e.type_desc = N'QUEUE_ACTIVATION' OR n.name LIKE N'%[_]disabled')"|word %}
+{% set own_services %}{% for name in notification_services %}{{ name|text }}{% if not loop.last %}, {% endif %}{% endfor %}{% endset %}
+{# The queue's event notifications for the services of this configuration ("IN"), or for others ("NOT IN"). #}
+{% macro from_notifications(is_in) %}
+    FROM sys.event_notifications AS n
+    JOIN sys.events AS e ON e.object_id = n.object_id
+    WHERE n.parent_id = OBJECT_ID({{ queue|queue|text }})
+        AND n.service_name {{ is_in|word }} ({{ own_services }})
+{% endmacro %}
+{# Declares @drops, with the statements that drop the event notifications of other services which meet the condition. #}
+{% macro find_others(condition) %}
+DECLARE @drops nvarchar(max) = N'';
+{% call append_rows("drops") %}
+    SELECT DISTINCT CONCAT(N' DROP EVENT NOTIFICATION ', QUOTENAME(n.name), N' ON QUEUE ', {{ queue|queue|text }}, N';')
+{{ from_notifications("NOT IN") }}
+        AND {{ condition|word }};
+{% endcall %}
 {% endmacro %}
 {% if is_existing %}
 -- The database objects with which the activator serves an existing queue. Run this script as a member of db_owner. It can be run again.
@@ -53,6 +72,36 @@ IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker
 {% endif %}
 GO
 -- (tables)
+{% if subscription %}
+-- Each event of a watch's queue reaches only one consumer, so a second application needs a subscription.
+{{ find_others("1 = 1") }}
+DECLARE @fix nvarchar(max) = {{ subscription|text }};
+IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
+    SELECT @fix = CONCAT(N'It belongs to a subscriber of the watch ', watch_name, N'. Add another subscriber with ',
+        N'`ssbroker watch subscribe`, and run init again with --force and the name of the new queue in --watch.')
+    FROM [ssbroker_internal].[subscribers]
+    WHERE queue_name = {{ queue|bare|text }};
+DECLARE @problem nvarchar(max) = CONCAT(N'The queue ', {{ queue|queue|text }},
+    N' notifies another service. If another activator serves it, each application misses the events that the other gets. ',
+{% if is_added %}
+    N'Remove the new application from activator.toml now, because a running activator starts it without this script. ',
+{% endif %}
+    @fix, N' To replace the other activator instead, run this and then this script again:', @drops);
+-- An application that is already set up only gets a warning. So does one beside a service that may only monitor the queue.
+IF EXISTS (SELECT 1
+{{ from_notifications("NOT IN") }}
+        AND {{ is_of_activator }})
+    AND NOT EXISTS (SELECT 1
+{{ from_notifications("IN") }}
+    )
+BEGIN
+    RAISERROR(N'%s', 16, 1, @problem);
+    SET NOEXEC ON;
+END
+ELSE IF @drops <> N''
+    PRINT CONCAT(N'Warning: ', @problem);
+GO
+{% endif %}
 {% if owns_queue %}
 -- The handlers must get the messages of their own service, and of no other.
 {{ require_free(service, queue) }}
@@ -150,6 +199,9 @@ GO
 {{ owner(service, login) }}
 {% endif %}
 GRANT RECEIVE, SELECT ON {{ queue|queue }} TO {{ login|name }};
+{% if reenables %}
+{{ allow_reenable(queue, login) }}
+{% endif %}
 {% if not is_added %}
 GRANT RECEIVE ON {{ notification_queue|queue }} TO {{ login|name }};
 {% endif %}
@@ -175,14 +227,39 @@ IF {{ queue_has("is_poison_message_handling_enabled = 1") }}
     PRINT CONCAT(N'Five rollbacks in a row disable the queue, although the activator dead-letters poison messages itself. ',
         N'Recommended: ALTER QUEUE ', {{ queue|queue|text }}, N' WITH POISON_MESSAGE_HANDLING (STATUS = OFF);');
 {% endif %}
-DECLARE @notifications nvarchar(max) = N'';
-{% call append_rows("notifications") %}
-    SELECT CONCAT(N' DROP EVENT NOTIFICATION ', QUOTENAME(n.name), N' ON QUEUE ', {{ queue|queue|text }}, N';')
-    FROM sys.event_notifications AS n JOIN sys.events AS e ON e.object_id = n.object_id
-    WHERE n.parent_id = OBJECT_ID({{ queue|queue|text }}) AND e.type_desc = N'QUEUE_ACTIVATION' AND n.service_name <> {{ notifications|text }};
+{% if not subscription %}
+{{ find_others(is_of_activator) }}
+IF @drops <> N''
+    PRINT CONCAT(N'Warning: the queue notifies another activator. To replace that one, run this and then this script again:', @drops);
+{% endif %}
+{% if reply %}
+DECLARE @allowed nvarchar(max) = N'';
+{% call append_rows("allowed") %}
+    SELECT CONCAT(N' The contract ', c.name, N' allows ', ISNULL(N'the type ' + t.name, N'no reply'), N'.')
+    FROM sys.service_contracts AS c
+    LEFT JOIN sys.service_contract_message_usages AS u
+        ON u.service_contract_id = c.service_contract_id AND u.is_sent_by_target = 1
+    LEFT JOIN sys.service_message_types AS t ON t.message_type_id = u.message_type_id
+    WHERE EXISTS (
+            SELECT 1
+            FROM sys.services AS s
+            JOIN sys.service_contract_usages AS offered ON offered.service_id = s.service_id
+            WHERE s.service_queue_id = OBJECT_ID({{ queue|queue|text }})
+                AND offered.service_contract_id = c.service_contract_id)
+        AND NOT EXISTS (
+            SELECT 1
+            FROM sys.service_contract_message_usages AS used
+            JOIN sys.service_message_types AS sent ON sent.message_type_id = used.message_type_id
+            WHERE used.service_contract_id = c.service_contract_id
+                AND used.is_sent_by_target = 1
+                AND sent.name = {{ reply.message_type|text }})
+    ORDER BY c.name, t.name;
 {% endcall %}
-IF @notifications <> N''
-    PRINT CONCAT(N'Warning: the queue notifies another activator. To replace that one, run this and then this script again:', @notifications);
+IF @allowed <> N''
+    PRINT CONCAT({{ ("Warning: a contract of the queue forbids the reply's type " ~ reply.message_type
+        ~ ", so its requests fail after the handler has run. Before you start the activator, put an allowed type into the line `"
+        ~ reply.line ~ "` of the application " ~ name ~ " in activator.toml.")|text }}, @allowed);
+{% endif %}
 {% if login %}
 DECLARE @owners nvarchar(max) = N'';
 {% call append_rows("owners") %}

@@ -1,4 +1,4 @@
-{% from "shared" import in_database, user, owner %}
+{% from "shared" import allow_reenable, in_database, user, owner %}
 -- The rights that programs need, and no others. Logins have to exist.
 --
 -- Run it as a member of db_owner. Whoever works as a user owns the service of its side: END CONVERSATION is for the owner of a
@@ -81,7 +81,20 @@ IF OBJECT_ID(N'ssbroker.resume_watches') IS NOT NULL GRANT EXECUTE ON [ssbroker]
 -- For [history] and [pair].
 IF OBJECT_ID(N'ssbroker.runs') IS NOT NULL GRANT SELECT, INSERT, DELETE ON [ssbroker].[runs] TO {{ activator_user|name }};
 IF OBJECT_ID(N'ssbroker.leases') IS NOT NULL GRANT SELECT, INSERT, UPDATE ON [ssbroker].[leases] TO {{ activator_user|name }};
--- Optional: `reenable` needs ALTER on the queue, and the queue monitor needs VIEW SERVER STATE in master.
+-- Only for a queue that launches programs, that rollbacks can disable, and that reports this to the activator.
+IF EXISTS (SELECT 1 FROM sys.service_queues
+           WHERE object_id = OBJECT_ID({{ to.queue|queue|text }}) AND is_poison_message_handling_enabled = 1)
+    AND 2 = (SELECT COUNT(DISTINCT e.type_desc)
+             FROM sys.event_notifications AS n
+             JOIN sys.events AS e ON e.object_id = n.object_id
+             WHERE n.parent_id = OBJECT_ID({{ to.queue|queue|text }})
+                 AND e.type_desc IN (N'QUEUE_ACTIVATION', N'BROKER_QUEUE_DISABLED'))
+BEGIN
+{{ allow_reenable(to.queue, activator_user) }}
+    PRINT CONCAT(N'The activator may now enable the queue, and also change its other settings. If you do not use `reenable`, ',
+        N'run: REVOKE ALTER ON ', {{ to.queue|queue|text }}, N' FROM ', {{ activator_user|name|text }}, N';');
+END;
+-- Optional: the queue monitor needs VIEW SERVER STATE in master.
 {% if not activator_receives %}
 -- This login cannot receive for a feed-mode handler. For that, print this script without --to-user.
 {% endif %}

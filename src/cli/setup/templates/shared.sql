@@ -78,6 +78,12 @@ BEGIN
 END;
 {% endmacro %}
 
+{% macro allow_reenable(queue, user) %}
+-- With ALTER on this queue, the activator can enable it again (`reenable`). The permission also lets the login disable the queue and
+-- change its other settings, including its activation, which can run a procedure as the queue's owner.
+GRANT ALTER ON {{ queue|queue }} TO {{ user|name }};
+{% endmacro %}
+
 {% macro master_key() %}
 IF NOT EXISTS (SELECT 1 FROM sys.symmetric_keys WHERE name = N'##MS_DatabaseMasterKey##')
     CREATE MASTER KEY ENCRYPTION BY PASSWORD = N'$(MasterKeyPassword)';
