@@ -46,7 +46,7 @@ const SOAKS: &[Soak] = &[
     },
     Soak {
         name: "d5-limits",
-        tries: "never more activated processes than max, none unaccounted for, every message read",
+        tries: "never more activated processes than max, none unaccounted for, every message read, also after a restart under load",
         run: |budget| Box::pin(async move { soaks::limits::run(budget, &beside("ssbroker")?).await }),
     },
     Soak {

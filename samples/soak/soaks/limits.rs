@@ -3,7 +3,7 @@
 //!
 //! A schedule is a seeded sequence of events for one daemon: messages, lost or dropped notifications, handlers that
 //! exit without receiving, and kills of the daemon. The handlers log their own starts, so the checks do not rely on the
-//! daemon's reports.
+//! daemon's reports. Before the first schedule, `restart` stops a daemon whose readers are busy.
 
 use std::collections::HashSet;
 use std::error::Error;
@@ -17,7 +17,7 @@ use ssbroker::client::Broker;
 use ssbroker_emulator::Emulator;
 use tempfile::TempDir;
 
-use super::{Answer, Budget, Child, ensure};
+use super::{Answer, Budget, Child, ensure, restart};
 
 /// The values of `max` that the schedules cycle through.
 const MAX: [usize; 3] = [3, 1, 2];
@@ -43,6 +43,7 @@ pub(super) const SEND: &str = "DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM
 
 /// Runs one schedule for each unit of the budget. `program` is the `ssbroker` binary for the daemon and its handlers.
 pub(crate) async fn run(budget: Budget, program: &Path) -> Answer {
+    let restart = restart::run(program).await.map_err(|error| format!("restart under load: {error}"))?;
     let mut counts = Counts::default();
     while budget.has_left(counts.schedules) {
         let mut schedule = Schedule::set(counts.schedules + 1, program).await?;
@@ -56,7 +57,7 @@ pub(crate) async fn run(budget: Budget, program: &Path) -> Answer {
     let Counts { schedules, kills, messages, processes, most } = counts;
     Ok(format!(
         "D5, D6: {schedules} schedules, {messages} messages all read, {processes} processes all accounted for, at most {most} at \
-         once, {kills} kill -9 of the daemon"
+         once, {kills} kill -9 of the daemon; {restart}"
     ))
 }
 

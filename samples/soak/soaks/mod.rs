@@ -17,6 +17,8 @@ pub(crate) mod poison;
 pub(crate) mod proxy;
 pub(crate) mod reconnect;
 pub(crate) mod requests;
+#[cfg(feature = "activator")]
+pub(crate) mod restart;
 pub(crate) mod stage;
 
 use std::error::Error;
