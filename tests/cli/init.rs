@@ -11,7 +11,7 @@ use crate::support::Backend;
 /// A database and a user's folder.
 pub(super) struct Project {
     pub(super) server: AtServer,
-    folder: TempDir,
+    pub(super) folder: TempDir,
 }
 
 impl Project {
@@ -23,7 +23,7 @@ impl Project {
     }
 
     /// Runs a command, checks its exit code, and returns all of its output.
-    async fn run(&self, line: &str, code: i32) -> String {
+    pub(super) async fn run(&self, line: &str, code: i32) -> String {
         let ended = self.run_as("sa", line, code).await;
         ended.out + &ended.err
     }
@@ -64,11 +64,11 @@ impl Project {
         statements.len()
     }
 
-    fn read(&self, name: &str) -> String {
+    pub(super) fn read(&self, name: &str) -> String {
         fs::read_to_string(self.folder.path().join(name)).unwrap()
     }
 
-    fn write(&self, name: &str, text: &str) {
+    pub(super) fn write(&self, name: &str, text: &str) {
         fs::write(self.folder.path().join(name), text).unwrap();
     }
 }
@@ -386,4 +386,15 @@ async fn the_paths_keep_the_name_of_a_linked_folder() {
         assert!(written.contains(&format!("command = \"{expected}/reader\"")), "{written}");
         assert!(written.contains(&format!("work_dir = \"{expected}\"")), "{written}");
     }
+}
+
+#[tokio::test]
+async fn the_script_names_another_queue_with_the_same_short_name() {
+    let project = Project::new().await;
+    project.server.batch("CREATE TABLE dbo.Mail (id int)").await;
+    assert_eq!(project.init("--minimal --jobs").await, "");
+
+    project.server.batch("DROP TABLE dbo.Mail; CREATE QUEUE dbo.Mail").await;
+    let printed = project.init("--minimal --jobs").await;
+    assert!(printed.contains("the queue [dbo].[Mail] has the same short name"), "{printed}");
 }

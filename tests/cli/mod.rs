@@ -26,6 +26,7 @@ mod examples;
 mod find;
 mod incomplete_answers;
 mod init;
+mod init_again;
 mod inspect;
 mod job_ids;
 mod jobs;

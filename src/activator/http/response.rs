@@ -106,7 +106,14 @@ impl Verdict {
         let decision = Decision::of(headers);
         reason += decision.map_or("", Decision::describe);
         if status.is_success() && decision.is_none() {
-            reason += ", which is not in http.success, so check that http.url leads to the handler";
+            reason += ", which is not in http.success";
+            reason += &match settings.success.first().filter(|_| !is_web_page(headers, body)) {
+                Some(listed) => format!(
+                    "; the handler has probably run, so let it answer {listed}, or add {} to http.success",
+                    status.as_u16()
+                ),
+                None => ", so check that http.url leads to the handler".to_owned(),
+            };
         }
         if status.is_redirection() && decision.is_none() {
             reason += "; redirects are not followed";

@@ -32,10 +32,10 @@ pub(crate) use system::{
     unlock, unread_input, unsafe_reason, variable, watchdog,
 };
 
-#[cfg(feature = "cli")]
-pub(crate) use system::standard_input;
 #[cfg(test)]
 pub(crate) use system::testing;
+#[cfg(feature = "cli")]
+pub(crate) use system::{copy_owner, standard_input};
 
 // For running the activator as a system service.
 pub(crate) use system::{

@@ -33,11 +33,15 @@ async fn only_a_listed_status_finishes_a_message() {
 }
 
 #[tokio::test]
-async fn a_web_page_that_finishes_jobs_raises_one_warning() {
+async fn a_web_page_that_finishes_messages_raises_one_warning() {
+    tokio::join!(expect_one_warning("jobs = true"), expect_one_warning(""));
+}
+
+async fn expect_one_warning(mode: &str) {
     let stage = stage().await;
     let endpoint = Endpoint::start(|seen| html(seen.text()));
     stage.send(&["<h1>Back soon</h1>", "<!DOCTYPE html>", "ok"]).await;
-    let activator = stage.process(&endpoint.url(), "jobs = true");
+    let activator = stage.process(&endpoint.url(), mode);
     until(&stage.state(), APP, |app| app.handled.filter(|count| *count == 3)).await;
     assert!(warning(&stage.state(), APP, "html-response").await.cure.contains("http.success"));
     stop(activator).await;
@@ -46,11 +50,9 @@ async fn a_web_page_that_finishes_jobs_raises_one_warning() {
 }
 
 #[tokio::test]
-async fn plain_text_a_chosen_status_and_an_ordered_message_raise_no_warning() {
+async fn plain_text_and_a_chosen_status_raise_no_warning() {
     let endpoint = Endpoint::start(|seen| html(seen.text()));
-    for (body, keys) in
-        [("ok", "jobs = true"), ("<html>", "jobs = true\nhttp.success = [200]"), ("<html>", "")]
-    {
+    for (body, keys) in [("ok", "jobs = true"), ("<html>", "jobs = true\nhttp.success = [200]"), ("ok", "")] {
         let stage = stage().await;
         stage.send(&[body]).await;
         let daemon = stage.daemon(&endpoint.url(), keys);
@@ -59,6 +61,22 @@ async fn plain_text_a_chosen_status_and_an_ordered_message_raise_no_warning() {
         assert!(warnings.iter().all(|warning| warning.id != "html-response"), "{keys}");
         daemon.stop().await;
     }
+}
+
+#[tokio::test]
+async fn the_error_for_an_unlisted_status_says_whether_the_handler_has_probably_run() {
+    let stage = stage().await;
+    let endpoint = Endpoint::start(|seen| html(seen.text()));
+    stage.send(&["[204]", "<html>"]).await;
+    let activator = stage.process(&endpoint.url(), "jobs = true\nhttp.success = [204]");
+    for reason in [
+        "the handler has probably run, so let it answer 204, or add 200 to http.success: [204]",
+        "so check that http.url leads to the handler: <html>",
+    ] {
+        let log = || std::fs::read_to_string(stage.path("log")).unwrap_or_default();
+        crate::support::until(reason, || log().contains(reason)).await;
+    }
+    stop(activator).await;
 }
 
 /// Answers with the status that the message names.

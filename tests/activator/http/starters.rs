@@ -240,12 +240,12 @@ fn expects_204(user: &Newcomer, dir: &str) -> bool {
 }
 
 #[tokio::test]
-async fn a_receiver_for_jobs_answers_with_the_only_status_that_its_configuration_accepts() {
-    for (language, program) in [("python", "python3"), ("node", "node")] {
+async fn a_receiver_answers_with_the_only_status_that_its_configuration_accepts() {
+    for (language, program, mode) in [("python", "python3", "--jobs"), ("node", "node", "")] {
         if is_installed(program) {
             let user = Newcomer::new().await;
             let port = ReservedPort::new();
-            let options = format!("--jobs --language {language} --url http://{}/in", port.address());
+            let options = format!("{mode} --language {language} --url http://{}/in", port.address());
             let _programs = first_message(&user, &options).await;
             assert!(expects_204(&user, "my app"));
         }
@@ -258,8 +258,10 @@ async fn init_demands_204_only_from_a_receiver_that_is_known_to_send_it() {
     for (dir, options, expected) in [
         ("own", "--jobs", false),
         ("replies", "--jobs --reply --language node", false),
-        ("kept", "--language python", false),
-        ("kept", "--jobs --language python --force", false),
+        ("ordered", "--language node", true),
+        ("watch", "--watch Prices --language csharp", true),
+        ("kept", "--reply --language python", false),
+        ("kept", "--language python --force", false),
         ("package", "--jobs --language csharp", true),
         ("package", "--jobs --language csharp --force", true),
     ] {

@@ -26,7 +26,7 @@ const BUCKETS: [f64; 14] =
 /// How long the warning about a dead letter lasts if no table shows whether an operator has dealt with it.
 const UNSEEN_DEAD_LETTER: Duration = Duration::from_secs(3600);
 
-/// How long the warning about an HTML page lasts. A later success does not end it, because it brings no job back.
+/// How long the warning about an HTML page lasts. A later success does not end it, because it brings no message back.
 const WEB_PAGE_WARNING: Duration = Duration::from_secs(3600);
 
 /// The maximum number of messages that the status lists as blocking their conversations.
@@ -176,12 +176,13 @@ impl FeedTotals {
     fn web_page_warning(&self, application: &Application, now: Instant) -> Option<Found> {
         let is_recent = now < self.last_web_page? + WEB_PAGE_WARNING;
         let accepts_any_status = application.kind.http()?.success.is_empty();
-        (is_recent && accepts_any_status && application.kind.runs_jobs()).then(|| Found {
+        (is_recent && accepts_any_status).then(|| Found {
             id: "html-response",
             text: format!(
-                "the endpoint of {} has answered jobs with an HTML page; they count as finished, but their \
+                "the endpoint of {} has answered {} with an HTML page; they count as finished, but their \
                  handler may not have run",
-                application.name
+                application.name,
+                if application.kind.runs_jobs() { "jobs" } else { "messages" }
             ),
             cure: "check that http.url leads to the handler, let the handler answer 204, and set http.success = \
                    [204]; if the page is the handler's own, set http.success = [200]".to_owned(),

@@ -62,6 +62,15 @@ pub(crate) fn give_to(file: &File, (uid, gid): (u32, u32)) -> io::Result<()> {
     fchown(file, Some(uid), Some(gid))
 }
 
+/// Gives a file the group and the owner of another one, as far as this user may. Only root can change the owner.
+#[cfg(feature = "cli")]
+pub(crate) fn copy_owner(model: &std::fs::Metadata, file: &File) {
+    use std::os::unix::fs::MetadataExt;
+
+    fchown(file, None, Some(model.gid())).ok();
+    fchown(file, Some(model.uid()), None).ok();
+}
+
 /// Opens a file for reading, and does not wait for a writer if it is a pipe.
 pub(crate) fn open_without_waiting(path: &Path) -> io::Result<File> {
     OpenOptions::new().read(true).custom_flags(OFlags::NONBLOCK.bits().cast_signed()).open(path)

@@ -43,6 +43,8 @@ pub(crate) use become_handler::exec_handler;
 pub(crate) use channel::{Caller, ControlChannel, call, control_path};
 pub(crate) use event_log::{has_event_log, log_event};
 pub(crate) use file_limit::{open_file_limit, raise_open_file_limit};
+#[cfg(feature = "cli")]
+pub(crate) use files::copy_owner;
 pub(crate) use files::{
     HAS_DRIVES, STATE_FOLDER, for_own_user, give_to, lock, make_passable_folder, make_private,
     make_private_folder, open_without_waiting, sync_folder, unlock,

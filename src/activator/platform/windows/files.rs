@@ -67,6 +67,10 @@ pub(crate) fn give_to(_file: &File, _owner: (u32, u32)) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
+/// Does nothing: files inherit the permissions of their folder.
+#[cfg(feature = "cli")]
+pub(crate) fn copy_owner(_model: &Metadata, _file: &File) {}
+
 /// Opens a file for reading. On Windows this never waits for a writer.
 pub(crate) fn open_without_waiting(path: &Path) -> io::Result<File> {
     File::open(path)

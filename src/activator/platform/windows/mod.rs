@@ -20,6 +20,8 @@ pub(crate) mod testing;
 pub(crate) use accounts::{accounts, own_account};
 pub(crate) use channel::{Caller, ControlChannel, call, control_path};
 pub(crate) use event_log::{has_event_log, log_event};
+#[cfg(feature = "cli")]
+pub(crate) use files::copy_owner;
 pub(crate) use files::{
     HAS_DRIVES, STATE_FOLDER, doubtful_readers, for_own_user, give_to, lock, make_passable_folder,
     make_private, make_private_folder, open_file_limit, open_without_waiting, raise_open_file_limit,

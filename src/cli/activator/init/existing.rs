@@ -1,5 +1,6 @@
 //! The configuration that `activator init --add` extends. Its bytes stay as they are. Pure.
 
+use super::configured::Configured;
 use super::objects::{MINIMAL_NOTE, is_minimal_script};
 use super::plan::CONFIGURATION;
 use crate::activator::text::file;
@@ -12,8 +13,11 @@ pub(super) struct Existing {
     pub(super) notifications: String,
     /// The names of all its notification services.
     pub(super) services: Vec<String>,
-    /// Whether each of its applications names a database.
-    pub(super) is_pinned: bool,
+    pub(super) applications: Vec<Configured>,
+    /// Whether it has `[pair]`, which needs the table `ssbroker.leases`.
+    pub(super) has_pair: bool,
+    /// Whether it keeps the runs in the table `ssbroker.runs`.
+    pub(super) has_history_table: bool,
     /// Whether it was written with `--minimal`.
     pub(super) is_minimal: bool,
     charset: Charset,
@@ -40,12 +44,23 @@ impl Existing {
             bytes,
             notifications,
             services: services(&document),
-            is_pinned: is_pinned(&document),
+            applications: sections(&document, "app").cloned().map(Configured).collect(),
+            has_pair: document.contains_key("pair"),
+            has_history_table: document.get("history").is_some_and(|history| history.get("table").is_some()),
             is_minimal,
             charset,
             line_end,
             ends_with_line_end,
         })
+    }
+
+    pub(super) fn application(&self, name: &str) -> Option<&Configured> {
+        self.applications.iter().find(|app| app.name() == name)
+    }
+
+    /// The application that already posts to this URL. An enabled one is preferred.
+    pub(super) fn posting_to(&self, url: &str) -> Option<&Configured> {
+        self.applications.iter().filter(|app| app.posts_to(url)).min_by_key(|app| !app.is_enabled())
     }
 
     /// The bytes that continue the file with `text`, in its encoding and with its line ends.
@@ -58,9 +73,8 @@ impl Existing {
     }
 }
 
-fn is_pinned(document: &toml::Table) -> bool {
-    let mut applications = document.get("app").and_then(toml::Value::as_array).into_iter().flatten();
-    applications.all(|app| app.get("on").is_some_and(|on| on.get("database").is_some()))
+fn sections<'a>(document: &'a toml::Table, name: &str) -> impl Iterator<Item = &'a toml::Value> + use<'a> {
+    document.get(name).and_then(toml::Value::as_array).into_iter().flatten()
 }
 
 fn first_service(document: &toml::Table) -> Option<String> {
@@ -71,6 +85,6 @@ fn first_service(document: &toml::Table) -> Option<String> {
 }
 
 fn services(document: &toml::Table) -> Vec<String> {
-    let services = document.get("notification").and_then(toml::Value::as_array).into_iter().flatten();
+    let services = sections(document, "notification");
     services.filter_map(|service| service.get("name")?.as_str()).map(str::to_owned).collect()
 }

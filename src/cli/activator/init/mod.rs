@@ -2,9 +2,12 @@
 //!
 //! It does not connect to a server. `plan.rs` decides what the files say, and `objects.rs` what the script installs.
 //! `starter.rs` has the programs of `--language`, and `existing.rs` reads the configuration for `--add`.
+//! `configured.rs` describes the applications of that configuration, and `files.rs` writes the files.
 //! `runtime.rs` has the modules that those programs import, and `update.rs` replaces old copies of them.
 
+mod configured;
 mod existing;
+mod files;
 mod job_receiver;
 mod objects;
 mod plan;
@@ -12,8 +15,6 @@ mod runtime;
 mod starter;
 pub(super) mod update;
 
-use std::fs::OpenOptions;
-use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
@@ -25,10 +26,11 @@ use super::super::input;
 use super::super::server::CONNECTION;
 use super::super::terminal;
 use crate::activator::config::{self, Fault, Reading, Target};
-use crate::activator::platform;
 use crate::activator::text::errors;
 use crate::client::{BrokerOptions, JobNames, QueueName};
+use configured::Configured;
 use existing::Existing;
+use files::{Access, append, write_unless_present, write_with_backup};
 use objects::Objects;
 use plan::{CONFIGURATION, Handler, Plan, REPLY_TYPE};
 use starter::{Language, Starter, sends_no_responses};
@@ -96,7 +98,8 @@ pub(in crate::cli) struct Arguments {
     /// Add the application to the existing activator.toml
     #[arg(long)]
     add: bool,
-    /// Replace an existing configuration and script; with --add, only the script
+    /// Replace an existing configuration and script, and keep them as .bak; with --add, replace only the script, also
+    /// that of a configured application
     #[arg(long)]
     force: bool,
     /// Only replace the module ssbroker_runtime in --dir with this program's, and keep the old one as .bak
@@ -125,17 +128,19 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
 }
 
 fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let (dir, path) = (&arguments.dir, arguments.dir.join(CONFIGURATION));
-    let existing = arguments.add.then(|| read_existing(&path)).transpose()?;
-    let (handler, mut starter) = handler(name, arguments, environment)?;
-    let expects_204 = match (&handler, &mut starter) {
-        (Handler::Http { .. }, Some(receiver)) => choose_responses(receiver, arguments),
-        _ => false,
+    let existing = arguments.add.then(|| read_existing(&arguments.dir.join(CONFIGURATION))).transpose()?;
+    let existing = existing.as_ref();
+    let configured = plan::sources(&arguments.watch)
+        .find_map(|watch| existing?.application(&plan::application_name(name, &arguments.watch, watch)));
+    let is_pinned = match configured {
+        Some(app) => app.database().is_some(),
+        None => existing.is_some_and(|file| file.applications.iter().all(|app| app.database().is_some())),
     };
-    let plan = Plan {
+    let (handler, starter) = handler(name, arguments, environment)?;
+    let mut plan = Plan {
         name,
-        database: pinned_database(arguments, environment, existing.as_ref())?,
-        objects: objects(arguments, existing.as_ref()),
+        database: pinned_database(arguments, environment, is_pinned)?,
+        objects: objects(arguments, existing),
         enables_broker: !arguments.no_enable_broker,
         watches: &arguments.watch,
         existing_queue: arguments.queue.as_ref(),
@@ -143,22 +148,45 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
         runs_jobs: arguments.jobs,
         handler,
         starter,
-        expects_204,
-        existing_service: existing.as_ref().map(|existing| existing.notifications.as_str()),
-        known_services: existing.as_ref().map_or(&[], |existing| &existing.services),
+        expects_204: false,
+        existing,
+        is_added: existing.is_some(),
+        same_endpoint: None,
     };
+
+    if let Some(app) = configured {
+        plan.is_added = !is_first_application(&plan, &arguments.dir);
+        return rewrite_script(&plan, app, arguments);
+    }
+    if let Handler::Http { url, .. } = plan.handler {
+        plan.same_endpoint = existing.and_then(|existing| existing.posting_to(url));
+        // A second receiver could not listen at the same URL.
+        plan.starter = plan.starter.filter(|_| plan.same_endpoint.is_none());
+        plan.expects_204 =
+            plan.starter.as_mut().is_some_and(|receiver| choose_responses(receiver, arguments));
+    }
+    write_files(&plan, arguments)?;
+    terminal::say(plan.next_steps(&arguments.dir, environment.get(CONNECTION).is_some()));
+    Ok(ExitStatus::Done)
+}
+
+/// Writes the files of a new application.
+fn write_files(plan: &Plan<'_>, arguments: &Arguments) -> Result<(), CliError> {
+    let (dir, path) = (&arguments.dir, arguments.dir.join(CONFIGURATION));
     let (script, script_path, secret) = (plan.script()?, dir.join(plan.script_file()), new_secret()?);
-    let (before, added) = match &existing {
+    let (before, added) = match plan.existing {
         Some(existing) => (existing.bytes.as_slice(), existing.continuation(&plan.configuration())?),
         None => (&[][..], plan.configuration().into_bytes()),
     };
     check(&[before, &added].concat(), "the configuration would be invalid", |fault| fault.message.clone())?;
     if !arguments.force {
-        reject_existing(&path, !arguments.add, "add to it with --add, choose another --dir, or")?;
+        let fix = "add an application with --add, rewrite only an application's script with --add --force, choose \
+                   another --dir, or";
+        reject_existing(&path, !arguments.add, fix)?;
         reject_existing(&script_path, true, "choose another name or --dir, or")?;
     }
 
-    write(&script_path, script.as_bytes(), Access::Umask)?;
+    write_with_backup(&script_path, script.as_bytes(), Access::Umask)?;
     for (name, text) in plan.starter.iter().flat_map(|starter| &starter.files) {
         write_unless_present(&dir.join(name), text, Access::Umask)?;
     }
@@ -167,18 +195,45 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
     }
     update::warn_of_old_modules(dir);
     // Last, because a running activator reloads it at once.
-    if arguments.add {
-        append(&path, &added)?
-    } else {
-        write(&path, &added, Access::Owner)?
+    if arguments.add { append(&path, &added) } else { write_with_backup(&path, &added, Access::Owner) }
+}
+
+/// Whether the script of a configured application is `setup.sql`, which creates the notification service.
+fn is_first_application(plan: &Plan<'_>, dir: &Path) -> bool {
+    plan.existing.is_some_and(|existing| existing.notifications == plan::own_notifications(plan.name))
+        && !dir.join(plan::added_file(plan.name, plan::SCRIPT)).exists()
+}
+
+/// `--add` for an application that is already configured. `app` is the first one that the options name.
+fn rewrite_script(plan: &Plan<'_>, app: &Configured, arguments: &Arguments) -> Result<ExitStatus, CliError> {
+    if !arguments.force {
+        return Err(CliError::usage(format!(
+            "{CONFIGURATION} already has the application {}, and would be invalid with a second one; choose another \
+             name, or rewrite only its script with --add --force",
+            app.name()
+        )));
     }
-    terminal::say(plan.next_steps(dir, environment.get(CONNECTION).is_some()));
+    for watch in plan::sources(plan.watches) {
+        let difference = match plan.configured(watch) {
+            Some(app) => app.contradiction(plan, watch, arguments.url.as_deref()),
+            None => Some("is missing; add it by itself, under another name".to_owned()),
+        };
+        if let Some(difference) = difference {
+            return Err(CliError::usage(format!(
+                "the options contradict {CONFIGURATION}, so nothing was written: the application {} {difference}",
+                plan::application_name(plan.name, plan.watches, watch)
+            )));
+        }
+    }
+
+    write_with_backup(&arguments.dir.join(plan.script_file()), plan.script()?.as_bytes(), Access::Umask)?;
+    terminal::say(plan.steps_for_script(&arguments.dir));
     Ok(ExitStatus::Done)
 }
 
-/// Turns off the responses of a receiver for jobs without replies. Returns whether it then answers only with 204.
+/// Turns off the responses of a receiver that does not reply. Returns whether it then answers only with 204.
 fn choose_responses(receiver: &mut Starter, arguments: &Arguments) -> bool {
-    let wants_204 = arguments.jobs && !arguments.reply;
+    let wants_204 = !arguments.reply;
     if wants_204 {
         receiver.turn_off_responses();
     }
@@ -233,11 +288,11 @@ fn name(text: &str) -> Result<String, &'static str> {
 fn pinned_database(
     arguments: &Arguments,
     environment: &Environment,
-    existing: Option<&Existing>,
+    is_file_pinned: bool,
 ) -> Result<Option<String>, CliError> {
     let named = arguments.database.as_deref();
     // The connection strings of a pinned file may name no database, or several.
-    let is_pinned = named.is_some() || existing.is_some_and(|existing| existing.is_pinned);
+    let is_pinned = named.is_some() || is_file_pinned;
     let Some(connection) = environment.get(CONNECTION) else {
         if is_pinned && named.is_none() {
             return Err(CliError::usage(format!(
@@ -360,50 +415,4 @@ fn check(configuration: &[u8], problem: &str, describe: fn(&Fault) -> String) ->
         let reasons = if reasons.is_empty() { errors::chain(&error) } else { reasons.join("; ") };
         CliError::usage(format!("{problem}: {reasons}"))
     })
-}
-
-/// Who can read a new file.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Access {
-    /// For source code, which a service or a container may read as another user.
-    Umask,
-    /// For the secret, and for the configuration, whose URL can contain a token.
-    Owner,
-}
-
-/// An endpoint may already use the secret, and a program may have been edited.
-fn write_unless_present(path: &Path, text: &str, access: Access) -> Result<(), CliError> {
-    if path.exists() {
-        terminal::say(format_args!("kept {}", path.display()));
-        return Ok(());
-    }
-    write(path, text.as_bytes(), access)
-}
-
-fn write(path: &Path, bytes: &[u8], access: Access) -> Result<(), CliError> {
-    path.parent().into_iter().try_for_each(|dir| std::fs::create_dir_all(dir).map_err(cannot_write(dir)))?;
-    let mut options = OpenOptions::new();
-    if access == Access::Owner {
-        platform::for_own_user(&mut options);
-    }
-    let file = options.write(true).create(true).truncate(true).open(path);
-    file.and_then(|mut file| file.write_all(bytes)).map_err(cannot_write(path))?;
-    terminal::say(format_args!("wrote {}", path.display()));
-    Ok(())
-}
-
-/// Appending keeps the owner and the permissions of the file. After an error the file has its old length again.
-fn append(path: &Path, bytes: &[u8]) -> Result<(), CliError> {
-    let append = || {
-        let mut file = OpenOptions::new().write(true).open(path)?;
-        let length = file.seek(SeekFrom::End(0))?;
-        file.write_all(bytes).or_else(|error| file.set_len(length).and(Err(error)))
-    };
-    append().map_err(cannot_write(path))?;
-    terminal::say(format_args!("added to {}", path.display()));
-    Ok(())
-}
-
-fn cannot_write(path: &Path) -> impl FnOnce(io::Error) -> CliError {
-    move |error| CliError::usage(format!("cannot write {}", path.display())).because(error).or_refused()
 }

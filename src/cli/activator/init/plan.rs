@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 
 use minijinja::context;
 
+use super::configured::Configured;
+use super::existing::Existing;
 use super::objects::{MINIMAL_NOTE, Objects};
 use super::starter::Starter;
 use crate::activator::config::toml_string;
@@ -38,7 +40,7 @@ const REENABLE: &str = "reenable = { after = \"30s\", at_most = 3 } # enables th
 pub(super) const REPLY_TYPE: &str = "DEFAULT";
 
 const ONLY_204: &str =
-    "success = [204] # any other response, such as a fallback page, does not finish a job\n";
+    "success = [204] # any other response, such as a fallback page, does not finish a message\n";
 
 /// The applications of one `init`: one for each watch, or one with a new or an existing queue.
 pub(super) struct Plan<'a> {
@@ -57,10 +59,12 @@ pub(super) struct Plan<'a> {
     pub(super) starter: Option<Starter>,
     /// Whether the endpoint is known to answer every success with 204.
     pub(super) expects_204: bool,
-    /// With `--add`, the notification service of the existing configuration.
-    pub(super) existing_service: Option<&'a str>,
-    /// With `--add`, all notification services of the existing configuration.
-    pub(super) known_services: &'a [String],
+    /// The configuration of `--add`.
+    pub(super) existing: Option<&'a Existing>,
+    /// Whether the script is that of a further application, which creates no notification service.
+    pub(super) is_added: bool,
+    /// The application of that configuration whose endpoint this one shares.
+    pub(super) same_endpoint: Option<&'a Configured>,
 }
 
 pub(super) enum Handler<'a> {
@@ -83,10 +87,13 @@ impl Handler<'_> {
     }
 
     /// The line of the configuration that has the message type of the replies, if there are any.
-    fn reply_line(&self) -> Option<String> {
+    fn reply_line(&self, message_type: &str) -> Option<String> {
         match self {
-            Self::Http { replies, .. } => replies.then(|| format!("reply = \"{REPLY_TYPE}\"")),
-            Self::Program { words, replies, .. } => replies.then(|| arguments_line(words)),
+            Self::Http { replies, .. } => replies.then(|| format!("reply = {}", toml_string(message_type))),
+            Self::Program { words, replies, .. } => {
+                let (_, before_type) = words.split_last().filter(|_| *replies)?;
+                Some(arguments_line(&[before_type, &[message_type.to_owned()]].concat()))
+            }
         }
     }
 }
@@ -102,14 +109,15 @@ impl Plan<'_> {
         self.own_file(SCRIPT)
     }
 
-    /// The file of the signing secret, if there is one.
+    /// The file of the signing secret, if the application has one of its own.
     pub(super) fn secret_file(&self) -> Option<String> {
-        matches!(self.handler, Handler::Http { .. }).then(|| self.own_file("webhook.secret"))
+        let has_own = matches!(self.handler, Handler::Http { .. }) && self.same_endpoint.is_none();
+        has_own.then(|| self.own_file("webhook.secret"))
     }
 
     /// The text of `activator.toml`, or the text that is added to it.
     pub(super) fn configuration(&self) -> String {
-        let mut text = match self.existing_service {
+        let mut text = match self.existing {
             Some(_) => String::new(),
             None => format!(
                 "# Run {} first. `ssbroker activator check --live {CONFIGURATION}` checks this file and the server.\n\n\
@@ -119,19 +127,16 @@ impl Plan<'_> {
                 toml_string(&self.notifications())
             ),
         };
-        if self.existing_service.is_none() && self.objects.is_minimal() {
+        if self.existing.is_none() && self.objects.is_minimal() {
             text = format!("{MINIMAL_NOTE}\n{text}");
         }
-        text.extend(self.sources().map(|watch| self.application(watch)));
+        text.extend(sources(self.watches).map(|watch| self.application(watch)));
         text
     }
 
     fn application(&self, watch: Option<&str>) -> String {
         let (schema, queue) = self.queue(watch);
-        let name = match watch.filter(|_| self.watches.len() > 1) {
-            Some(watch) => format!("{}-{watch}", self.name),
-            None => self.name.to_owned(),
-        };
+        let name = application_name(self.name, self.watches, watch);
         let [name, schema, queue] = [name.as_str(), schema, &queue].map(toml_string);
         let database = match &self.database {
             Some(database) => format!("database = {}, ", toml_string(database)),
@@ -142,13 +147,13 @@ impl Plan<'_> {
             false => format!("max = 4 # concurrent {what}"),
         };
         let timeout = if self.runs_jobs { JOB_TIMEOUT } else { "" };
-        let success = if self.expects_204 { ONLY_204 } else { "" };
         let handler = match &self.handler {
             Handler::Http { url, replies } => format!(
-                "kind = \"http\"\n{}\n\n[app.http]\nurl = {}\nsecret = \"${{file:{}}}\"\n{timeout}{success}{}",
+                "kind = \"http\"\n{}\n\n[app.http]\nurl = {}\n{}{timeout}{}{}",
                 concurrency("requests"),
                 toml_string(url),
-                self.secret_file().unwrap_or_default(),
+                self.secret_line(),
+                self.success_line(*replies),
                 if *replies { format!("reply = \"{REPLY_TYPE}\"\n{NOTIFY_SENDER}") } else { String::new() }
             ),
             Handler::Program { words, work_dir, is_feed, replies } => {
@@ -176,12 +181,28 @@ impl Plan<'_> {
         )
     }
 
+    fn secret_line(&self) -> String {
+        match self.same_endpoint {
+            Some(other) => other.http_line("secret"),
+            None => format!("secret = \"${{file:{}}}\"\n", self.secret_file().unwrap_or_default()),
+        }
+    }
+
+    fn success_line(&self, replies: bool) -> String {
+        match self.same_endpoint {
+            Some(other) if !replies => other.http_line("success"),
+            None if self.expects_204 => ONLY_204.to_owned(),
+            _ => String::new(),
+        }
+    }
+
     /// The text of the SQL script.
     pub(super) fn script(&self) -> Result<String, CliError> {
-        let names = [self.database.as_deref(), self.login, self.existing_service].into_iter();
-        names.chain(self.sources()).flatten().try_for_each(check_name)?;
-        self.known_services.iter().try_for_each(|service| check_name(service))?;
-        let parts = self.sources().map(|watch| self.script_for(watch)).collect::<Result<Vec<_>, _>>()?;
+        let names = [self.database.as_deref(), self.login].into_iter();
+        names.chain(sources(self.watches)).flatten().try_for_each(check_name)?;
+        self.notification_services().iter().try_for_each(|service| check_name(service))?;
+        let parts =
+            sources(self.watches).map(|watch| self.script_for(watch)).collect::<Result<Vec<_>, _>>()?;
         // The tables do not pass through the template, which would reformat them.
         let mut tables = format!("\n{}", self.objects.script());
         if self.needs_owner() {
@@ -209,10 +230,9 @@ impl Plan<'_> {
     fn script_for(&self, watch: Option<&str>) -> Result<String, CliError> {
         let (schema, queue) = self.queue(watch);
         let names = JobNames::of(self.name);
-        let services = match self.known_services {
-            [] => vec![self.notifications()],
-            known => known.to_vec(),
-        };
+        let configured = self.configured(watch);
+        let entry = self.starter.as_ref().map(|starter| starter.entry.as_str());
+        let reply_type = configured.and_then(|app| app.reply_type(entry)).unwrap_or(REPLY_TYPE);
         let values = context! {
             database => self.database.as_deref(),
             wrong_database => self.avoids_system_databases().then_some(IN_SYSTEM_DATABASE),
@@ -228,15 +248,18 @@ impl Plan<'_> {
             client => names.client,
             notification_queue => format!("[{}_notifications]", self.name),
             notifications => self.notifications(),
-            is_added => self.existing_service.is_some(),
+            is_added => self.is_added,
+            is_configured => configured.is_some(),
+            has_pair => self.existing.is_some_and(|existing| existing.has_pair),
+            has_history_table => self.existing.is_some_and(|existing| existing.has_history_table),
             name => self.name,
             runs_jobs => self.runs_jobs,
             is_launched => matches!(self.handler, Handler::Program { .. }),
             receives => !self.handler.is_launched_reader(),
-            reenables => self.handler.is_launched_reader(),
-            notification_services => services,
+            reenables => configured.map_or(self.handler.is_launched_reader(), Configured::reenables),
+            notification_services => self.notification_services(),
             subscription => schema.eq_ignore_ascii_case(WATCH_SCHEMA).then(|| self.subscription(&queue)),
-            reply => self.handler.reply_line().map(|line| context! { message_type => REPLY_TYPE, line }),
+            reply => self.handler.reply_line(reply_type).map(|line| context! { message_type => reply_type, line }),
         };
         render(include_str!("setup.sql"), values)
             .map_err(|error| CliError::usage("the script cannot be written").because(error))
@@ -253,10 +276,7 @@ impl Plan<'_> {
 
     /// The instructions that tell the user what to run next. `dir` holds the files.
     pub(super) fn next_steps(&self, dir: &Path, has_connection: bool) -> String {
-        let word = |path: &Path| {
-            let path = dir.join(path);
-            shell_word(path.strip_prefix(".").unwrap_or(&path).display())
-        };
+        let word = |path: &Path| path_word(dir, path);
         let file = |name: &str| word(Path::new(name));
         let mut lines = vec![String::new()];
         let has_choice = self.watches.is_empty() && !self.handler.is_launched_reader();
@@ -294,9 +314,10 @@ impl Plan<'_> {
                 None => format!("Requests are signed with the secret in {secret}; give it to the endpoint."),
             });
         }
+        lines.extend(self.same_endpoint.iter().flat_map(|other| self.notes_on_sharing(other)));
         lines.push("Create the database objects, as a member of db_owner:".to_owned());
         lines.push(format!("  ssbroker setup run {}", file(&self.script_file())));
-        lines.push(match (self.existing_service, self.login) {
+        lines.push(match (self.existing, self.login) {
             (Some(_), _) => "A running activator reloads the configuration. Otherwise start it:".to_owned(),
             (_, Some(login)) => format!("Start the activator, with the login {login} in {CONNECTION}:"),
             _ => {
@@ -305,6 +326,55 @@ impl Plan<'_> {
         });
         lines.push(format!("  ssbroker activator run --config {}", file(CONFIGURATION)));
         lines.push(self.last_step());
+        lines.join("\n")
+    }
+
+    /// What the user must know about an endpoint that another application already has.
+    fn notes_on_sharing(&self, other: &Configured) -> Vec<String> {
+        let name = other.name();
+        let mut notes = vec![format!(
+            "The endpoint of {name} has this URL, so it gets these messages too, with the same secret. For a receiver of \
+             their own, choose another --url."
+        )];
+        if matches!(self.handler, Handler::Http { replies: true, .. }) && other.expects_only_204() {
+            notes.push(
+                "Warning: that endpoint answers with 204, so no reply is sent until it returns a body."
+                    .to_owned(),
+            );
+        }
+        let keys = other.request_keys();
+        if !keys.is_empty() {
+            notes.push(format!(
+                "Warning: {name} also sets {} in [app.http]. Copy that to the new application if the endpoint needs it.",
+                keys.join(", ")
+            ));
+        }
+        notes
+    }
+
+    /// The instructions after only the script has been rewritten.
+    pub(super) fn steps_for_script(&self, dir: &Path) -> String {
+        let configuration = path_word(dir, Path::new(CONFIGURATION));
+        let mut lines = vec![
+            format!(
+                "\nThe configuration {configuration} is unchanged. Run the script, as a member of db_owner:"
+            ),
+            format!("  ssbroker setup run {}", path_word(dir, Path::new(&self.script_file()))),
+        ];
+        let Some(login) = self.login else { return lines.join("\n") };
+
+        let own: Vec<_> =
+            sources(self.watches).map(|watch| application_name(self.name, self.watches, watch)).collect();
+        let all = self.existing.iter().flat_map(|existing| &existing.applications).map(Configured::name);
+        let others: Vec<_> = all.filter(|name| own.iter().all(|own| own != name)).collect();
+        if !others.is_empty() {
+            lines.push(format!(
+                "The login also needs such a script for each other application: {}.",
+                others.join(", ")
+            ));
+        }
+        lines.push(format!("Then check the permissions, with the login {login} in {CONNECTION}:"));
+        lines.push(format!("  ssbroker activator check --live {configuration}"));
         lines.join("\n")
     }
 
@@ -332,13 +402,13 @@ impl Plan<'_> {
         format!("{step} from another terminal:\n  {}", shell_command("jobs add", &[self.name, body], ""))
     }
 
-    /// The watch of each application; `None` for an application without one.
-    fn sources(&self) -> impl Iterator<Item = Option<&str>> {
-        self.watches.iter().map(|watch| Some(watch.as_str())).chain(self.watches.is_empty().then_some(None))
+    /// The application for this watch, if the configuration already has it.
+    pub(super) fn configured(&self, watch: Option<&str>) -> Option<&Configured> {
+        self.existing?.application(&application_name(self.name, self.watches, watch))
     }
 
     /// The schema and the name of the queue.
-    fn queue(&self, watch: Option<&str>) -> (&str, String) {
+    pub(super) fn queue(&self, watch: Option<&str>) -> (&str, String) {
         match (watch, self.existing_queue) {
             (Some(watch), _) => (WATCH_SCHEMA, watch.to_owned()),
             (None, Some(queue)) => (queue.schema().unwrap_or("dbo"), queue.name().to_owned()),
@@ -347,11 +417,42 @@ impl Plan<'_> {
     }
 
     fn notifications(&self) -> String {
-        self.existing_service.map_or_else(|| format!("//{}/notifications", self.name), str::to_owned)
+        self.existing.map_or_else(|| own_notifications(self.name), |existing| existing.notifications.clone())
+    }
+
+    fn notification_services(&self) -> Vec<String> {
+        self.existing.map_or_else(|| vec![self.notifications()], |existing| existing.services.clone())
     }
 
     /// The files of an added application must not replace those of the first.
     fn own_file(&self, name: &str) -> String {
-        if self.existing_service.is_some() { format!("{}-{name}", self.name) } else { name.to_owned() }
+        if self.is_added { added_file(self.name, name) } else { name.to_owned() }
     }
+}
+
+/// The watch of each application; `None` for an application without one.
+pub(super) fn sources(watches: &[String]) -> impl Iterator<Item = Option<&str>> {
+    watches.iter().map(|watch| Some(watch.as_str())).chain(watches.is_empty().then_some(None))
+}
+
+pub(super) fn application_name(name: &str, watches: &[String], watch: Option<&str>) -> String {
+    match watch.filter(|_| watches.len() > 1) {
+        Some(watch) => format!("{name}-{watch}"),
+        None => name.to_owned(),
+    }
+}
+
+/// The notification service that the first application of a configuration creates.
+pub(super) fn own_notifications(name: &str) -> String {
+    format!("//{name}/notifications")
+}
+
+pub(super) fn added_file(name: &str, file: &str) -> String {
+    format!("{name}-{file}")
+}
+
+/// A path in `dir` as a word for the shell.
+fn path_word(dir: &Path, path: &Path) -> String {
+    let path = dir.join(path);
+    shell_word(path.strip_prefix(".").unwrap_or(&path).display())
 }

@@ -109,6 +109,14 @@ GO
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND service_queue_id <> ISNULL(OBJECT_ID({{ queue|queue|text }}), 0))
     PRINT {{ ("Warning: the service " ~ service ~ " is on another queue than " ~ queue ~ ", so the handlers get none of its messages. "
         ~ "Choose another name, or serve that queue with `ssbroker init --queue`.")|text }};
+DECLARE @namesake nvarchar(300) = (
+    SELECT CONCAT(QUOTENAME(SCHEMA_NAME(schema_id)), N'.', QUOTENAME(name))
+    FROM sys.service_queues
+    WHERE object_id = OBJECT_ID({{ name|name|text }}));
+IF @namesake IS NOT NULL
+    PRINT CONCAT(N'Warning: the queue ', @namesake, {{ (" has the same short name. `jobs add " ~ name ~ "` sends to " ~ queue
+        ~ ", but `jobs pause " ~ name ~ "` and the other commands act on that other queue. "
+        ~ "Choose another name, or always give them the full name.")|text }});
 GO
 -- The service that gets the messages.
 IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
@@ -179,6 +187,12 @@ EXISTS (SELECT 1 FROM sys.service_queues WHERE object_id = OBJECT_ID({{ queue|qu
 {% macro notify(title, event) %}
 IF NOT EXISTS (SELECT 1 FROM sys.event_notifications
                WHERE name = {{ title|text }} AND parent_id = OBJECT_ID({{ queue|queue|text }}))
+{% if is_configured %}
+    -- The application may have been set up by hand, or under another name.
+    AND NOT EXISTS (SELECT 1
+{{ from_notifications("IN") }}
+        AND e.type_desc = {{ event|text }})
+{% endif %}
 {% if is_existing and event == "QUEUE_ACTIVATION" %}
     AND NOT {{ queue_has("activation_procedure IS NOT NULL") }}
 {% endif %}
@@ -202,8 +216,21 @@ GRANT RECEIVE, SELECT ON {{ queue|queue }} TO {{ login|name }};
 {% if reenables %}
 {{ allow_reenable(queue, login) }}
 {% endif %}
-{% if not is_added %}
+{% if is_added %}
+DECLARE @grant nvarchar(max) = (
+    SELECT CONCAT(N'GRANT RECEIVE ON ', QUOTENAME(SCHEMA_NAME(q.schema_id)), N'.', QUOTENAME(q.name), N' TO ', {{ login|name|text }})
+    FROM sys.services AS s
+    JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
+    WHERE s.name = {{ notifications|text }});
+EXEC (@grant);
+{% else %}
 GRANT RECEIVE ON {{ notification_queue|queue }} TO {{ login|name }};
+{% endif %}
+{% if has_pair %}
+IF OBJECT_ID(N'ssbroker.leases') IS NOT NULL GRANT SELECT, INSERT, UPDATE ON [ssbroker].[leases] TO {{ login|name }};
+{% endif %}
+{% if has_history_table %}
+IF OBJECT_ID(N'ssbroker.runs') IS NOT NULL GRANT SELECT, INSERT, DELETE ON [ssbroker].[runs] TO {{ login|name }};
 {% endif %}
 GRANT VIEW DEFINITION TO {{ login|name }};
 GRANT VIEW DATABASE STATE TO {{ login|name }};

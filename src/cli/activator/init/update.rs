@@ -1,12 +1,10 @@
 //! `init --update-runtime`, and the warning that a user's copy of `ssbroker_runtime` needs it.
 
 use std::cmp::Ordering;
-use std::fs;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use super::files::{Access, cannot_write, replace_at_once, write};
 use super::runtime::{NODE, PYTHON, Runtime, compare_version};
-use super::{Access, cannot_write, write};
 use crate::activator::text::file;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::{input, terminal};
@@ -38,7 +36,7 @@ pub(super) fn run(dir: &Path, is_forced: bool) -> Result<ExitStatus, CliError> {
         } else if input::read_bytes(&path, input::TEXT_LIMIT)? == text.as_bytes() {
             terminal::say(format_args!("{} is up to date", path.display()));
         } else {
-            replace(&path, &text).map_err(cannot_write(&path))?;
+            replace_at_once(&path, &text).map_err(cannot_write(&path))?;
             terminal::say(format_args!(
                 "replaced {0}, and kept the old one as {0}.bak; restart the programs that import it",
                 path.display()
@@ -70,19 +68,4 @@ fn modules_in(dir: &Path) -> Vec<Runtime> {
 fn version_of(path: &Path) -> Result<Ordering, CliError> {
     let bytes = input::read_bytes(path, input::TEXT_LIMIT)?;
     Ok(file::decode(&bytes, None).map_or(Ordering::Less, |module| compare_version(&module.text)))
-}
-
-/// A handler can start at any moment, so the new file appears at once. A symbolic link stays one.
-fn replace(path: &Path, text: &str) -> io::Result<()> {
-    fs::copy(path, with_suffix(path, ".bak"))?;
-    let target = fs::canonicalize(path)?;
-    let draft = with_suffix(&target, ".new");
-    fs::write(&draft, text)?;
-    fs::rename(draft, target)
-}
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    name.into()
 }
