@@ -113,9 +113,30 @@ async fn pump_lacks_target(broker: &Broker, names: &JobNames) -> bool {
 
 /// The queue that the user means. It reports a short name on stderr.
 pub(super) async fn resolve(broker: &Broker, typed: &QueueName) -> Result<QueueName, CliError> {
-    let Some(queue) = full_name(broker, typed).await? else { return Ok(typed.clone()) };
+    let Some(queue) = full_name(broker, typed).await? else {
+        warn_of_namesake(broker, typed).await?;
+        return Ok(typed.clone());
+    };
     terminal::remark(format_args!("{} stands for the queue {}", typed.name(), as_argument(&queue)));
     Ok(queue)
+}
+
+/// Warns if `typed`, which means a queue of its own, is also the short name to which `jobs add` sends.
+async fn warn_of_namesake(broker: &Broker, typed: &QueueName) -> Result<(), Error> {
+    let name = typed.name();
+    if typed.schema().is_some() || !JobNames::is_valid(name) {
+        return Ok(());
+    }
+
+    let job_queue = QueueName::in_schema(JobNames::SCHEMA, JobNames::of(name).queue)?;
+    if broker.admin().queue_access(&job_queue).await?.is_visible {
+        terminal::remark(format_args!(
+            "warning: this command uses the queue named {name}, and not the job queue {}; for that one, write its \
+             full name",
+            as_argument(&job_queue)
+        ));
+    }
+    Ok(())
 }
 
 /// Fails for a short name, because a command that deletes, receives or ends messages must not guess.

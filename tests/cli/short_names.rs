@@ -168,6 +168,10 @@ async fn a_queue_or_a_stored_row_keeps_its_own_name() {
 
     project.server.batch("DROP TABLE dbo.mail; CREATE QUEUE dbo.mail").await;
     assert!(project.run_as("sa", "jobs set mail", 0).await.out.starts_with("[dbo].[mail]:"));
+    for (queue, is_warned) in [("mail", true), ("dbo.mail", false)] {
+        let ended = project.run_as("sa", &format!("jobs set {queue}"), 0).await;
+        assert_eq!(ended.err.contains("not the job queue dbo.mail_queue"), is_warned, "{ended:?}");
+    }
     project.run_as("ea", "jobs set mail --rate 1/d", 4).await;
     project.run_as("sa", "jobs add mail ann", 0).await;
     until_queued(&project, 1).await;
