@@ -18,7 +18,9 @@ pub(super) fn is_chosen(visit: &Visit) -> bool {
 }
 
 pub(super) struct Tab {
-    /// The failed jobs of the selected queue, whatever is searched. `None` if the dead letters cannot be read.
+    /// Whether the database has dead letters that this login may read.
+    is_shown: bool,
+    /// The failed jobs of the selected queue, whatever is searched. `None` if they could not be counted.
     count: Option<u64>,
     filter: Filter,
     /// Only if the tab is chosen.
@@ -29,12 +31,11 @@ impl Tab {
     pub(super) async fn read(visit: &Visit, selection: &Selection) -> Result<Self, Error> {
         let Selector { queue, either, .. } = selection.filter.clone();
         let of_queue = Selector { queue: queue.clone(), ..Selector::default() }.only_failed();
-        let count = match visit.broker().admin().count_selected(&Place::DeadLetters, &of_queue).await {
-            Err(error) if matches!(error.kind(), ErrorKind::ObjectMissing | ErrorKind::PermissionDenied) => {
-                None
-            }
-            count => Some(count?),
-        };
+        // The other tabs must work while the dead letters cannot be read. This tab then reports the error.
+        let count = visit.broker().admin().count_selected(&Place::DeadLetters, &of_queue).await;
+        let is_shown = !count.as_ref().is_err_and(|error| {
+            matches!(error.kind(), ErrorKind::ObjectMissing | ErrorKind::PermissionDenied)
+        });
 
         let pattern = selection.pattern.clone();
         let filter =
@@ -44,16 +45,16 @@ impl Tab {
         } else {
             None
         };
-        Ok(Self { count, filter, rows })
+        Ok(Self { is_shown, count: count.ok(), filter, rows })
     }
 
     pub(super) fn link(&self, visit: &Visit, selection: &Selection) -> Markup {
         let fields = [selection.in_state(None).to_fields(), vec![("state", STATE.to_owned())]].concat();
         let is_searched = self.filter.search.is_some() || self.filter.pattern.is_some();
         html! {
-            @if let Some(count) = self.count {
+            @if self.is_shown {
                 a href=(visit.link("/retries", &fields)) aria-current=[is_chosen(visit).then_some("true")] {
-                    "Failed" @if !is_searched { " " span.count { (number(count)) } }
+                    "Failed" @if let Some(count) = self.count.filter(|_| !is_searched) { " " span.count { (number(count)) } }
                 }
             }
         }
