@@ -111,7 +111,7 @@ BEGIN
             AND NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN @to END;
     IF @missing IS NULL RETURN;
 
-    SET @problem = [ssbroker_internal].[explain_missing](CONCAT(N'the queue of jobs "', LEFT(@queue, 300),
+    SET @problem = [ssbroker_internal].[explain_missing](CONCAT(N'the job queue "', LEFT(@queue, 300),
         N'" does not exist in this database; there is no service "', @missing,
         N'", so check the name, which is case-sensitive, or run the script of `ssbroker init`'));
     -- THROW reads a percent sign as a format specification.
@@ -418,7 +418,7 @@ CREATE OR ALTER PROCEDURE [ssbroker].[send]
     @type nvarchar(4000) = NULL,
     @key nvarchar(4000) = NULL,
     @after_seconds int = NULL,
-    @queue nvarchar(4000) = NULL -- A queue of jobs, instead of @from and @to.
+    @queue nvarchar(4000) = NULL -- A job queue, instead of @from and @to.
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;

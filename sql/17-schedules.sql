@@ -982,7 +982,7 @@ CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
     @cron nvarchar(4000) = NULL,
     @time_zone nvarchar(4000) = NULL,
     @keep_due bit = 0,
-    @queue nvarchar(4000) = NULL -- A queue of jobs, instead of @from and @to.
+    @queue nvarchar(4000) = NULL -- A job queue, instead of @from and @to.
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;

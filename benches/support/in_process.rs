@@ -1,4 +1,4 @@
-//! An emulator on the benchmark's own thread and on virtual time, with a queue of jobs named `mail`.
+//! An emulator on the benchmark's own thread and on virtual time, with a job queue named `mail`.
 
 use std::error::Error;
 use std::path::Path;

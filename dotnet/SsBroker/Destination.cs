@@ -1,11 +1,11 @@
 namespace SsBroker;
 
-/// <summary>A queue of jobs, or the two services between which jobs travel. Names are case-sensitive.</summary>
+/// <summary>A job queue, or the two services between which jobs travel. Names are case-sensitive.</summary>
 /// <param name="from">The sending service, in the database of the connection.</param>
 /// <param name="to">The service whose queue gets the jobs.</param>
 public sealed class Destination(string from, string to)
 {
-    /// <summary>The queue of jobs that <c>ssbroker init</c> has set up under this name.</summary>
+    /// <summary>The job queue that <c>ssbroker init</c> has set up under this name.</summary>
     /// <param name="queue">A name such as <c>mail</c>, which sends from <c>//mail/client</c> to <c>//mail/service</c>.</param>
     /// <exception cref="ArgumentException">The name is empty, or is that of a service or of an object with its schema.</exception>
     public Destination(string queue)
@@ -47,6 +47,6 @@ public sealed class Destination(string from, string to)
         ArgumentNullException.ThrowIfNull(queue);
         return queue.Length is >= 1 and <= 100 && queue.All(it => !char.IsAscii(it) || char.IsLetterOrDigit(it) || it is '-' or '_')
             ? $"//{queue}/{role}"
-            : throw new ArgumentException($"\"{queue}\" is not the name of a queue of jobs. Use the name that you gave to `ssbroker init`, such as mail.", nameof(queue));
+            : throw new ArgumentException($"\"{queue}\" is not the name of a job queue. Use the name that you gave to `ssbroker init`, such as mail.", nameof(queue));
     }
 }

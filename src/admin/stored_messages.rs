@@ -169,7 +169,7 @@ impl Admin<'_> {
         self.rows(&texts::summary(database, parts)).await?.iter().try_for_each(|row| stored.add(row))
     }
 
-    /// Records that these queues of jobs have a consumer, which starts when a job is waiting.
+    /// Records that these job queues have a consumer, which starts when a job is waiting.
     pub(crate) async fn note_idle_consumers(self, database: &str, queues: &[QueueName]) -> Result<()> {
         let statement = crate::client::statements::jobs::note_idle_consumers(database, queues);
         self.session().await?.execute(&statement).await.map(drop)

@@ -1,4 +1,4 @@
-//! The short name of a queue of jobs: `mail` stands for the objects that `ssbroker init mail` creates.
+//! The short name of a job queue: `mail` stands for the objects that `ssbroker init mail` creates.
 //!
 //! For sending it always means the same two services. Elsewhere it means `dbo.mail_queue` only if nothing else has that name.
 
@@ -63,7 +63,7 @@ impl ShortName {
             return Ok(names);
         }
         Err(CliError::not_well(format!(
-            "the queue of jobs \"{name}\" does not exist in database {}, which has no service {}; the script of \
+            "the job queue \"{name}\" does not exist in database {}, which has no service {}; the script of \
              `ssbroker init` creates such a queue",
             target.database, names.service
         )))
@@ -149,7 +149,7 @@ pub(super) async fn reject(broker: &Broker, typed: &QueueName) -> Result<(), Cli
     )))
 }
 
-/// Prints a tip if one of the words that `send` took for services names a queue of jobs.
+/// Prints a tip if one of the words that `send` took for services names a job queue.
 pub(super) async fn suggest_adding(broker: &Broker, words: &[&str]) {
     let known = known_names(broker).await;
     let mut names = words.iter().filter_map(|word| ShortName::parse(word).ok());
@@ -179,7 +179,7 @@ async fn full_name(broker: &Broker, typed: &QueueName) -> Result<Option<QueueNam
         return Ok(Some(queue));
     }
     if let Some(name) = nearest_name(broker, typed.name()).await {
-        terminal::remark(format_args!("tip: the nearest name of a queue of jobs is \"{name}\""));
+        terminal::remark(format_args!("tip: the nearest name of a job queue is \"{name}\""));
     }
     Ok(None)
 }

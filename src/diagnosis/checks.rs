@@ -315,7 +315,7 @@ pub const CHECKS: &[Check] = &[
     check(
         "jobs-paused",
         Warning,
-        "A queue of jobs is paused",
+        "A job queue is paused",
         "sql/12-job-control.sql",
         jobs::paused,
         CoveredBy("jobs-paused"),

@@ -1,4 +1,4 @@
-//! Checks of jobs, and of the backlog in a queue of jobs.
+//! Checks of jobs, and of the backlog in a job queue.
 //!
 //! [`Progress`] gives one reason why the work of a queue waits, so that no two checks blame different things.
 

@@ -21,7 +21,7 @@ pub(crate) fn nearest<'a>(wanted: &str, candidates: impl IntoIterator<Item = &'a
         .map(|(_, candidate)| candidate)
 }
 
-/// The service that a sender probably meant: one on the queue that it has named, that of the queue of jobs with this name, or
+/// The service that a sender probably meant: one on the queue that it has named, that of the job queue with this name, or
 /// else the one with the nearest name. Each service comes with the name of its queue.
 pub(crate) fn meant_service<'a>(typed: &str, services: &[(&'a str, Option<&str>)]) -> Option<&'a str> {
     let without_schema = typed.rsplit('.').next().unwrap_or(typed).trim_matches(['[', ']']);

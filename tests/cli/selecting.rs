@@ -210,7 +210,7 @@ async fn a_match_for_a_queue_without_a_consumer_of_jobs_is_spared_and_reported()
     let all = expect(&server, "sa", "jobs cancel --all --yes", 1).await;
     let errors: Vec<_> = all.err.lines().filter(|line| line.starts_with("error:")).collect();
     assert!(matches!(errors[..], [only] if only.contains("1 pending message for [dbo].[red]")), "{all:?}");
-    assert!(all.err.contains("for [dbo].[blue], which is not known as a queue of jobs"), "{all:?}");
+    assert!(all.err.contains("for [dbo].[blue], which is not known as a job queue"), "{all:?}");
     expect(&server, "sa", "jobs set dbo.blue --keep 1d", 0).await;
     let named = expect(&server, "sa", "jobs cancel --queue dbo.blue --containing library --yes", 0).await;
     assert_eq!(named.out, "Cancelled 1 job.\n");

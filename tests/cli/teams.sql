@@ -1,4 +1,4 @@
--- A team with a paused queue of jobs, a member of each role, and a message in every place. TEAM stands for its name.
+-- A team with a paused job queue, a member of each role, and a message in every place. TEAM stands for its name.
 CREATE QUEUE dbo.TEAM;
 CREATE QUEUE dbo.TEAM_web;
 CREATE SERVICE TEAM ON QUEUE dbo.TEAM ([DEFAULT]);

@@ -1,4 +1,4 @@
-//! A queue of jobs under one name.
+//! A job queue under one name.
 
 use ssbroker::{Delivery, ErrorKind};
 

@@ -1,4 +1,4 @@
-//! The settings of a queue of jobs hold for three replicas together, while those crash, freeze or lose their network.
+//! The settings of a job queue hold for three replicas together, while those crash, freeze or lose their network.
 //!
 //! 1. No more jobs run at once than `max_running`, and no more start than the rate and its burst allow.
 //! 2. No job starts later than two seconds into a pause.

@@ -1,4 +1,4 @@
-//! `doctor` takes and suggests the short name of a queue of jobs, unless another queue has that name.
+//! `doctor` takes and suggests the short name of a job queue, unless another queue has that name.
 
 use crate::pump::stage::Stage;
 

@@ -1,4 +1,4 @@
-//! Queues of jobs that are paused, limited, slowed, deserted, renamed or dropped.
+//! Job queues that are paused, limited, slowed, deserted, renamed or dropped.
 
 use ssbroker::client::{Broker, Table};
 use ssbroker::diagnosis::Finding;

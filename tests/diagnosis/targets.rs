@@ -8,7 +8,7 @@ use tokio::time::sleep;
 use super::shop::{ids, problems};
 use crate::pump::stage::Stage;
 
-/// A database with the queue of jobs `mail`, which no worker has read.
+/// A database with the job queue `mail`, which no worker has read.
 async fn with_mail() -> Stage {
     let stage = Stage::start().await;
     stage.broker.job_queue("mail").create().await.unwrap();

@@ -1,4 +1,4 @@
-//! The procedures take the one name of a queue of jobs, and say why they cannot find a name.
+//! The procedures take the one name of a job queue, and say why they cannot find a name.
 
 use super::stage::{Stage, send};
 
@@ -67,7 +67,7 @@ async fn a_wrong_name_or_both_forms_fail_and_store_nothing() {
             "msdb.dbo.mail_queue",
             &long,
         ] {
-            let expected = format!("the queue of jobs \"{name:.300}\" does not exist");
+            let expected = format!("the job queue \"{name:.300}\" does not exist");
             assert_fails(&stage, &format!("EXEC ssbroker.{call} @queue = N'{name}';"), &expected).await;
         }
         assert_fails(&stage, &format!("EXEC ssbroker.{call} @queue = N'mail', @from = N'web';"), "not both")

@@ -20,7 +20,7 @@ pub(crate) enum FeedEvent {
     Finished { launch: LaunchId, needs_successor: bool },
     /// Messages wait although all handlers are busy, and there should be `wanted` handlers.
     Backlog { listener: usize, target: Target, wanted: u32 },
-    /// The settings of a queue of jobs can keep at most this many feeds busy. `Some(0)` means that it is paused.
+    /// The settings of a job queue can keep at most this many feeds busy. `Some(0)` means that it is paused.
     JobLimit { app: String, limit: Option<u32> },
     /// `activator restart`.
     Restart { app: String },

@@ -22,7 +22,7 @@ pub(super) struct AppState {
     pub(super) last_failure: Option<(String, Option<ImageStamp>)>,
     /// Whether an operator has paused the application.
     pub(super) paused: bool,
-    /// The most feeds that the settings of its queue of jobs can keep busy. 0 while that queue is paused.
+    /// The most feeds that the settings of its job queue can keep busy. 0 while that queue is paused.
     job_limit: Option<u32>,
     /// Whether it was removed from the configuration. Its remaining processes are being stopped.
     pub(super) is_retired: bool,

@@ -246,7 +246,7 @@ impl Admin<'_> {
     }
 
     /// Turns the next messages up to the position `last` into jobs, and returns how many. It returns 0 if none is left,
-    /// if the next ones stay locked, or if the queue is not a paused queue of jobs.
+    /// if the next ones stay locked, or if the queue is not a paused job queue.
     pub(crate) async fn move_backlog(self, queue: &str, last: i64) -> Result<u64> {
         let queue = requoted(queue)?;
         for _ in 0..LOCKED_TRIES {

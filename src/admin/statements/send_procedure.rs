@@ -10,7 +10,7 @@ use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 pub(crate) struct ProcedureCall {
     pub(crate) from: String,
     pub(crate) to: String,
-    /// The queue of jobs to which these services belong. The procedure then checks that the target exists.
+    /// The job queue to which these services belong. The procedure then checks that the target exists.
     /// It needs schema version 7.
     pub(crate) queue: Option<String>,
     pub(crate) contract: Option<String>,

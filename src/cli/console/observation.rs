@@ -51,7 +51,7 @@ pub(super) struct QueueView {
 }
 
 impl QueueView {
-    /// Its jobs, if it is a queue of jobs.
+    /// Its jobs, if it is a job queue.
     pub(super) fn jobs(&self) -> Option<&Jobs> {
         let is_in_use =
             |it: &&Jobs| it.consumer_seconds.is_some() || it.paused_seconds.is_some() || it.stored() > 0;

@@ -90,7 +90,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     Ok(if diagnosis.has_errors() { ExitStatus::NotWell } else { ExitStatus::Done })
 }
 
-/// Expands the short name of a queue of jobs, and says so.
+/// Expands the short name of a job queue, and says so.
 fn full_name(typed: &str, snapshot: &Snapshot) -> String {
     let Some(queue) = snapshot.queue_for_short_name(typed) else { return typed.to_owned() };
     terminal::remark(format_args!("{typed} stands for the queue {}.{}", queue.schema, queue.name));

@@ -157,7 +157,7 @@ impl Incoming<'_> {
             }
         }
         if !is_for_jobs(self.jobs) && !matches.delayed.is_empty() {
-            let advice = "it is not known as a queue of jobs, so use `ssbroker schedule remove`";
+            let advice = "it is not known as a job queue, so use `ssbroker schedule remove`";
             report.failures.push(self.left(matches.delayed.len(), "delayed message", advice));
             matches.delayed.clear();
         }

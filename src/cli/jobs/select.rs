@@ -76,7 +76,7 @@ pub(super) async fn run(
 fn no_such_job(id: &JobId, queue: Option<&str>) -> CliError {
     let place = queue.map(|queue| format!(" in {queue}")).unwrap_or_default();
     let fate = if id.is_delayed() {
-        "have been sent, be locked, or not be for a queue of jobs"
+        "have been sent, be locked, or not be for a job queue"
     } else {
         "have finished or become a dead letter, which `ssbroker jobs show` reports"
     };
@@ -230,7 +230,7 @@ impl Selected<'_> {
         self.change == JobChange::Run || self.selector.error.is_some()
     }
 
-    /// Reports the matches for this login's other queues. A queue of jobs looks like an ordered one until its first
+    /// Reports the matches for this login's other queues. A job queue looks like an ordered one until its first
     /// consumer has started, so they can be neither cancelled nor ignored.
     async fn check_other_queues(&mut self, known: &[Jobs]) -> Result<(), CliError> {
         if self.selects_only_tried_jobs() || self.selector.queue.is_some() {
@@ -250,7 +250,7 @@ impl Selected<'_> {
                 match incoming.count_with_backlog(&mut self.report).await {
                     Ok(0) => {}
                     Ok(count) => self.note_spared(format!(
-                        "skipping {} for {}, which is not known as a queue of jobs; name the queue of your jobs with --queue",
+                        "skipping {} for {}, which is not known as a job queue; name the queue of your jobs with --queue",
                         counted(count, "matching message"),
                         jobs.queue
                     )),
@@ -308,7 +308,7 @@ impl Selected<'_> {
         }
         if spared > 0 {
             let text = format!(
-                "{} outside the queues of jobs can be cancelled only by id; see `ssbroker jobs list`",
+                "{} outside the job queues can be cancelled only by id; see `ssbroker jobs list`",
                 counted(spared, "retried or requeued message")
             );
             self.note_spared(text);
@@ -316,7 +316,7 @@ impl Selected<'_> {
         Ok(parts)
     }
 
-    /// Messages outside the queues of jobs are a failure if the user has named their queue or text. `--all` alone matches
+    /// Messages outside the job queues are a failure if the user has named their queue or text. `--all` alone matches
     /// every ordered message, and would never succeed.
     fn note_spared(&mut self, text: String) {
         if self.selector.queue.is_some() || self.selector.containing.is_some() {

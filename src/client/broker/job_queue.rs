@@ -1,4 +1,4 @@
-//! A queue of jobs under the one name that the command line and T-SQL also use.
+//! A job queue under the one name that the command line and T-SQL also use.
 
 use super::Broker;
 use crate::client::error::{Error, Result};
@@ -10,7 +10,7 @@ use crate::client::work::{Handler, Worker};
 /// How many jobs a worker runs at once, as in the configuration of `ssbroker init --jobs`.
 const DEFAULT_JOBS: usize = 16;
 
-/// A queue of jobs; made by [`Broker::job_queue`].
+/// A job queue; made by [`Broker::job_queue`].
 ///
 /// The name `mail` stands for the objects of `ssbroker init mail`. Jobs go from the service `//mail/client` to
 /// `//mail/service`, whose queues are `dbo.mail_replies` and `dbo.mail_queue`.
@@ -21,7 +21,7 @@ pub struct JobQueue {
 }
 
 impl Broker {
-    /// Names a queue of jobs, and sends no request. The name is case-sensitive, and has 1 to 100 letters, digits,
+    /// Names a job queue, and sends no request. The name is case-sensitive, and has 1 to 100 letters, digits,
     /// hyphens and underscores. An invalid name is reported when the queue is used.
     ///
     /// # Examples
@@ -83,7 +83,7 @@ impl JobQueue {
     fn names(&self) -> Result<JobNames> {
         if !JobNames::is_valid(&self.name) {
             return Err(Error::config(format!(
-                "{:?} is not a valid name for a queue of jobs; use 1 to 100 letters, digits, hyphens and underscores, \
+                "{:?} is not a valid name for a job queue; use 1 to 100 letters, digits, hyphens and underscores, \
                  such as \"mail\" for dbo.mail_queue",
                 self.name
             )));

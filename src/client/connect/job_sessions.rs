@@ -1,4 +1,4 @@
-//! The connections on which all queues of jobs of one broker wait for messages and take jobs.
+//! The connections on which all job queues of one broker wait for messages and take jobs.
 //!
 //! A connection is lent for one request. If none is free, a new one is opened, so a blocked queue makes no other wait.
 //! A wait that finds a message returns its connection just before the take needs one, so a new job needs no login.

@@ -100,7 +100,7 @@ impl SessionPool {
         self.sibling(1)
     }
 
-    /// The connections that the queues of jobs share. They close when the last of those drops them.
+    /// The connections that the job queues share. They close when the last of those drops them.
     pub(crate) fn for_jobs(&self) -> Arc<JobSessions> {
         let mut in_use = lock(&self.0.for_jobs);
         let shared = in_use.upgrade().unwrap_or_else(|| Arc::new(JobSessions::new(self.clone())));

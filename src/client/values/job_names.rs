@@ -1,4 +1,4 @@
-//! The naming convention for a queue of jobs: `mail` stands for the objects that `ssbroker init mail` creates.
+//! The naming convention for a job queue: `mail` stands for the objects that `ssbroker init mail` creates.
 
 /// The two queues and two services of one name.
 #[derive(Clone, Debug, PartialEq, Eq)]

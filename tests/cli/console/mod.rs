@@ -160,7 +160,7 @@ fn field<'a>(page: &'a str, name: &str) -> &'a str {
     rest.split('"').next().unwrap()
 }
 
-/// The markup of a tab on the page of jobs.
+/// The markup of a tab on the Jobs page.
 fn tab(label: &str, count: impl std::fmt::Display) -> String {
     format!("{label} <span class=\"count\">{count}</span>")
 }

@@ -1,7 +1,7 @@
 //! The pump beside targets that reject, reply late and set timers: every job, reply, timer and error is seen exactly once,
 //! and no endpoint stays open.
 //!
-//! Two replicas send to two queues of jobs by their names, while commits are cut. Hand-written procedures read `mail` and
+//! Two replicas send to two job queues by their names, while commits are cut. Hand-written procedures read `mail` and
 //! its replies, with long outages. A worker rejects the jobs of `bills`. The server fails over now and then.
 
 use std::ops::Range;

@@ -2,7 +2,7 @@
 //!
 //! It reports the dead letters of every application's queue, and launches a feed-mode handler, or wakes the readers
 //! of an HTTP endpoint, for a retry, a job or a requeued dead letter that is due.
-//! It also passes the limits of a queue of jobs to the supervisor, and records that idle feeds are ready for jobs. One
+//! It also passes the limits of a job queue to the supervisor, and records that idle feeds are ready for jobs. One
 //! request serves all queues of a database. If it fails, each table is counted alone, so that a locked one hides only itself.
 
 use super::watched::Watched;

@@ -110,7 +110,7 @@ impl Watched {
             && MissingHandler::is_idle(board.handlers(&self.app.name))
     }
 
-    /// The name of its queue of jobs as the catalog spells it, if no feed runs and one would be launched for a job. A
+    /// The name of its job queue as the catalog spells it, if no feed runs and one would be launched for a job. A
     /// launch that is pending outside a pause of the queue waits for a backoff.
     pub(super) fn ready_for_jobs(&self, board: &Board) -> Option<QueueName> {
         let target = self.target.as_ref().filter(|_| self.app.kind.launches_feeds_for_jobs())?;

@@ -114,7 +114,7 @@ pub(in crate::cli::console) async fn steer(visit: Visit, form: Bytes) -> Redirec
         match left {
             0 => Ok(summary + "."),
             _ => Err(CliError::not_well(format!(
-                "{summary}, and left {left}: another session has locked them, or this is not a paused queue of jobs"
+                "{summary}, and left {left}: another session has locked them, or this is not a paused job queue"
             ))),
         }
     })

@@ -1,4 +1,4 @@
-//! The queues of jobs with their settings, and the page that changes them.
+//! The job queues with their settings, and the page that changes them.
 
 use axum::response::Response;
 use maud::{Markup, html};
@@ -24,7 +24,7 @@ const SETTINGS: [(&str, &str, &str); 3] = [
     ("keep", "Keep", "How long finished jobs are kept, such as 1d, or none."),
 ];
 
-/// The queues of jobs, or only the one with this quoted name.
+/// The job queues, or only the one with this quoted name.
 fn queues<'a>(visit: &'a Visit, name: Option<&'a str>) -> impl Iterator<Item = &'a Jobs> {
     let is_named = move |jobs: &&Jobs| name.is_none_or(|name| name.eq_ignore_ascii_case(&jobs.queue));
     visit.seen().snapshot.jobs.iter().filter(|jobs| is_for_jobs(jobs)).filter(is_named)

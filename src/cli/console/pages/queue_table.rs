@@ -30,7 +30,7 @@ const COLUMNS: [Column; 9] = [
     ("readers", "Readers", Some(|(queue, _)| queue.row.readers().map(i64::from))),
 ];
 
-/// The columns that appear only if the database has a queue of jobs.
+/// The columns that appear only if the database has a job queue.
 const JOB_COLUMNS: [&str; 2] = ["jobs", "finished"];
 
 pub(super) fn table(visit: &Visit) -> Markup {

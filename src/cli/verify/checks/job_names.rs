@@ -1,4 +1,4 @@
-//! One name stands for a queue of jobs in the library, the procedures and the commands.
+//! One name stands for a job queue in the library, the procedures and the commands.
 
 use super::super::problem::Outcome;
 use super::super::scratch::Scratch;

@@ -1,4 +1,4 @@
-//! Waits for an empty queue of jobs to get a message. This is the only regular request of an idle queue: a wait that
+//! Waits for an empty job queue to get a message. This is the only regular request of an idle queue: a wait that
 //! finds nothing also reports the next due row, and runs the periodic checks that are due.
 
 use std::time::Duration;

@@ -253,7 +253,7 @@ impl Board {
         self.lock().app(app).is_some_and(|board| board.jobs(|jobs| jobs.due).is_some_and(|due| due > 0))
     }
 
-    /// The most feeds that the settings of an application's queue of jobs can keep busy. 0 during a pause.
+    /// The most feeds that the settings of an application's job queue can keep busy. 0 during a pause.
     pub(crate) fn job_limit(&self, app: &str) -> Option<u32> {
         self.lock().app(app).and_then(|board| board.job_limit())
     }

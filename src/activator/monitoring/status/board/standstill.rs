@@ -1,4 +1,4 @@
-//! Finds a queue of jobs from which nothing is taken, whatever the reason.
+//! Finds a job queue from which nothing is taken, whatever the reason.
 //!
 //! Pure. A take that keeps failing, for example on a full log or after a revoked permission, shows in no other check.
 
