@@ -208,7 +208,7 @@ IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
         setting varchar(10) NOT NULL
     );
 GO
--- The errors of applications that the pump has deleted unread, for seven days. to_service_name has sent the error, and
+-- The errors of applications that the pump has found unread, for seven days. to_service_name has sent the error, and
 -- conversation_handle is the side that got it. The ids of the services' queues decide who sees the row, and outlast a rename.
 IF OBJECT_ID(N'ssbroker_internal.rejections', N'U') IS NULL
 BEGIN
@@ -226,12 +226,34 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[rejections] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
+-- The conversations of which only an application's Error message is left, in the sender's queue. The pump ends each
+-- when a reader has taken the message, or after a day. `noted` is also the key of its row in rejections, if it has one.
+IF OBJECT_ID(N'ssbroker_internal.unread_errors', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[unread_errors] (
+        conversation_handle uniqueidentifier NOT NULL CONSTRAINT [pk_unread_errors] PRIMARY KEY,
+        service_id int NOT NULL,
+        broker_id uniqueidentifier NOT NULL,
+        noted datetime2(3) NOT NULL,
+        check_at datetime2(3) NOT NULL,
+        INDEX [ix_unread_errors_check] (check_at)
+    );
+    ALTER TABLE [ssbroker_internal].[unread_errors] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
 -- The messages that the pump takes back from a dialog that is over. `position` is the sequence number.
 IF TYPE_ID(N'ssbroker_internal.dialog_messages') IS NULL
     CREATE TYPE [ssbroker_internal].[dialog_messages] AS TABLE (
         position bigint NOT NULL,
         type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
         body varbinary(max) NULL
+    );
+GO
+-- The dialogs whose targets the pump looks for together. `schedule` is the name_hash of one that carries runs.
+IF TYPE_ID(N'ssbroker_internal.dialog_handles') IS NULL
+    CREATE TYPE [ssbroker_internal].[dialog_handles] AS TABLE (
+        handle uniqueidentifier NOT NULL PRIMARY KEY,
+        schedule binary(32) NULL
     );
 GO
 -- The rows of the log that one step of the pump passes to the next.
@@ -753,6 +775,7 @@ BEGIN
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[scheduled] WITH (NOLOCK))
         OR EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK))
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK))
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[unread_errors] WITH (NOLOCK))
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route <> @own_route)
         SET @has_work = 1;
     IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NOT NULL
@@ -842,6 +865,59 @@ BEGIN
         WHERE conversation_handle = @handle AND target_handle IS NULL;
 END;
 GO
+-- Finds the targets of these dialogs with one search, and stores their handles for target_of. With @skips_ended, it
+-- ignores a dialog that its target has ended.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[store_targets]
+    @dialogs [ssbroker_internal].[dialog_handles] READONLY, @skips_ended bit
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @local TABLE (conversation_id uniqueidentifier NOT NULL PRIMARY KEY, handle uniqueidentifier NOT NULL);
+    DECLARE @found TABLE (handle uniqueidentifier NOT NULL, target uniqueidentifier NOT NULL);
+    DECLARE @own nvarchar(128) = (
+        SELECT CAST(service_broker_guid AS nvarchar(36))
+        FROM sys.databases WITH (NOLOCK)
+        WHERE database_id = DB_ID());
+
+    BEGIN TRY
+        INSERT INTO @local
+        SELECT e.conversation_id, d.handle
+        FROM @dialogs AS d
+        CROSS APPLY (
+            -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+            SELECT TOP (1) conversation_id
+            FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_handle = d.handle
+                AND (state <> 'DI' OR @skips_ended = 0)
+                AND ISNULL(UPPER(far_broker_instance), @own) IN (@own, N'CURRENT DATABASE')
+        ) AS e;
+        IF @@ROWCOUNT = 0 RETURN;
+
+        -- Without RECOMPILE, the server would expect one row, and could scan the endpoints again for each.
+        INSERT INTO @found
+        SELECT l.handle, e.conversation_handle
+        FROM @local AS l
+        JOIN sys.conversation_endpoints AS e WITH (NOLOCK) ON e.conversation_id = l.conversation_id
+        WHERE e.is_initiator = 0
+        OPTION (RECOMPILE);
+
+        UPDATE s
+        SET target_handle = f.target
+        FROM @found AS f
+        JOIN [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) ON s.conversation_handle = f.handle;
+        IF @@ROWCOUNT < (SELECT COUNT(*) FROM @found)
+            UPDATE d
+            SET target_handle = f.target
+            FROM @found AS f
+            JOIN [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) ON d.conversation_handle = f.handle;
+    END TRY
+    BEGIN CATCH
+        -- A missing handle only costs a search. 601: rows have moved during a scan. 1205: a deadlock. 1222: a lock
+        -- timeout.
+        IF ERROR_NUMBER() NOT IN (601, 1205, 1222) THROW;
+    END CATCH;
+END;
+GO
 -- Whether the target of a working dialog was in this database, and has vanished. END CONVERSATION WITH CLEANUP does that, and
 -- sends nothing to the initiator.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[is_abandoned] (@handle uniqueidentifier, @conversation uniqueidentifier) RETURNS bit AS
@@ -919,8 +995,10 @@ BEGIN
         N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&#xD;', NCHAR(13)), N'&amp;', N'&'), 3000);
 END;
 GO
--- Stores an Error message that the pump deletes from this side of a conversation, if an application has sent it.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection] @handle uniqueidentifier, @error nvarchar(max) AS
+-- Stores an Error message that is unread on this side of a conversation, if an application has sent it.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection]
+    @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL
+AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int);
@@ -938,7 +1016,7 @@ BEGIN
     IF [ssbroker_internal].[is_local](@to, @instance) = 1 SELECT @to_queue = service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to;
     INSERT INTO [ssbroker_internal].[rejections] WITH (ROWLOCK) (noted, conversation_handle, from_service_name, to_service_name, error_code,
         reason, from_queue_id, to_queue_id)
-    SELECT SYSUTCDATETIME(), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
+    SELECT ISNULL(@noted, SYSUTCDATETIME()), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
         service_queue_id, @to_queue
     FROM sys.services WITH (NOLOCK) WHERE service_id = @service AND @to <> N'//ssbroker/pump';
 END;
@@ -968,43 +1046,78 @@ BEGIN
     FROM @messages AS m CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE m.position > @last_unsent;
 END;
 GO
--- Ends our side of a dialog that is over, unless it has an unread reply or a timer. Its pending messages are sent again, or become
--- unsent if they would fail again. They do not wait for a timer, because later messages of their keys would overtake them.
+-- Ends our side of a dialog that is over, unless it has an unread reply or a timer. Its pending messages are sent
+-- again, or become unsent if they would fail again. They do not wait for a timer, because later messages of their keys
+-- would overtake them.
+--
+-- An application's Error message stays for its reader, unless messages are pending: only END removes those. The dialog
+-- then moves to unread_errors, and @is_ended is 1 all the same.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_initiator] @handle uniqueidentifier, @is_ended bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
+    DECLARE @state char(2), @service int, @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max),
+        @code int, @reason nvarchar(3000), @is_own_queue bit = 0, @has_pending bit = 0,
+        @now datetime2(3) = SYSUTCDATETIME();
+
+    SELECT @state = state, @service = service_id
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
     SET @is_ended = 1;
     IF ISNULL(@state, 'CD') IN ('CD', 'DO') RETURN;
-    DECLARE @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max), @code int, @reason nvarchar(3000);
-    EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+    IF @state = 'ER'
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[unread_errors] WITH (NOLOCK) WHERE conversation_handle = @handle)
+            RETURN;
+
+    EXEC [ssbroker_internal].[check_unread]
+        @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
     IF @error IS NOT NULL
         SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
             @reason = [ssbroker_internal].[error_part](@error, N'Description');
     -- The pump discards the replies to its own service.
-    IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @has_unread = 0, @has_timer = 0;
+    IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @is_own_queue = 1, @has_unread = 0, @has_timer = 0;
 
     DECLARE @pending [ssbroker_internal].[dialog_messages];
     IF @has_unread = 0
-        INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
-        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
-            AND to_service_name <> N'//ssbroker/pump';
-    IF EXISTS (SELECT 1 FROM @pending)
     BEGIN
-        DECLARE @last_unsent bigint = (SELECT CASE
-            WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
-            WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
-            WHEN @code IN (-9615, -8430) THEN MIN(position) -- an invalid body
-            ELSE MAX(position) END FROM @pending);
+        INSERT INTO @pending
+        SELECT message_sequence_number, message_type_name, message_body
+        FROM sys.transmission_queue
+        WHERE conversation_handle = @handle
+            AND is_conversation_error = 0
+            AND is_end_of_dialog = 0
+            AND to_service_name <> N'//ssbroker/pump';
+        IF @@ROWCOUNT > 0 SET @has_pending = 1;
+    END;
+
+    IF @has_pending = 1
+    BEGIN
+        DECLARE @last_unsent bigint = (
+            SELECT CASE
+                WHEN @state IN ('DI', 'CO') OR @code > 0 OR @is_own_queue = 1 THEN -1
+                -- -8489: the lifetime has expired. -8462: the target's endpoint is lost. -9719 and -9720: a database
+                -- was restored. -28052: the session key is lost.
+                WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1
+                -- -9615 and -8430: the first pending message has an invalid body.
+                WHEN @code IN (-9615, -8430) THEN MIN(position)
+                ELSE MAX(position)
+                END
+            FROM @pending);
         EXEC [ssbroker_internal].[take_back] @handle, @pending, @last_unsent, @code, @reason;
     END
     ELSE IF @has_unread = 1 OR @has_timer = 1 SET @is_ended = 0;
-    IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
+    IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL
+        EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
     IF @is_ended = 0 RETURN;
 
-    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error;
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error, @now;
+    IF @code > 0 AND @has_pending = 0 AND @is_own_queue = 0
+        INSERT INTO [ssbroker_internal].[unread_errors] WITH (ROWLOCK)
+            (conversation_handle, service_id, broker_id, noted, check_at)
+        SELECT @handle, @service, service_broker_guid, @now, DATEADD(second, 5, @now)
+        FROM sys.databases WITH (NOLOCK)
+        WHERE database_id = DB_ID();
     -- A dialog that is over in this state is abandoned, so nobody would acknowledge its end.
-    IF @state = 'CO' END CONVERSATION @handle WITH CLEANUP;
+    ELSE IF @state = 'CO' END CONVERSATION @handle WITH CLEANUP;
     ELSE END CONVERSATION @handle;
 END;
 GO
@@ -1209,89 +1322,188 @@ BEGIN
     EXEC [ssbroker_internal].[close_dialog] @handle;
 END;
 GO
--- Closes the dialogs that are over, and those that are quiet. To spare the application's queue, it checks that only for a dialog
--- on which nothing has been sent for ten minutes.
+-- Whether a later check of a dialog is likely to succeed after this error, so that it need not be logged.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[is_expected_in_sweep] (@error int) RETURNS bit AS
+BEGIN
+    RETURN IIF(@error IN (
+        601, -- Rows have moved during a scan with NOLOCK.
+        1205, -- A deadlock.
+        1222, -- A lock timeout.
+        8426, -- Another session has just ended the conversation.
+        50000, -- The queue of the target is disabled.
+        51222 -- Another session has paused the pump.
+    ), 1, 0);
+END;
+GO
+-- Closes the dialogs that are over, and those that are quiet. To spare the application's queue, it checks that only for
+-- a dialog on which nothing has been sent for ten minutes.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_dialogs] AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
-    DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME(),
-        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier, @target uniqueidentifier, @quiet_since datetime2(3),
-        @has_target bit;
-    SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
+    DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @target uniqueidentifier, @lane int,
+        @known bigint, @sent bigint, @used datetime2(3), @quiet_since datetime2(3), @lacks_target bit,
+        @timer_lane int, @schedule_lane int, @now datetime2(3) = SYSUTCDATETIME();
     DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
-    -- Schedules that run together become idle together, and closing all their dialogs at once would hold up the log. So each stays
-    -- for up to 510 more seconds, by the first byte of its route.
+    DECLARE @dialogs TABLE (
+        handle uniqueidentifier NOT NULL,
+        conversation_id uniqueidentifier NOT NULL,
+        target uniqueidentifier NULL,
+        lane int NOT NULL,
+        known bigint NOT NULL,
+        quiet_since datetime2(3) NULL,
+        used datetime2(3) NOT NULL,
+        sent bigint NULL, -- NULL if the dialog is over.
+        has_target bit NULL
+    );
+    DECLARE @without_target [ssbroker_internal].[dialog_handles];
+    DECLARE @in_use TABLE (handle uniqueidentifier NOT NULL, sent bigint NOT NULL);
+    SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
+
+    INSERT INTO @dialogs
+    SELECT d.conversation_handle, d.conversation_id, d.target_handle, d.lane, d.sent, d.quiet_since,
+        -- Schedules that run together become idle together, and closing all their dialogs at once would hold up the
+        -- log. So each stays for up to 510 more seconds, by the first byte of its route.
+        IIF(d.lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(d.route, 1, 1) AS int), d.used), d.used),
+        -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+        (SELECT TOP (1) e.send_sequence
+            FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+            WHERE e.conversation_handle = d.conversation_handle AND e.state IN ('SO', 'CO')),
+        (SELECT TOP (1) 1
+            FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+            WHERE e.conversation_handle = d.target_handle)
+    FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
+
+    -- One search finds the targets of the new dialogs. A schedule stores its target when it runs.
+    INSERT INTO @without_target (handle)
+    SELECT DISTINCT handle
+    FROM @dialogs
+    WHERE target IS NULL AND sent <> known AND lane <> @schedule_lane;
+    IF @@ROWCOUNT > 1
+    BEGIN
+        EXEC [ssbroker_internal].[store_targets] @without_target, @skips_ended = 1;
+        UPDATE n
+        SET target = d.target_handle, has_target = 1
+        FROM @dialogs AS n
+        JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = n.handle
+        WHERE n.target IS NULL AND d.target_handle IS NOT NULL;
+    END;
+
     DECLARE all_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT d.conversation_handle, d.conversation_id, d.target_handle, d.lane, d.sent, d.quiet_since,
-            IIF(d.lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(d.route, 1, 1) AS int), d.used), d.used),
-            -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
-            (SELECT TOP (1) e.send_sequence FROM sys.conversation_endpoints AS e WITH (NOLOCK)
-                WHERE e.conversation_handle = d.conversation_handle AND e.state IN ('SO', 'CO')),
-            (SELECT TOP (1) 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = d.target_handle)
-        FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
+        SELECT handle, conversation_id, target, lane, known, quiet_since, used, sent,
+            IIF(sent > 0 AND lane <> @schedule_lane AND has_target IS NULL, 1, 0)
+        FROM @dialogs;
     OPEN all_dialogs;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used, @sent, @has_target;
+        FETCH NEXT FROM all_dialogs
+        INTO @handle, @conversation, @target, @lane, @known, @quiet_since, @used, @sent, @lacks_target;
         IF @@FETCH_STATUS <> 0 BREAK;
+
         BEGIN TRY
-            IF @sent > 0 AND @lane <> @schedule_lane AND @has_target IS NULL
+            IF @lacks_target = 1
             BEGIN
                 SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
                 IF @target IS NOT NULL
-                    UPDATE d SET target_handle = @target FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+                    UPDATE d
+                    SET target_handle = @target
+                    FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK)
+                    WHERE conversation_handle = @handle;
                 ELSE IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
             END;
+
             IF @sent <> @known
-                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now, quiet_since = NULL WHERE conversation_handle = @handle;
+                INSERT INTO @in_use VALUES (@handle, @sent);
             ELSE IF @sent IS NULL
                 EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 0;
             ELSE IF @quiet_since > @idle_since
             BEGIN
                 IF 1 IN ([ssbroker_internal].[awaits_timer](@target), [ssbroker_internal].[awaits_timer](@handle))
-                    UPDATE d SET quiet_since = NULL FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+                    UPDATE d
+                    SET quiet_since = NULL
+                    FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK)
+                    WHERE conversation_handle = @handle;
             END
             ELSE IF @lane <> @timer_lane AND @used < @idle_since
                 EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 1;
         END TRY
         BEGIN CATCH
             -- A later sweep tries again. An activated procedure prints to the server's error log.
-            IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 50000, 51222) PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+            IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
         END CATCH;
     END;
+
+    -- A dialog that a sender has locked is left to the next sweep.
+    IF EXISTS (SELECT 1 FROM @in_use)
+    BEGIN TRY
+        UPDATE d
+        SET sent = u.sent, used = @now, quiet_since = NULL
+        FROM @in_use AS u
+        JOIN [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+            ON d.conversation_handle = u.handle;
+    END TRY
+    BEGIN CATCH
+        IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
+            PRINT CONCAT(N'Cannot record the use of dialogs: ', ERROR_MESSAGE());
+    END CATCH;
+
     -- The backoff ends when a dialog is gone, or in use again.
-    DELETE a FROM [ssbroker_internal].[close_attempts] AS a WHERE NOT EXISTS (
-        SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+    DELETE a
+    FROM [ssbroker_internal].[close_attempts] AS a
+    WHERE NOT EXISTS (
+        SELECT 1
+        FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
         WHERE d.conversation_handle = a.conversation_handle AND (a.is_open = 0 OR d.used < @idle_since));
-    DELETE x FROM [ssbroker_internal].[explained_ends] AS x WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE x.noted < @idle_since
-        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) WHERE d.conversation_handle = x.conversation_handle)
-        AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = x.conversation_handle);
+    DELETE x
+    FROM [ssbroker_internal].[explained_ends] AS x WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    WHERE x.noted < @idle_since
+        AND NOT EXISTS (
+            SELECT 1
+            FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+            WHERE d.conversation_handle = x.conversation_handle)
+        AND NOT EXISTS (
+            SELECT 1
+            FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+            WHERE e.conversation_handle = x.conversation_handle);
 END;
 GO
--- Like close_dialog, for a separate dialog. @is_closed says that nothing is left of it.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueidentifier, @is_closed bit OUTPUT AS
+-- Like close_dialog, for a separate dialog. @is_closing says that it is closed, or is quiet and so will be.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueidentifier, @is_closing bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
-        @target uniqueidentifier, @requeue bit = 0, @awaits_quiet bit = 1,
-        @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
-    -- The pump checks after a minute whether the dialog is quiet. If it is not, the target has a backlog, and its queue is spared until
-    -- the dialog is ten minutes old.
-    SELECT @conversation = conversation_id, @is_awaited = is_awaited,
-        @is_idle = IIF(begun < DATEADD(minute, IIF(quiet_count IS NULL OR quiet_since IS NOT NULL, -1, -10), SYSUTCDATETIME()), 1, 0)
-    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    DECLARE @conversation uniqueidentifier, @target uniqueidentifier, @state char(2), @is_awaited bit, @is_idle bit,
+        @is_over bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1, @requeue bit = 0,
+        @awaits_quiet bit = 1;
+    SET @is_closing = 0;
+
+    SELECT @state = state
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
+    -- The pump checks after a minute whether the dialog is quiet. If it is not, the target has a backlog, and its queue
+    -- is spared until the dialog is ten minutes old.
+    SELECT @conversation = conversation_id,
+        @is_awaited = is_awaited,
+        @is_idle = IIF(
+            begun < DATEADD(minute, IIF(quiet_count IS NULL OR quiet_since IS NOT NULL, -1, -10), SYSUTCDATETIME()),
+            1, 0)
+    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
+
     -- In the usual case the target has ended the dialog, and nobody has to look for its side.
     IF ISNULL(@state, '') <> 'DI' EXEC [ssbroker_internal].[find_target] @handle, @conversation, @target OUTPUT;
-    DECLARE @is_over bit = CASE WHEN @state = 'CO' THEN 0 ELSE 1 END;
+    SET @is_over = IIF(@state = 'CO', 0, 1);
     IF @state = 'CO' AND @target IS NULL SET @is_over = [ssbroker_internal].[is_abandoned](@handle, @conversation);
-    -- A target reads an Error message first, and its END would then delete the message. Only the target's side shows the error
-    -- if ours is gone, as after DROP SERVICE.
+    IF @is_over = 0 AND (@is_idle = 0 OR @target IS NULL) RETURN;
+
+    -- A target reads an Error message first, and its END would then delete the message. Only the target's side shows
+    -- the error if ours is gone, as after DROP SERVICE.
     IF @state = 'ER' SELECT @requeue = 1, @awaits_quiet = 0;
     ELSE IF @is_over = 1 AND @target IS NOT NULL
-        SELECT @requeue = 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state = 'ER';
-    SET @is_closed = 0;
-    IF @is_over = 0 AND (@is_idle = 0 OR @target IS NULL) RETURN;
+        SELECT @requeue = 1
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @target AND state = 'ER';
+
     BEGIN TRANSACTION;
     SAVE TRANSACTION before_ending;
     BEGIN TRY
@@ -1300,18 +1512,32 @@ BEGIN
         IF @target IS NOT NULL AND (@is_idle = 1 OR @requeue = 1)
             EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT, @awaits_quiet;
         ELSE IF @target IS NOT NULL
-            AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO'))
-            SET @target_ended = 0;
-        IF @is_awaited = 1 AND @initiator_ended = 1 EXEC [ssbroker_internal].[check_received] @handle, @conversation, @is_received OUTPUT;
+            SELECT @target_ended = 0
+            FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO');
+        IF @is_awaited = 1 AND @initiator_ended = 1
+            EXEC [ssbroker_internal].[check_received] @handle, @conversation, @is_received OUTPUT;
+
         IF @initiator_ended = 1 AND ISNULL(@target_ended, 1) = 1 AND @is_received = 1
         BEGIN
-            DELETE s FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
-            SET @is_closed = 1;
-        END
-        -- Our side gets the target's end after the commit.
-        ELSE IF @target_ended = 1
-            UPDATE s SET check_at = SYSUTCDATETIME() FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK)
+            DELETE s
+            FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK)
             WHERE conversation_handle = @handle;
+            SET @is_closing = 1;
+        END
+        ELSE IF @target_ended = 1
+        BEGIN
+            -- Our side gets the target's end after the commit.
+            UPDATE s
+            SET check_at = SYSUTCDATETIME()
+            FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK)
+            WHERE conversation_handle = @handle;
+            SET @is_closing = 1;
+        END
+        ELSE IF @target_ended = 0 AND @is_idle = 1
+            SELECT @is_closing = 1
+            FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+            WHERE conversation_handle = @handle AND quiet_since IS NOT NULL;
         COMMIT;
     END TRY
     BEGIN CATCH
@@ -1332,103 +1558,300 @@ BEGIN
     END CATCH;
 END;
 GO
--- Checks up to 200 separate dialogs, so that the log never waits long. @more_at is when to go on, or NULL if no more are due.
+-- A sweep stops after 200 dialogs or 100 ms, so that the log never waits long. This returns when the next one may
+-- begin, or NULL if this one may go on. Closing has to keep up with the senders, but the dialogs that a sweep has
+-- merely kept, as in a backlog, get only a twentieth of the time.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[pause_sweep_until] (
+    @started datetime2(3), @now datetime2(3), @checked int, @kept int
+) RETURNS datetime2(3) AS
+BEGIN
+    DECLARE @milliseconds int = DATEDIFF(millisecond, @started, @now);
+    IF @checked < 200 AND @milliseconds < 100 RETURN NULL;
+
+    -- A sweep can also be slow because the server was suspended, so the pause has a limit.
+    RETURN DATEADD(millisecond, 20 * IIF(@milliseconds < 500, @milliseconds, 500) * @kept / @checked, @started);
+END;
+GO
+-- Checks the separate dialogs that are due. @more_at is when to go on, or NULL if no more are due.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_separate] @more_at datetime2(3) OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @handle uniqueidentifier, @age int, @is_closed bit, @checked int = 0, @kept int = 0;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @handle uniqueidentifier, @age int, @is_closing bit,
+        @checked int = 0, @kept int = 0;
+    DECLARE @due TABLE (
+        handle uniqueidentifier NOT NULL,
+        target uniqueidentifier NULL,
+        begun datetime2(3) NOT NULL,
+        check_at datetime2(3) NOT NULL
+    );
+    DECLARE @without_target [ssbroker_internal].[dialog_handles];
+    SET @more_at = NULL;
+
+    INSERT INTO @due
+    SELECT TOP (200) conversation_handle, target_handle, begun, check_at
+    FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    WHERE check_at <= @now
+    ORDER BY check_at;
+    IF @@ROWCOUNT = 0 RETURN;
+
+    -- One search finds the targets that the checks will need. A target that it misses gets a search of its own.
+    INSERT INTO @without_target (handle) SELECT DISTINCT handle FROM @due WHERE target IS NULL;
+    IF @@ROWCOUNT > 0 EXEC [ssbroker_internal].[store_targets] @without_target, @skips_ended = 1;
+
     DECLARE due_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT TOP (200) conversation_handle, DATEDIFF(second, begun, @now)
-        FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE check_at <= @now ORDER BY check_at;
+        SELECT handle, DATEDIFF(second, begun, @now)
+        FROM @due
+        ORDER BY check_at;
     OPEN due_dialogs;
-    WHILE 1 = 1
+    WHILE @more_at IS NULL
     BEGIN
         FETCH NEXT FROM due_dialogs INTO @handle, @age;
         IF @@FETCH_STATUS <> 0 BREAK;
+
+        SET @is_closing = 0;
+        BEGIN TRY
+            -- The next check is set first, because this one can end in an error.
+            UPDATE s
+            SET check_at = DATEADD(second, IIF(@age < 6000, 2 + @age / 10, 600), @now)
+            FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK)
+            WHERE conversation_handle = @handle;
+            EXEC [ssbroker_internal].[close_separate] @handle, @is_closing OUTPUT;
+        END TRY
+        BEGIN CATCH
+            IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+        END CATCH;
+
+        SELECT @checked += 1, @kept += 1 - @is_closing;
+        SET @more_at = [ssbroker_internal].[pause_sweep_until](@now, SYSUTCDATETIME(), @checked, @kept);
+    END;
+END;
+GO
+-- Unread errors: ending the conversations whose Error message was left for a reader of the sender's queue.
+
+-- Ends such a conversation if a reader has taken the message, or if it has waited for a day. Only the first removes the
+-- stored rejection. A reader that is working on the message causes a lock timeout.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_unread_error] @handle uniqueidentifier, @is_closed bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @service int, @broker uniqueidentifier, @noted datetime2(3), @is_open bit = 0, @is_taken bit = 0,
+        @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max);
+    SET @is_closed = 0;
+
+    BEGIN TRANSACTION;
+    SAVE TRANSACTION before_ending;
+    BEGIN TRY
+        EXEC [ssbroker_internal].[lock_pump] 'Shared';
+        SELECT @service = service_id, @broker = broker_id, @noted = noted
+        FROM [ssbroker_internal].[unread_errors] WITH (ROWLOCK, UPDLOCK, FORCESEEK)
+        WHERE conversation_handle = @handle;
+
+        -- This read waits for an END that is not committed.
+        SELECT @is_open = 1
+        FROM sys.conversation_endpoints
+        WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO');
+        IF @is_open = 1
+        BEGIN
+            EXEC [ssbroker_internal].[check_unread]
+                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+            IF @error IS NULL AND @has_unread = 0 SET @is_taken = 1;
+        END
+        -- DROP SERVICE and NEW_BROKER also remove the endpoint, with its unread message.
+        ELSE IF EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE service_id = @service)
+            SELECT @is_taken = 1
+            FROM sys.databases WITH (NOLOCK)
+            WHERE database_id = DB_ID() AND service_broker_guid = @broker;
+
+        IF @is_taken = 1
+            DELETE r
+            FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, FORCESEEK)
+            WHERE noted = @noted AND conversation_handle = @handle;
+        IF @has_unread = 0 AND @has_timer = 0 AND (@error IS NULL OR @noted <= DATEADD(day, -1, SYSUTCDATETIME()))
+        BEGIN
+            IF @is_open = 1 END CONVERSATION @handle;
+            DELETE u
+            FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
+            WHERE conversation_handle = @handle;
+            SET @is_closed = 1;
+        END;
+        COMMIT;
+    END TRY
+    BEGIN CATCH
+        -- Five full rollbacks of a RECEIVE would disable the application's queue.
+        BEGIN TRY
+            IF XACT_STATE() = 1
+            BEGIN
+                ROLLBACK TRANSACTION before_ending;
+                COMMIT;
+            END
+            ELSE IF XACT_STATE() = -1 ROLLBACK;
+        END TRY
+        BEGIN CATCH
+            -- The savepoint is gone, so nothing may be committed.
+            IF @@TRANCOUNT > 0 ROLLBACK;
+        END CATCH;
+        THROW;
+    END CATCH;
+END;
+GO
+-- Like sweep_separate, for the unread errors. They have a line of their own, so that no failed dialog waits behind
+-- them. Each is checked again after half of the time that it has waited, and at least every ten minutes.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_unread_errors] @more_at datetime2(3) OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    SET LOCK_TIMEOUT 0;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @handle uniqueidentifier, @age int, @is_closed bit,
+        @checked int = 0, @kept int = 0;
+    SET @more_at = NULL;
+
+    DECLARE due_errors CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT TOP (200) conversation_handle, DATEDIFF(second, noted, @now)
+        FROM [ssbroker_internal].[unread_errors] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE check_at <= @now
+        ORDER BY check_at;
+    OPEN due_errors;
+    WHILE @more_at IS NULL
+    BEGIN
+        FETCH NEXT FROM due_errors INTO @handle, @age;
+        IF @@FETCH_STATUS <> 0 BREAK;
+
         SET @is_closed = 0;
         BEGIN TRY
             -- The next check is set first, because this one can end in an error.
-            UPDATE s SET check_at = DATEADD(second, CASE WHEN @age < 6000 THEN 2 + @age / 10 ELSE 600 END, @now)
-            FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
-            EXEC [ssbroker_internal].[close_separate] @handle, @is_closed OUTPUT;
+            UPDATE u
+            SET check_at = DATEADD(second, IIF(@age < 1190, 5 + @age / 2, 600), @now)
+            FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
+            WHERE conversation_handle = @handle;
+            EXEC [ssbroker_internal].[close_unread_error] @handle, @is_closed OUTPUT;
         END TRY
         BEGIN CATCH
-            IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 8426, 50000, 51222) PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+            IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
         END CATCH;
+
         SELECT @checked += 1, @kept += 1 - @is_closed;
+        SET @more_at = [ssbroker_internal].[pause_sweep_until](@now, SYSUTCDATETIME(), @checked, @kept);
     END;
-    -- Closing has to keep up with the senders, but the dialogs of a backlog get only a twentieth of the time.
-    SET @more_at = NULL;
-    IF @checked = 200 SET @more_at = DATEADD(millisecond, 20 * (DATEDIFF(millisecond, @now, SYSUTCDATETIME()) * @kept / @checked), @now);
 END;
 GO
 -- Delays: releasing the messages whose time has come.
 
--- Moves up to 1,000 due messages to the log. Those of the library that have a key or require encryption get five more seconds, in
--- which a program that runs `run_delayed` sends them on its own dialogs. The pump's dialogs do not require encryption.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_due] @next_due datetime2(3) OUTPUT AS
+-- Moves up to 1,000 due messages to the log. Those of the library that have a key or require encryption get five more
+-- seconds, in which a program that runs `run_delayed` sends them on its own dialogs. The pump's dialogs do not require
+-- encryption.
+--
+-- The messages that become due within 100 ms of a release share the next one, unless that release was full. The caller
+-- keeps that time in @not_before.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_due]
+    @next_due datetime2(3) OUTPUT, @not_before datetime2(3) = NULL OUTPUT
+AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @number bigint, @is_ours bit, @from nvarchar(256),
-        @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @key nvarchar(4000), @type nvarchar(256),
-        @body varbinary(max), @is_taken bit, @library_due datetime2(3), @requires_encryption bit, @problem nvarchar(200);
-    SELECT @next_due = (SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
-        @library_due = (SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
-    -- The search for a message without a key can read many rows. So it runs only during those five seconds, and only that far.
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @library_due datetime2(3), @keyed_due datetime2(3), @first bigint,
+        @count int;
+
+    SELECT @next_due = (
+            SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
+        @library_due = (
+            SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
+    -- The search for a message without a key can read many rows. So it runs only during those five seconds, and only
+    -- that far.
     IF @library_due BETWEEN DATEADD(second, -5, @now) AND @now
     BEGIN
-        DECLARE @keyed_due datetime2(3) = DATEADD(second, 5, @library_due);
-        SET @library_due = ISNULL((
-            SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-            WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0), @keyed_due);
+        SET @keyed_due = DATEADD(second, 5, @library_due);
+        SELECT @library_due = ISNULL(MIN(due), @keyed_due)
+        FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0;
     END;
     IF @next_due IS NULL OR @library_due < @next_due SET @next_due = @library_due;
+    IF @next_due < @not_before SET @next_due = @not_before;
     IF @next_due IS NULL OR @next_due > @now RETURN;
 
-    DECLARE due_messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT TOP (1000) due, number, is_ours FROM (
-            SELECT due, number, 1 FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE due <= @now
-            UNION ALL
-            SELECT due, id, 0 FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-            WHERE due <= @now AND (order_key IS NULL AND ISNULL(requires_encryption, 0) = 0 OR due <= DATEADD(second, -5, @now))
-        ) AS due_now (due, number, is_ours) ORDER BY due, number;
-    OPEN due_messages;
+    DECLARE @due TABLE (due datetime2(3) NOT NULL, number bigint NOT NULL, is_of_library bit NOT NULL);
+    INSERT INTO @due
+    SELECT TOP (1000) due, number, is_of_library
+    FROM (
+        SELECT due, number, 0
+        FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE due <= @now
+        UNION ALL
+        SELECT due, id, 1
+        FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE due <= @now
+            AND (order_key IS NULL AND ISNULL(requires_encryption, 0) = 0 OR due <= DATEADD(second, -5, @now))
+    ) AS due_now (due, number, is_of_library)
+    ORDER BY due, number;
+    SET @count = @@ROWCOUNT;
+    IF @count = 0 RETURN;
+
+    -- Another session may have taken or changed a row since then, so only the deleted rows move on.
+    DECLARE @taken TABLE (
+        due datetime2(3) NOT NULL,
+        number bigint NOT NULL,
+        from_service nvarchar(256) NOT NULL,
+        to_service nvarchar(256) NOT NULL,
+        contract nvarchar(256) NULL,
+        instance nvarchar(128) NULL,
+        order_key nvarchar(4000) NULL,
+        type nvarchar(256) NOT NULL,
+        body varbinary(max) NULL,
+        requires_encryption bit NULL,
+        problem nvarchar(200) NULL
+    );
     BEGIN TRANSACTION;
-    WHILE 1 = 1
-    BEGIN
-        FETCH NEXT FROM due_messages INTO @due, @number, @is_ours;
-        IF @@FETCH_STATUS <> 0 BREAK;
-        IF @is_ours = 1
-        BEGIN
-            SELECT @from = from_service_name, @to = to_service_name, @contract = contract_name, @instance = NULL,
-                @key = order_key, @type = message_type_name, @body = message_body, @requires_encryption = 0
-            FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, UPDLOCK) WHERE due = @due AND number = @number;
-            DELETE FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK) WHERE due = @due AND number = @number;
-            SET @is_taken = @@ROWCOUNT;
-        END
-        ELSE
-        BEGIN
-            SELECT @from = from_service_name, @to = to_service_name, @contract = ISNULL(contract_name, N'DEFAULT'),
-                @instance = broker_instance, @key = order_key, @type = message_type_name, @body = message_body,
-                @requires_encryption = requires_encryption
-            FROM [ssbroker].[delayed_messages] WITH (UPDLOCK) WHERE id = @number;
-            DELETE FROM [ssbroker].[delayed_messages] WHERE id = @number;
-            SET @is_taken = @@ROWCOUNT;
-        END;
-        SET @problem = CASE
-            WHEN @requires_encryption = 1 THEN (SELECT encryption_mark FROM [ssbroker_internal].[codes])
-                + N'no pool with encryption sent the delayed message when it was due, and the pump cannot require encryption'
-            -- The trigger on delayed_messages rejects these names, but older rows may have them.
-            WHEN 1 IN ([ssbroker_internal].[is_reserved](@from), [ssbroker_internal].[is_reserved](@to))
-                THEN N'the services of the pump and of watches are internal' END;
-        IF @is_taken = 1 AND @problem IS NOT NULL
-            INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
-                message_type_name, reason, message_body, message_sequence_number)
-            VALUES (@now, @from, @to, @contract, @instance, @type, @problem, @body, IIF(@key IS NULL, 0, NULL));
-        ELSE IF @is_taken = 1 EXEC [ssbroker_internal].[append] @from, @to, @contract, @instance, @key, @type, @body;
-    END;
+    IF EXISTS (SELECT 1 FROM @due WHERE is_of_library = 0)
+        DELETE s
+        OUTPUT deleted.due, deleted.number, deleted.from_service_name, deleted.to_service_name, deleted.contract_name,
+            deleted.order_key, deleted.message_type_name, deleted.message_body
+        INTO @taken (due, number, from_service, to_service, contract, order_key, type, body)
+        FROM @due AS d
+        JOIN [ssbroker_internal].[scheduled] AS s WITH (ROWLOCK, FORCESEEK) ON s.due = d.due AND s.number = d.number
+        WHERE d.is_of_library = 0;
+    IF EXISTS (SELECT 1 FROM @due WHERE is_of_library = 1)
+        DELETE m
+        OUTPUT deleted.due, deleted.id, deleted.from_service_name, deleted.to_service_name,
+            ISNULL(deleted.contract_name, N'DEFAULT'), deleted.broker_instance, deleted.order_key,
+            deleted.message_type_name, deleted.message_body, deleted.requires_encryption
+        INTO @taken
+            (due, number, from_service, to_service, contract, instance, order_key, type, body, requires_encryption)
+        FROM @due AS d
+        JOIN [ssbroker].[delayed_messages] AS m WITH (ROWLOCK, FORCESEEK) ON m.due = d.due AND m.id = d.number
+        WHERE d.is_of_library = 1;
+
+    -- The trigger on delayed_messages rejects the reserved names, but older rows may have them.
+    UPDATE @taken
+    SET problem = IIF(requires_encryption = 1,
+        (SELECT encryption_mark FROM [ssbroker_internal].[codes])
+            + N'no pool with encryption sent the delayed message when it was due, '
+            + N'and the pump cannot require encryption',
+        N'the services of the pump and of watches are internal')
+    WHERE requires_encryption = 1
+        OR [ssbroker_internal].[is_reserved](from_service) = 1
+        OR [ssbroker_internal].[is_reserved](to_service) = 1;
+    IF @@ROWCOUNT > 0
+        INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
+            message_type_name, reason, message_body, message_sequence_number)
+        SELECT @now, from_service, to_service, contract, instance, type, problem, body, IIF(order_key IS NULL, 0, NULL)
+        FROM @taken
+        WHERE problem IS NOT NULL
+        ORDER BY due, number;
+
+    -- A key gets the same lane as in `append`.
+    EXEC [ssbroker_internal].[take_numbers] @count, @first OUTPUT;
+    INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name,
+        contract_name, broker_instance, message_type_name, message_body)
+    SELECT @first + ROW_NUMBER() OVER (ORDER BY t.due, t.number) - 1,
+        [ssbroker_internal].[route_of](t.from_service, t.to_service, t.contract, t.instance),
+        IIF(t.order_key IS NULL, c.unordered_lane, 0) + CAST(SUBSTRING(
+            HASHBYTES('SHA2_256', ISNULL(t.order_key, CAST(t.number AS nvarchar(20)))), 1, 1) AS int) % 16,
+        t.from_service, t.to_service, t.contract, t.instance, t.type, t.body
+    FROM @taken AS t
+    CROSS JOIN [ssbroker_internal].[codes] AS c
+    WHERE t.problem IS NULL;
     COMMIT;
+
+    IF @count < 1000 SET @not_before = DATEADD(millisecond, 100, @now);
 END;
 GO
 -- Lanes: deciding how a lane sends, and holding one that cannot.
@@ -1513,6 +1936,41 @@ BEGIN
         IF @is_received = 0 SET @plan = 'wait';
         ELSE UPDATE s SET is_awaited = 0 FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
     END;
+END;
+GO
+-- Like plan_lane, for a range of lanes that all have keys, or all have none. @plan is 'shared' or 'separate' if they
+-- can be sent in one transaction. It is NULL if a lane has a dialog to close, or may have to wait for one.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[plan_lanes]
+    @route binary(32), @first_lane int, @last_lane int,
+    @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @plan varchar(10) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @has_key bit = (SELECT IIF(@first_lane < unordered_lane, 1, 0) FROM [ssbroker_internal].[codes]),
+        @is_separate bit = 0;
+    SET @plan = NULL;
+
+    IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 1
+        SET @is_separate = [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key);
+    IF @is_separate = 1 AND @has_key = 1 RETURN;
+
+    -- A dialog must work if it is in use, and must be over if it is retired.
+    IF EXISTS (
+        SELECT 1
+        FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+        WHERE d.route = @route
+            AND d.lane BETWEEN @first_lane AND @last_lane
+            AND d.is_retired = ISNULL((
+                SELECT TOP (1) 1
+                FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+                WHERE e.conversation_handle = d.conversation_handle AND e.state IN ('SO', 'CO')), 0)
+        UNION ALL
+        SELECT 1
+        FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE is_awaited = 1 AND route = @route AND lane BETWEEN @first_lane AND @last_lane)
+        RETURN;
+
+    SET @plan = IIF(@is_separate = 1, 'separate', 'shared');
 END;
 GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_lane_if_empty] @hold bigint AS
@@ -1604,105 +2062,183 @@ BEGIN
     JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number;
 END;
 GO
--- Sends these rows in order and deletes them. Each transaction sends a run, which is the part of a lane within 4,000 consecutive
--- rows. A lane stops at its first error.
+-- Sends these rows of one route in one transaction, each lane in order, and deletes them. @outcome is:
+--
+--   sent     All rows were sent.
+--   split    Nothing was sent, because the lanes cannot share a transaction, or because one of them has failed.
+--   stopped  The rows are those of one lane, and no later row of it may be sent in this pass.
+--
+-- After an error that would repeat, the route's rows of that message type become unsent, up to the number @last.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_lanes]
+    @rows [ssbroker_internal].[log_rows] READONLY, @route binary(32), @first_lane int, @last_lane int, @last bigint,
+    @outcome varchar(10) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @number bigint, @lane int, @dialog_lane int, @hold bigint, @from nvarchar(256), @to nvarchar(256),
+        @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max),
+        @handle uniqueidentifier, @plan varchar(10), @error int, @reason nvarchar(2048), @cause nvarchar(10);
+    DECLARE @missing TABLE (number bigint NOT NULL PRIMARY KEY);
+    SET @outcome = IIF(@first_lane = @last_lane, 'stopped', 'split');
+
+    DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT number, lane
+        FROM @rows
+        ORDER BY lane, number;
+    OPEN messages;
+    FETCH NEXT FROM messages INTO @number, @lane;
+
+    SELECT @hold = hold_id, @from = from_service_name, @to = to_service_name, @contract = contract_name,
+        @instance = broker_instance,
+        @handle = (
+            SELECT TOP (1) d.conversation_handle
+            FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+            WHERE d.route = o.route AND d.lane = o.lane AND d.is_retired = 0)
+    FROM [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK)
+    WHERE number = @number AND route = @route AND lane = @lane;
+    IF @@ROWCOUNT = 0 RETURN;
+    -- Each held lane has its own cause.
+    IF @first_lane <> @last_lane AND @hold > 0 RETURN;
+
+    BEGIN TRY
+        IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
+            THROW 51001, N'The queue of the target service is disabled.', 1;
+
+        IF @first_lane <> @last_lane
+            EXEC [ssbroker_internal].[plan_lanes]
+                @route, @first_lane, @last_lane, @from, @to, @contract, @instance, @plan OUTPUT;
+        ELSE IF @handle IS NOT NULL AND NOT EXISTS (
+            SELECT 1
+            FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
+            -- This can put messages in front of these rows, so the lane continues in the next pass.
+            EXEC [ssbroker_internal].[close_dialog] @handle;
+        ELSE
+            EXEC [ssbroker_internal].[plan_lane] @route, @lane, @from, @to, @contract, @instance, @plan OUTPUT;
+        IF @plan = 'wait' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 0;
+        IF ISNULL(@plan, 'wait') = 'wait' RETURN;
+
+        BEGIN TRANSACTION;
+        EXEC [ssbroker_internal].[lock_pump] 'Shared';
+        WHILE 1 = 1
+        BEGIN
+            -- `ssbroker reroute` may have retired or replaced the dialog while it held that lock.
+            IF @plan = 'shared' AND @lane <> ISNULL(@dialog_lane, -1)
+                SELECT @dialog_lane = @lane, @handle = (
+                    SELECT TOP (1) conversation_handle
+                    FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+                    WHERE route = @route AND lane = @lane AND is_retired = 0);
+
+            SELECT @type = message_type_name, @body = ISNULL(message_body, 0x)
+            FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, UPDLOCK, FORCESEEK)
+            WHERE number = @number AND route = @route AND lane = @lane;
+            -- A negative number can be used again, so the DELETE below must get only the rows that are locked here.
+            IF @@ROWCOUNT = 0 INSERT INTO @missing VALUES (@number);
+            ELSE
+            BEGIN
+                IF @plan <> 'shared'
+                    EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
+                ELSE IF @handle IS NULL
+                    EXEC [ssbroker_internal].[begin_dialog]
+                        @from, @to, @contract, @instance, @lane, @handle OUTPUT, @route;
+                EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
+            END;
+
+            IF @plan = 'one' BREAK;
+            FETCH NEXT FROM messages INTO @number, @lane;
+            IF @@FETCH_STATUS <> 0 BREAK;
+        END;
+
+        DELETE o
+        FROM @rows AS r
+        JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
+        WHERE (@plan <> 'one' OR r.number = @number)
+            AND NOT EXISTS (SELECT 1 FROM @missing AS m WHERE m.number = r.number);
+
+        IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
+        ELSE IF @hold > 0
+        BEGIN
+            UPDATE [ssbroker_internal].[held_lanes]
+            SET reason = N'', cause = NULL
+            WHERE route = @route AND lane = @lane;
+            EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
+        END;
+        COMMIT;
+        IF @plan <> 'one' SET @outcome = 'sent';
+    END TRY
+    BEGIN CATCH
+        SELECT @error = ERROR_NUMBER(), @reason = ERROR_MESSAGE();
+        IF XACT_STATE() <> 0 ROLLBACK;
+        -- The caller sends each lane alone, so that the error stops only its own.
+        IF @first_lane <> @last_lane RETURN;
+
+        -- No later attempt would succeed. 208: a service, contract or message type is missing. 8412: the name of the
+        -- service is invalid. 8413: the broker instance is invalid. 8431 and 8432: the contract does not allow the
+        -- message type, or does not allow it to the initiator.
+        IF @type IS NOT NULL AND @error IN (208, 8412, 8413, 8431, 8432)
+            EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
+        -- 8426 and 8429: the dialog has just ended, and the next pass replaces it.
+        ELSE IF @error NOT IN (8426, 8429)
+        BEGIN
+            -- 51001 is raised above, and 51002 by plan_lane.
+            SET @cause = CASE @error WHEN 51001 THEN N'disabled' WHEN 51002 THEN N'key' END;
+            EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
+        END;
+    END CATCH;
+END;
+GO
+-- Sends these rows and deletes them. Within 4,000 consecutive rows, a route's lanes with keys form a batch, and so do
+-- those without. A batch has one transaction if it can, and otherwise one for each lane. A lane stops at its first
+-- error.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_rows] @rows [ssbroker_internal].[log_rows] READONLY AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @runs TABLE (run bigint NOT NULL, number bigint NOT NULL, PRIMARY KEY (run, number));
-    INSERT INTO @runs
-    SELECT DENSE_RANK() OVER (ORDER BY part, route, lane), number
-    FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r;
+    DECLARE @batch bigint, @route binary(32), @first_lane int, @last_lane int, @last bigint, @outcome varchar(10);
+    DECLARE @batches TABLE (
+        batch bigint NOT NULL,
+        lane int NOT NULL,
+        number bigint NOT NULL,
+        route binary(32) NOT NULL,
+        PRIMARY KEY (batch, lane, number)
+    );
+    DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL, PRIMARY KEY (route, lane));
+    DECLARE @lanes [ssbroker_internal].[log_rows];
+
+    INSERT INTO @batches
+    SELECT DENSE_RANK() OVER (ORDER BY r.part, r.route, r.lane / c.unordered_lane), r.lane, r.number, r.route
+    FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r
+    CROSS JOIN [ssbroker_internal].[codes] AS c;
     IF @@ROWCOUNT = 0 RETURN;
+    SET @last = (SELECT MAX(number) FROM @rows);
 
-    DECLARE @run bigint, @next_run bigint, @number bigint, @route binary(32), @lane int, @hold bigint, @from nvarchar(256), @to nvarchar(256),
-        @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier,
-        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10), @last_sent bigint, @last bigint;
-    DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL);
-    DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT run, number FROM @runs ORDER BY run, number;
-    OPEN messages;
-    FETCH NEXT FROM messages INTO @next_run, @number;
-    WHILE @next_run IS NOT NULL
+    DECLARE batches CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT batch, route, MIN(lane), MAX(lane)
+        FROM @batches
+        GROUP BY batch, route
+        ORDER BY batch;
+    OPEN batches;
+    WHILE 1 = 1
     BEGIN
-        SELECT @run = @next_run, @type = NULL, @last_sent = NULL;
-        SELECT @route = route, @lane = lane, @hold = hold_id, @from = from_service_name, @to = to_service_name,
-            @contract = contract_name, @instance = broker_instance,
-            @handle = (SELECT TOP (1) d.conversation_handle FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
-                WHERE d.route = o.route AND d.lane = o.lane AND d.is_retired = 0)
-        FROM [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK)
-        WHERE number = @number AND NOT EXISTS (SELECT 1 FROM @stopped AS s WHERE s.route = o.route AND s.lane = o.lane);
-        IF @@ROWCOUNT = 1
-        BEGIN TRY
-            IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
-                THROW 51001, N'The queue of the target service is disabled.', 1;
-            IF @handle IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
-                WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
-            BEGIN
-                -- This can put messages in front of the run, so the lane continues in the next call.
-                EXEC [ssbroker_internal].[close_dialog] @handle;
-                SET @plan = 'closed';
-            END
-            ELSE EXEC [ssbroker_internal].[plan_lane] @route, @lane, @from, @to, @contract, @instance, @plan OUTPUT;
-            IF @plan IN ('shared', 'separate', 'one')
-            BEGIN
-                BEGIN TRANSACTION;
-                EXEC [ssbroker_internal].[lock_pump] 'Shared';
-                -- `ssbroker reroute` may have retired or replaced the dialog while it held that lock.
-                SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
-                    WHERE route = @route AND lane = @lane AND is_retired = 0);
-                WHILE @next_run = @run
-                BEGIN
-                    SELECT @type = message_type_name, @body = ISNULL(message_body, 0x), @last_sent = number
-                    FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, UPDLOCK) WHERE number = @number;
-                    -- A negative number can be used again, so the DELETE below must get only the rows that are locked here.
-                    IF @@ROWCOUNT = 0 DELETE FROM @runs WHERE run = @run AND number = @number;
-                    ELSE
-                    BEGIN
-                        IF @plan <> 'shared'
-                            EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
-                        ELSE IF @handle IS NULL
-                            EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, @instance, @lane, @handle OUTPUT, @route;
-                        EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
-                    END;
-                    SET @next_run = NULL;
-                    FETCH NEXT FROM messages INTO @next_run, @number;
-                    IF @plan = 'one' BREAK;
-                END;
-                DELETE o FROM @runs AS r JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
-                WHERE r.run = @run AND (@plan <> 'one' OR r.number = @last_sent);
+        FETCH NEXT FROM batches INTO @batch, @route, @first_lane, @last_lane;
+        IF @@FETCH_STATUS <> 0 BREAK;
 
-                IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
-                ELSE IF @hold > 0
-                BEGIN
-                    UPDATE [ssbroker_internal].[held_lanes] SET reason = N'', cause = NULL WHERE route = @route AND lane = @lane;
-                    EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
-                END;
-                COMMIT;
-            END;
-            IF @plan = 'wait' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 0;
-            IF @plan IN ('closed', 'wait', 'one') INSERT INTO @stopped VALUES (@route, @lane);
-        END TRY
-        BEGIN CATCH
-            SELECT @error = ERROR_NUMBER(), @reason = ERROR_MESSAGE();
-            SET @cause = CASE @error WHEN 51001 THEN N'disabled' WHEN 51002 THEN N'key' END;
-            IF XACT_STATE() <> 0 ROLLBACK;
-            INSERT INTO @stopped VALUES (@route, @lane);
-            -- A service, contract or message type is missing or invalid, so no later attempt would succeed.
-            IF @type IS NOT NULL AND @error IN (208, 8412, 8413, 8431, 8432)
-            BEGIN
-                SET @last = (SELECT MAX(number) FROM @rows);
-                EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
-            END
-            -- The next call replaces a dialog that has just ended.
-            ELSE IF @error NOT IN (8426, 8429)
-                EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
-        END CATCH;
-        -- Skips the rest of a run that has stopped.
-        WHILE @next_run = @run
+        WHILE @first_lane IS NOT NULL
         BEGIN
-            SET @next_run = NULL;
-            FETCH NEXT FROM messages INTO @next_run, @number;
+            SET @outcome = NULL;
+            INSERT INTO @lanes
+            SELECT b.number, b.route, b.lane
+            FROM @batches AS b
+            WHERE b.batch = @batch
+                AND b.lane BETWEEN @first_lane AND @last_lane
+                AND NOT EXISTS (SELECT 1 FROM @stopped AS s WHERE s.route = @route AND s.lane = b.lane);
+            IF @@ROWCOUNT > 0
+                EXEC [ssbroker_internal].[send_lanes] @lanes, @route, @first_lane, @last_lane, @last, @outcome OUTPUT;
+            DELETE FROM @lanes;
+
+            IF @outcome = 'stopped' INSERT INTO @stopped VALUES (@route, @first_lane);
+            IF @outcome <> 'split' OR @outcome IS NULL
+                SET @first_lane = (SELECT MIN(lane) FROM @batches WHERE batch = @batch AND lane > @last_lane);
+            SET @last_lane = @first_lane;
         END;
     END;
 END;
@@ -1963,6 +2499,27 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.rejection_state') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[rejection_state] TO [public];
 GO
+-- Counts up to 100,000 failed conversations that the pump leaves open for a reader of their Error message, so that
+-- `doctor` does not take them for forgotten ones. Everybody may call it, and gets only the endpoints that they can see.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[unread_error_state] AS
+BEGIN
+    SET NOCOUNT ON;
+    SELECT e.service_id AS service, e.far_service, COUNT(*) AS count
+    FROM (SELECT TOP (100000) conversation_handle FROM [ssbroker_internal].[unread_errors] WITH (NOLOCK)) AS u
+    CROSS APPLY (
+        -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+        SELECT TOP (1) service_id, far_service
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = u.conversation_handle AND state = 'ER'
+    ) AS e
+    GROUP BY e.service_id, e.far_service;
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.unread_error_state')
+    AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[unread_error_state] TO [public];
+GO
 -- Main loop: the procedure that the server activates, and its activation.
 
 -- Removes up to 1,000 expired rows from the history of each queue, in case its consumers have stopped. @has_more says that more
@@ -1983,10 +2540,11 @@ BEGIN
     END;
 END;
 GO
--- The activated procedure. Apart from errors, the messages on its queue only wake it. It keeps a timer running, as a safety net.
+-- The activated procedure. Apart from errors, the messages on its queue only wake it. It keeps a timer running, as a
+-- safety net.
 --
--- The server does not start a procedure again that has ended without a RECEIVE, and nothing starts one that has ended without a
--- timer. So every error leads to the RECEIVE, and the procedure returns only after it has set the timer.
+-- The server does not start a procedure again that has ended without a RECEIVE, and nothing starts one that has ended
+-- without a timer. So every error leads to the RECEIVE, and the procedure returns only after it has set the timer.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
@@ -1997,12 +2555,22 @@ BEGIN
     -- The pump loses every deadlock, and one locked row cannot stop it for long.
     SET DEADLOCK_PRIORITY -10;
     SET LOCK_TIMEOUT 250;
-    DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, handle uniqueidentifier NOT NULL, body varbinary(max) NULL);
-    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1, @is_timer_fresh bit = 0, @is_done bit = 0, @timeout int = 0;
-    DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
-        @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1, @failure nvarchar(2400), @logged nvarchar(2400) = N'';
+
+    DECLARE @received TABLE (
+        type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        handle uniqueidentifier NOT NULL,
+        body varbinary(max) NULL
+    );
+    DECLARE @failed uniqueidentifier, @error nvarchar(max), @failure nvarchar(2400), @logged nvarchar(2400) = N'',
+        @timeout int = 0, @wait int = 0;
+    DECLARE @is_woken bit, @is_busy bit, @is_done bit = 0, @is_timer_fresh bit = 0, @is_reading bit = 0,
+        @is_polling bit = 0, @is_removing bit = 1, @has_old_errors bit = 1;
+    DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3),
+        @separate_due datetime2(3), @errors_due datetime2(3);
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
-        @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started, @separate_due datetime2(3);
+        @next_release datetime2(3) = @started, @next_count datetime2(3) = @started,
+        @stay_until datetime2(3) = @started;
+
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     BEGIN TRY
         EXEC [ssbroker_internal].[set_timer] 5;
@@ -2012,31 +2580,39 @@ BEGIN
         -- The first sweep tries again, and logs the error.
         IF XACT_STATE() <> 0 ROLLBACK;
     END CATCH;
+
     WHILE 1 = 1
     BEGIN
         IF @is_woken = 1 DELETE FROM @received;
         BEGIN TRY
             BEGIN TRANSACTION;
-            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @timeout;
+            WAITFOR (
+                RECEIVE message_type_name, conversation_handle, message_body
+                FROM [ssbroker_internal].[pump_queue] INTO @received
+            ), TIMEOUT @timeout;
             SELECT @is_woken = @@ROWCOUNT, @failed = NULL;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
-            -- A queue that is disabled starts the procedure again when it is enabled.
+            -- 1205: a deadlock. 1222: a lock timeout. A queue that is disabled starts the procedure again when it is
+            -- enabled.
             IF ERROR_NUMBER() NOT IN (1205, 1222) THROW;
             CONTINUE;
         END CATCH;
 
-        -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
+        -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets
+        -- one at most.
         BEGIN TRY
             IF @is_woken = 1
-                SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
+                SELECT @failed = handle, @error = CAST(body AS nvarchar(max))
+                FROM @received
                 WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
             IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
             COMMIT;
         END TRY
         BEGIN CATCH
-            -- After a lock conflict, the message returns to the queue. Any other failure would repeat, and block the queue for good.
+            -- The message returns to the queue after 601 (rows have moved during a scan), 1205 (a deadlock) and 1222 (a
+            -- lock timeout). Any other failure would repeat, and block the queue for good.
             IF ERROR_NUMBER() NOT IN (601, 1205, 1222)
             BEGIN
                 PRINT CONCAT(N'Cannot store the error of conversation ', @failed, N': ', ERROR_MESSAGE());
@@ -2047,7 +2623,8 @@ BEGIN
 
         SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL;
         IF @is_woken = 1
-            IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
+            IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer')
+                SET @stay_until = DATEADD(second, 1, @now);
 
         -- When the work is done, one more RECEIVE only has to find the queue empty.
         IF @is_woken = 1 OR @is_done = 0
@@ -2056,61 +2633,91 @@ BEGIN
             BEGIN
                 IF @is_timer_fresh = 0 EXEC [ssbroker_internal].[set_timer] 5;
                 SET @is_timer_fresh = 0;
-                -- Each recurring schedule has a dialog, so there can be thousands. The sweep gets at most a tenth of the time.
+
+                -- This sweep learns that a target ends conversations, so it must be complete before anything more is
+                -- sent. Each recurring schedule has a dialog, so there can be thousands. The sweep gets at most a
+                -- tenth of the time.
                 IF @now >= @no_sweep_before
                 BEGIN
                     EXEC [ssbroker_internal].[sweep_dialogs];
-                    SET @no_sweep_before = DATEADD(millisecond, 10 * DATEDIFF(millisecond, @now, SYSUTCDATETIME()), @now);
+                    SET @no_sweep_before
+                        = DATEADD(millisecond, 10 * DATEDIFF(millisecond, @now, SYSUTCDATETIME()), @now);
                 END;
-                IF OBJECT_ID(N'ssbroker_internal.collect_notes', N'P') IS NOT NULL EXEC [ssbroker_internal].[collect_notes];
-                SELECT @next_sweep = DATEADD(second, 1, @now), @separate_due = ISNULL(@separate_due, @now);
+                IF OBJECT_ID(N'ssbroker_internal.collect_notes', N'P') IS NOT NULL
+                    EXEC [ssbroker_internal].[collect_notes];
+                SELECT @next_sweep = DATEADD(second, 1, @now),
+                    @separate_due = ISNULL(@separate_due, @now),
+                    @errors_due = ISNULL(@errors_due, @now);
             END;
+
+            EXEC [ssbroker_internal].[relay] @is_busy OUTPUT;
+
+            -- Each time is cleared first, so that an error does not repeat its sweep at once.
             IF @now >= @separate_due
             BEGIN
-                SET @separate_due = NULL; -- So that an error does not repeat it at once.
+                SET @separate_due = NULL;
                 EXEC [ssbroker_internal].[sweep_separate] @separate_due OUTPUT;
             END;
-            EXEC [ssbroker_internal].[relay] @is_busy OUTPUT;
+            IF @now >= @errors_due
+            BEGIN
+                SET @errors_due = NULL;
+                EXEC [ssbroker_internal].[sweep_unread_errors] @errors_due OUTPUT;
+            END;
+
             IF OBJECT_ID(N'ssbroker_internal.read_watches', N'P') IS NOT NULL
                 EXEC [ssbroker_internal].[read_watches] @is_reading OUTPUT, @is_polling OUTPUT;
-            EXEC [ssbroker_internal].[release_due] @next_due OUTPUT;
-            IF OBJECT_ID(N'ssbroker_internal.run_schedules', N'P') IS NOT NULL EXEC [ssbroker_internal].[run_schedules] @next_due OUTPUT;
+            EXEC [ssbroker_internal].[release_due] @next_due OUTPUT, @next_release OUTPUT;
+            IF OBJECT_ID(N'ssbroker_internal.run_schedules', N'P') IS NOT NULL
+                EXEC [ssbroker_internal].[run_schedules] @next_due OUTPUT;
             IF @now >= @next_count AND OBJECT_ID(N'ssbroker_internal.check_row_counts', N'P') IS NOT NULL
             BEGIN
                 EXEC [ssbroker_internal].[check_row_counts];
                 SET @next_count = DATEADD(second, 5, @now);
             END;
+
             -- Once in each run of this procedure, until nothing is left.
             IF OBJECT_ID(N'ssbroker.finished_jobs', N'U') IS NULL SET @is_removing = 0;
             IF @is_removing = 1 EXEC [ssbroker_internal].[remove_finished_jobs] @is_removing OUTPUT;
             IF @has_old_errors = 1
             BEGIN
-                DELETE TOP (1000) r FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+                DELETE TOP (1000) r
+                FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
                 WHERE noted < DATEADD(day, -7, @now);
                 IF @@ROWCOUNT < 1000 SET @has_old_errors = 0;
             END;
 
-            SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
-                SELECT ISNULL(@next_due, '99990101') UNION ALL
-                SELECT ISNULL(@separate_due, '99990101') UNION ALL
-                SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
+            SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), IIF(MIN(moment) < @now, @now, MIN(moment)))
+            FROM (
+                SELECT ISNULL(@next_due, '99990101')
+                UNION ALL
+                SELECT ISNULL(@separate_due, '99990101')
+                UNION ALL
+                SELECT ISNULL(@errors_due, '99990101')
+                UNION ALL
+                SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK)
+                UNION ALL
                 SELECT DATEADD(millisecond, CASE
                     WHEN @is_reading = 1 THEN 0
-                    WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE hold_id = 0)
-                        THEN 0
+                    WHEN EXISTS (
+                        SELECT 1
+                        FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+                        WHERE hold_id = 0) THEN 0
                     WHEN 1 IN (@is_polling, @is_removing, @has_old_errors) THEN 250
-                    ELSE 10000 END, @now)
+                    ELSE 10000
+                    END, @now)
             ) AS reasons (moment);
             SET @is_done = IIF(@wait >= 1000 AND @now >= @stay_until, 1, 0);
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
             SET @is_done = 0;
+            -- 601: rows have moved during a scan. 1205: a deadlock. 1222: a lock timeout. 51222: the pump is paused.
             IF ERROR_NUMBER() IN (601, 1205, 1222, 51222)
-                SET @wait = CASE WHEN @is_busy = 1 THEN 0 ELSE 250 END;
+                SET @wait = IIF(@is_busy = 1, 0, 250);
             ELSE
             BEGIN
-                SET @failure = CONCAT(N'Error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N': ', ERROR_MESSAGE());
+                SET @failure = CONCAT(N'Error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(),
+                    N': ', ERROR_MESSAGE());
                 IF @failure <> @logged PRINT @failure;
                 SELECT @logged = @failure, @wait = 5000;
             END;
@@ -2123,15 +2730,21 @@ BEGIN
                 EXEC [ssbroker_internal].[set_timer] @wait;
                 RETURN;
             END;
-            -- Polling and steady traffic never end, so start anew now and then. That lets a change of the database through, and an
-            -- upgraded procedure take over.
-            IF @now > DATEADD(second, CASE WHEN @is_polling = 1 THEN 5 ELSE 60 END, @started)
+
+            -- Polling and steady traffic never end, so start anew now and then. That lets a change of the database
+            -- through, and an upgraded procedure take over.
+            IF @now > DATEADD(second, IIF(@is_polling = 1, 5, 60), @started)
             BEGIN
                 EXEC [ssbroker_internal].[set_timer] 5;
                 EXEC [ssbroker].[wake_pump];
                 RETURN;
             END;
-            SET @timeout = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
+
+            SET @timeout = CASE
+                WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0
+                WHEN @wait > 1000 THEN 1000
+                ELSE @wait
+                END;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;

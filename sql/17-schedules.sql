@@ -26,7 +26,7 @@ BEGIN
 END;
 GO
 -- An older pump would never send what the procedures accept.
-IF OBJECT_ID(N'ssbroker_internal.resolve_queue', N'P') IS NULL
+IF OBJECT_ID(N'ssbroker_internal.resolve_queue', N'P') IS NULL OR OBJECT_ID(N'ssbroker_internal.store_targets', N'P') IS NULL
     OR ISNULL(CHARINDEX(N'run_schedules', OBJECT_DEFINITION(OBJECT_ID(N'ssbroker_internal.pump'))), 0) = 0
 BEGIN
     RAISERROR(N'Run sql/15-pump.sql and sql/16-send.sql of this version before sql/17-schedules.sql.', 16, 1);
@@ -352,17 +352,32 @@ WHERE t.is_conversation_error = 0 AND t.is_end_of_dialog = 0 AND NOT (
     AND EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK)
         WHERE e.conversation_handle = t.conversation_handle AND e.state IN ('ER', 'DI')));
 GO
--- Whether this dialog has an unfinished run. A locked table is an error, so that the next run is delayed and not skipped.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_dialog] @handle uniqueidentifier, @conversation uniqueidentifier, @is_busy bit OUTPUT AS
+-- Whether this dialog has an unfinished run. A locked table is an error, so that the next run is delayed and not
+-- skipped. @known_target is the stored handle of the target's side.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_dialog]
+    @handle uniqueidentifier, @conversation uniqueidentifier, @is_busy bit OUTPUT, @known_target uniqueidentifier = NULL
+AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
+    DECLARE @target uniqueidentifier, @group uniqueidentifier, @state char(2), @service int, @attempts int = 0;
+
     SET @is_busy = (SELECT COUNT(*) FROM [ssbroker_internal].[pending_runs] WHERE conversation_handle = @handle);
     IF @is_busy = 1 RETURN;
-    DECLARE @target uniqueidentifier, @group uniqueidentifier, @state char(2), @service int, @attempts int = 0;
-    SELECT @target = conversation_handle, @group = conversation_group_id, @state = state, @service = service_id
-    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0;
+
+    IF @known_target IS NOT NULL
+        SELECT @target = conversation_handle, @group = conversation_group_id, @state = state, @service = service_id
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @known_target;
+    IF @target IS NULL
+    BEGIN
+        SET @known_target = [ssbroker_internal].[target_of](@handle, @conversation);
+        SELECT @target = conversation_handle, @group = conversation_group_id, @state = state, @service = service_id
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @known_target;
+    END;
     IF @target IS NULL RETURN;
+
     -- Twice, because the lock on a table can end between the two calls.
     WHILE @attempts < 2
     BEGIN
@@ -406,36 +421,70 @@ BEGIN
         FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
 END;
 GO
--- Records what has become of a run just after its commit. A target in this database has usually accepted or rejected it by then,
--- and a reader of the sender's queue may remove the error before the pump's next sweep.
+-- Sets last_target for the schedules that have just sent a run on these dialogs. Only new dialogs need a search.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_last_targets]
+    @dialogs [ssbroker_internal].[dialog_handles] READONLY
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @new [ssbroker_internal].[dialog_handles];
+
+    INSERT INTO @new (handle)
+    SELECT r.handle
+    FROM @dialogs AS r
+    JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = r.handle
+    WHERE d.target_handle IS NULL;
+    IF @@ROWCOUNT > 0 EXEC [ssbroker_internal].[store_targets] @new, @skips_ended = 0;
+
+    UPDATE s
+    SET last_target = d.target_handle
+    FROM @dialogs AS r
+    JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = r.handle
+    JOIN [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+        ON s.name_hash = r.schedule
+    WHERE d.target_handle IS NOT NULL AND (s.last_target IS NULL OR s.last_target <> d.target_handle);
+END;
+GO
+-- Records what has become of a run just after its commit. A target in this database has usually accepted or rejected it
+-- by then, and a reader of the sender's queue may remove the error before the pump's next sweep.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[follow_run] @hash binary(32), @handle uniqueidentifier, @by_hand bit AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 250;
-    DECLARE @conversation uniqueidentifier, @target uniqueidentifier, @deadline datetime2(3) = DATEADD(second, 2, SYSUTCDATETIME());
+    DECLARE @deadline datetime2(3) = DATEADD(second, 2, SYSUTCDATETIME());
+    DECLARE @dialog [ssbroker_internal].[dialog_handles];
+
     BEGIN TRY
-        -- The status shows a rejection before the error arrives. On a server in another language, only the sweep notices it.
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[pending_runs]
+        -- The status shows a rejection before the error arrives. On a server in another language, only the sweep
+        -- notices it.
+        IF EXISTS (
+            SELECT 1
+            FROM [ssbroker_internal].[pending_runs]
             WHERE conversation_handle = @handle AND transmission_status LIKE N'%received an error message%')
         BEGIN
             EXEC [ssbroker_internal].[note_rejected_run] @handle, NULL, NULL;
             IF @by_hand = 0 RETURN;
+
             -- Closing the dialog records the error's text, for which the operator is waiting.
-            WHILE SYSUTCDATETIME() < @deadline
-                AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'CO')
+            WHILE SYSUTCDATETIME() < @deadline AND EXISTS (
+                SELECT 1
+                FROM sys.conversation_endpoints WITH (NOLOCK)
+                WHERE conversation_handle = @handle AND state = 'CO')
                 WAITFOR DELAY '00:00:00.050';
             EXEC [ssbroker_internal].[close_dialog] @handle;
-            RETURN;
+        END
+        -- The pump does this for all its runs together.
+        ELSE IF @by_hand = 1
+        BEGIN
+            INSERT INTO @dialog (handle, schedule) VALUES (@handle, @hash);
+            EXEC [ssbroker_internal].[note_last_targets] @dialog;
         END;
-        SET @conversation = (SELECT conversation_id FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle);
-        SELECT @target = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0;
-        IF @target IS NOT NULL
-            UPDATE [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET last_target = @target
-            WHERE name_hash = @hash AND (last_target IS NULL OR last_target <> @target);
     END TRY
     BEGIN CATCH
         -- The run is sent, so this must not look like its failure. The sweep closes the dialog later.
-        IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 51222) PRINT CONCAT(N'Cannot follow the run on conversation ', @handle, N': ', ERROR_MESSAGE());
+        -- 601: rows have moved during a scan. 1205: a deadlock. 1222: a lock timeout. 51222: the pump is paused.
+        IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 51222)
+            PRINT CONCAT(N'Cannot follow the run on conversation ', @handle, N': ', ERROR_MESSAGE());
     END CATCH;
 END;
 GO
@@ -447,7 +496,7 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_run] @hash binary(32), @is_b
 BEGIN
     SET NOCOUNT ON;
     DECLARE @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @type nvarchar(256), @body varbinary(max),
-        @conversation uniqueidentifier, @lane int = (SELECT schedule_lane FROM [ssbroker_internal].[codes]);
+        @conversation uniqueidentifier, @target uniqueidentifier, @lane int = (SELECT schedule_lane FROM [ssbroker_internal].[codes]);
     SELECT @from = from_service_name, @to = to_service_name, @contract = contract_name, @type = message_type_name, @body = message_body
     FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
     IF [ssbroker_internal].[is_disabled](@to) = 1 THROW 50000, N'The queue of the target service is disabled.', 1;
@@ -456,14 +505,14 @@ BEGIN
     SET @is_busy = (SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
         WHERE number < 0 AND route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract);
     DECLARE own_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+        SELECT conversation_handle, conversation_id, target_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
         WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract;
     OPEN own_dialogs;
     WHILE @is_busy = 0
     BEGIN
-        FETCH NEXT FROM own_dialogs INTO @handle, @conversation;
+        FETCH NEXT FROM own_dialogs INTO @handle, @conversation, @target;
         IF @@FETCH_STATUS <> 0 BREAK;
-        EXEC [ssbroker_internal].[check_dialog] @handle, @conversation, @is_busy OUTPUT;
+        EXEC [ssbroker_internal].[check_dialog] @handle, @conversation, @is_busy OUTPUT, @target;
     END;
     IF @is_busy = 1 RETURN;
     SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
@@ -492,17 +541,17 @@ GO
 -- or 'failed', and NULL if there was nothing to do. The run stays due after an error, and is tried again within 30 seconds.
 --
 -- Schedules that are due together often have the same expression and zone. So @known_next remembers the next run of @known_for.
+-- @handle is the dialog on which a recurring schedule was sent.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[run_schedule]
     @hash binary(32), @by_hand bit, @outcome varchar(10) OUTPUT, @reason nvarchar(2048) OUTPUT,
-    @known_for nvarchar(400) = NULL OUTPUT, @known_next datetime2(3) = NULL OUTPUT
+    @known_for nvarchar(400) = NULL OUTPUT, @known_next datetime2(3) = NULL OUTPUT, @handle uniqueidentifier = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
     SET XACT_ABORT OFF;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @next datetime2(3), @cron nvarchar(200), @zone nvarchar(128),
-        @is_busy bit = 0, @mode varchar(32) = CASE WHEN @by_hand = 1 THEN 'Exclusive' ELSE 'Shared' END, @is_transient bit,
-        @handle uniqueidentifier;
-    SELECT @outcome = NULL, @reason = NULL;
+        @is_busy bit = 0, @mode varchar(32) = CASE WHEN @by_hand = 1 THEN 'Exclusive' ELSE 'Shared' END, @is_transient bit;
+    SELECT @outcome = NULL, @reason = NULL, @handle = NULL;
     BEGIN TRANSACTION;
     SAVE TRANSACTION before_run;
     BEGIN TRY
@@ -559,32 +608,44 @@ BEGIN
     IF @outcome = 'sent' AND @cron IS NOT NULL EXEC [ssbroker_internal].[follow_run] @hash, @handle, @by_hand;
 END;
 GO
--- The pump's step. It runs due schedules for up to a quarter of a second, so that the log gets its turn, and brings @next_due forward
--- to the time of its next work. The pump never sleeps for longer than ten seconds.
+-- The pump's step. It runs due schedules for up to a quarter of a second, so that the log gets its turn, and brings
+-- @next_due forward to the time of its next work. The pump never sleeps for longer than ten seconds.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[run_schedules] @next_due datetime2(3) OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @hash binary(32), @earliest datetime2(3), @outcome varchar(10), @reason nvarchar(2048),
-        @known_for nvarchar(400), @known_next datetime2(3);
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @hash binary(32), @earliest datetime2(3), @outcome varchar(10),
+        @reason nvarchar(2048), @known_for nvarchar(400), @known_next datetime2(3), @handle uniqueidentifier;
     DECLARE @horizon datetime2(3) = DATEADD(second, 11, @now), @pause_at datetime2(3) = DATEADD(millisecond, 250, @now);
-    SELECT TOP (1) @earliest = attempt_at FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-    WHERE is_paused = CAST(0 AS bit) AND attempt_at <= @horizon ORDER BY attempt_at;
+    DECLARE @sent [ssbroker_internal].[dialog_handles];
+
+    SELECT TOP (1) @earliest = attempt_at
+    FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    WHERE is_paused = CAST(0 AS bit) AND attempt_at <= @horizon
+    ORDER BY attempt_at;
+
     IF @earliest <= @now
     BEGIN
         -- The index can show rows that callers have locked. If there are only those, the pump must not spin.
         SET @earliest = @pause_at;
         DECLARE due_schedules CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-            SELECT TOP (1000) name_hash FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-            WHERE is_paused = CAST(0 AS bit) AND attempt_at <= @now ORDER BY attempt_at;
+            SELECT TOP (1000) name_hash
+            FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+            WHERE is_paused = CAST(0 AS bit) AND attempt_at <= @now
+            ORDER BY attempt_at;
         OPEN due_schedules;
         WHILE @earliest = @pause_at OR SYSUTCDATETIME() < @pause_at
         BEGIN
             FETCH NEXT FROM due_schedules INTO @hash;
             IF @@FETCH_STATUS <> 0 BREAK;
-            EXEC [ssbroker_internal].[run_schedule] @hash, 0, @outcome OUTPUT, @reason OUTPUT, @known_for OUTPUT, @known_next OUTPUT;
+
+            EXEC [ssbroker_internal].[run_schedule]
+                @hash, 0, @outcome OUTPUT, @reason OUTPUT, @known_for OUTPUT, @known_next OUTPUT, @handle OUTPUT;
             IF @outcome IS NOT NULL SET @earliest = @now;
+            IF @outcome = 'sent' AND @handle IS NOT NULL INSERT INTO @sent (handle, schedule) VALUES (@handle, @hash);
         END;
+        IF EXISTS (SELECT 1 FROM @sent) EXEC [ssbroker_internal].[note_last_targets] @sent;
     END;
+
     IF @earliest < ISNULL(@next_due, '99990101') SET @next_due = @earliest;
 END;
 GO
@@ -685,9 +746,8 @@ AS
 BEGIN
     SET NOCOUNT ON;
     SELECT @place = 'pending', @reason = transmission_status FROM [ssbroker_internal].[pending_runs] WHERE conversation_handle = @handle;
-    DECLARE @target uniqueidentifier, @group uniqueidentifier, @position bigint;
-    SELECT @target = conversation_handle, @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE conversation_id = @conversation AND is_initiator = 0;
+    DECLARE @target uniqueidentifier = [ssbroker_internal].[target_of](@handle, @conversation), @group uniqueidentifier, @position bigint;
+    SELECT @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target;
     IF @place IS NOT NULL OR @target IS NULL OR @queue IS NULL RETURN;
     DECLARE @sql nvarchar(max) = N'SELECT TOP (1) @position = message_sequence_number FROM ' + @queue + N' WITH (NOLOCK)
         WHERE status = 1 AND conversation_group_id = @group AND conversation_handle = @target
@@ -776,20 +836,36 @@ SELECT 'lib', id, from_service_name COLLATE Latin1_General_BIN2, to_service_name
     message_type_name COLLATE DATABASE_DEFAULT, due, SUBSTRING(message_body, 1, 400)
 FROM [ssbroker].[delayed_messages] WITH (NOLOCK);
 GO
--- For the command line and the console. It returns the number of such messages, and then @take of them by their due times.
+-- For the command line and the console. It returns the number of such messages, and then @take of them by their due
+-- times. A body needs RECEIVE on the sender's queue.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[list_unnamed] @from nvarchar(4000), @skip int, @take int
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @services TABLE (name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, queue nvarchar(600) NULL);
-    INSERT INTO @services SELECT name, [ssbroker_internal].[queue_of](name) FROM (
-        SELECT DISTINCT from_service_name FROM [ssbroker_internal].[unnamed_messages]) AS senders (name) WHERE @from IS NULL OR name = @from;
+    DECLARE @services TABLE (
+        name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        queue nvarchar(600) NULL,
+        may_read bit NULL
+    );
+    INSERT INTO @services (name, queue)
+    SELECT name, [ssbroker_internal].[queue_of](name)
+    FROM (SELECT DISTINCT from_service_name FROM [ssbroker_internal].[unnamed_messages]) AS senders (name)
+    WHERE @from IS NULL OR name = @from;
+
     EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1 DELETE FROM @services WHERE ISNULL(HAS_PERMS_BY_NAME(queue, N'OBJECT', N'RECEIVE'), 0) = 0;
+    UPDATE @services SET may_read = ISNULL(HAS_PERMS_BY_NAME(queue, N'OBJECT', N'RECEIVE'), 0);
+    IF IS_MEMBER(N'ssbroker_sender') = 1 DELETE FROM @services WHERE may_read = 0;
+    -- The queue of a dropped service is unknown.
+    IF IS_MEMBER(N'db_owner') = 1 UPDATE @services SET may_read = 1;
     REVERT;
-    SELECT COUNT_BIG(*) AS total FROM [ssbroker_internal].[unnamed_messages] WHERE from_service_name IN (SELECT name FROM @services);
-    SELECT source, number, from_service_name, to_service_name, message_type_name, due, body_start
-    FROM [ssbroker_internal].[unnamed_messages] WHERE from_service_name IN (SELECT name FROM @services)
+
+    SELECT COUNT_BIG(*) AS total
+    FROM [ssbroker_internal].[unnamed_messages]
+    WHERE from_service_name IN (SELECT name FROM @services);
+    SELECT source, number, from_service_name, to_service_name, message_type_name, due,
+        IIF(from_service_name IN (SELECT name FROM @services WHERE may_read = 1), body_start, NULL) AS body_start
+    FROM [ssbroker_internal].[unnamed_messages]
+    WHERE from_service_name IN (SELECT name FROM @services)
     ORDER BY due, source, number OFFSET @skip ROWS FETCH NEXT @take ROWS ONLY;
 END;
 GO

@@ -217,6 +217,7 @@ BEGIN TRY
     DEALLOCATE drops;
     DROP TYPE IF EXISTS [ssbroker_internal].[log_rows];
     DROP TYPE IF EXISTS [ssbroker_internal].[dialog_messages];
+    DROP TYPE IF EXISTS [ssbroker_internal].[dialog_handles];
     DROP SCHEMA IF EXISTS [ssbroker_internal];
     DROP SCHEMA IF EXISTS [ssbroker_watch];
     IF NOT EXISTS (SELECT 1 FROM sys.objects WHERE schema_id = SCHEMA_ID(N'ssbroker')) DROP SCHEMA IF EXISTS [ssbroker];

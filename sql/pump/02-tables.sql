@@ -155,7 +155,7 @@ IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
         setting varchar(10) NOT NULL
     );
 GO
--- The errors of applications that the pump has deleted unread, for seven days. to_service_name has sent the error, and
+-- The errors of applications that the pump has found unread, for seven days. to_service_name has sent the error, and
 -- conversation_handle is the side that got it. The ids of the services' queues decide who sees the row, and outlast a rename.
 IF OBJECT_ID(N'ssbroker_internal.rejections', N'U') IS NULL
 BEGIN
@@ -173,12 +173,34 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[rejections] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
+-- The conversations of which only an application's Error message is left, in the sender's queue. The pump ends each
+-- when a reader has taken the message, or after a day. `noted` is also the key of its row in rejections, if it has one.
+IF OBJECT_ID(N'ssbroker_internal.unread_errors', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[unread_errors] (
+        conversation_handle uniqueidentifier NOT NULL CONSTRAINT [pk_unread_errors] PRIMARY KEY,
+        service_id int NOT NULL,
+        broker_id uniqueidentifier NOT NULL,
+        noted datetime2(3) NOT NULL,
+        check_at datetime2(3) NOT NULL,
+        INDEX [ix_unread_errors_check] (check_at)
+    );
+    ALTER TABLE [ssbroker_internal].[unread_errors] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
 -- The messages that the pump takes back from a dialog that is over. `position` is the sequence number.
 IF TYPE_ID(N'ssbroker_internal.dialog_messages') IS NULL
     CREATE TYPE [ssbroker_internal].[dialog_messages] AS TABLE (
         position bigint NOT NULL,
         type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
         body varbinary(max) NULL
+    );
+GO
+-- The dialogs whose targets the pump looks for together. `schedule` is the name_hash of one that carries runs.
+IF TYPE_ID(N'ssbroker_internal.dialog_handles') IS NULL
+    CREATE TYPE [ssbroker_internal].[dialog_handles] AS TABLE (
+        handle uniqueidentifier NOT NULL PRIMARY KEY,
+        schedule binary(32) NULL
     );
 GO
 -- The rows of the log that one step of the pump passes to the next.

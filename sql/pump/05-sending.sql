@@ -159,6 +159,7 @@ BEGIN
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[scheduled] WITH (NOLOCK))
         OR EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK))
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK))
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[unread_errors] WITH (NOLOCK))
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route <> @own_route)
         SET @has_work = 1;
     IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NOT NULL

@@ -19,6 +19,59 @@ BEGIN
         WHERE conversation_handle = @handle AND target_handle IS NULL;
 END;
 GO
+-- Finds the targets of these dialogs with one search, and stores their handles for target_of. With @skips_ended, it
+-- ignores a dialog that its target has ended.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[store_targets]
+    @dialogs [ssbroker_internal].[dialog_handles] READONLY, @skips_ended bit
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @local TABLE (conversation_id uniqueidentifier NOT NULL PRIMARY KEY, handle uniqueidentifier NOT NULL);
+    DECLARE @found TABLE (handle uniqueidentifier NOT NULL, target uniqueidentifier NOT NULL);
+    DECLARE @own nvarchar(128) = (
+        SELECT CAST(service_broker_guid AS nvarchar(36))
+        FROM sys.databases WITH (NOLOCK)
+        WHERE database_id = DB_ID());
+
+    BEGIN TRY
+        INSERT INTO @local
+        SELECT e.conversation_id, d.handle
+        FROM @dialogs AS d
+        CROSS APPLY (
+            -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+            SELECT TOP (1) conversation_id
+            FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_handle = d.handle
+                AND (state <> 'DI' OR @skips_ended = 0)
+                AND ISNULL(UPPER(far_broker_instance), @own) IN (@own, N'CURRENT DATABASE')
+        ) AS e;
+        IF @@ROWCOUNT = 0 RETURN;
+
+        -- Without RECOMPILE, the server would expect one row, and could scan the endpoints again for each.
+        INSERT INTO @found
+        SELECT l.handle, e.conversation_handle
+        FROM @local AS l
+        JOIN sys.conversation_endpoints AS e WITH (NOLOCK) ON e.conversation_id = l.conversation_id
+        WHERE e.is_initiator = 0
+        OPTION (RECOMPILE);
+
+        UPDATE s
+        SET target_handle = f.target
+        FROM @found AS f
+        JOIN [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) ON s.conversation_handle = f.handle;
+        IF @@ROWCOUNT < (SELECT COUNT(*) FROM @found)
+            UPDATE d
+            SET target_handle = f.target
+            FROM @found AS f
+            JOIN [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) ON d.conversation_handle = f.handle;
+    END TRY
+    BEGIN CATCH
+        -- A missing handle only costs a search. 601: rows have moved during a scan. 1205: a deadlock. 1222: a lock
+        -- timeout.
+        IF ERROR_NUMBER() NOT IN (601, 1205, 1222) THROW;
+    END CATCH;
+END;
+GO
 -- Whether the target of a working dialog was in this database, and has vanished. END CONVERSATION WITH CLEANUP does that, and
 -- sends nothing to the initiator.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[is_abandoned] (@handle uniqueidentifier, @conversation uniqueidentifier) RETURNS bit AS
@@ -96,8 +149,10 @@ BEGIN
         N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&#xD;', NCHAR(13)), N'&amp;', N'&'), 3000);
 END;
 GO
--- Stores an Error message that the pump deletes from this side of a conversation, if an application has sent it.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection] @handle uniqueidentifier, @error nvarchar(max) AS
+-- Stores an Error message that is unread on this side of a conversation, if an application has sent it.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection]
+    @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL
+AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int);
@@ -115,7 +170,7 @@ BEGIN
     IF [ssbroker_internal].[is_local](@to, @instance) = 1 SELECT @to_queue = service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to;
     INSERT INTO [ssbroker_internal].[rejections] WITH (ROWLOCK) (noted, conversation_handle, from_service_name, to_service_name, error_code,
         reason, from_queue_id, to_queue_id)
-    SELECT SYSUTCDATETIME(), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
+    SELECT ISNULL(@noted, SYSUTCDATETIME()), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
         service_queue_id, @to_queue
     FROM sys.services WITH (NOLOCK) WHERE service_id = @service AND @to <> N'//ssbroker/pump';
 END;
@@ -145,43 +200,78 @@ BEGIN
     FROM @messages AS m CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE m.position > @last_unsent;
 END;
 GO
--- Ends our side of a dialog that is over, unless it has an unread reply or a timer. Its pending messages are sent again, or become
--- unsent if they would fail again. They do not wait for a timer, because later messages of their keys would overtake them.
+-- Ends our side of a dialog that is over, unless it has an unread reply or a timer. Its pending messages are sent
+-- again, or become unsent if they would fail again. They do not wait for a timer, because later messages of their keys
+-- would overtake them.
+--
+-- An application's Error message stays for its reader, unless messages are pending: only END removes those. The dialog
+-- then moves to unread_errors, and @is_ended is 1 all the same.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_initiator] @handle uniqueidentifier, @is_ended bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
+    DECLARE @state char(2), @service int, @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max),
+        @code int, @reason nvarchar(3000), @is_own_queue bit = 0, @has_pending bit = 0,
+        @now datetime2(3) = SYSUTCDATETIME();
+
+    SELECT @state = state, @service = service_id
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
     SET @is_ended = 1;
     IF ISNULL(@state, 'CD') IN ('CD', 'DO') RETURN;
-    DECLARE @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max), @code int, @reason nvarchar(3000);
-    EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+    IF @state = 'ER'
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[unread_errors] WITH (NOLOCK) WHERE conversation_handle = @handle)
+            RETURN;
+
+    EXEC [ssbroker_internal].[check_unread]
+        @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
     IF @error IS NOT NULL
         SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
             @reason = [ssbroker_internal].[error_part](@error, N'Description');
     -- The pump discards the replies to its own service.
-    IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @has_unread = 0, @has_timer = 0;
+    IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @is_own_queue = 1, @has_unread = 0, @has_timer = 0;
 
     DECLARE @pending [ssbroker_internal].[dialog_messages];
     IF @has_unread = 0
-        INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
-        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0
-            AND to_service_name <> N'//ssbroker/pump';
-    IF EXISTS (SELECT 1 FROM @pending)
     BEGIN
-        DECLARE @last_unsent bigint = (SELECT CASE
-            WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
-            WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
-            WHEN @code IN (-9615, -8430) THEN MIN(position) -- an invalid body
-            ELSE MAX(position) END FROM @pending);
+        INSERT INTO @pending
+        SELECT message_sequence_number, message_type_name, message_body
+        FROM sys.transmission_queue
+        WHERE conversation_handle = @handle
+            AND is_conversation_error = 0
+            AND is_end_of_dialog = 0
+            AND to_service_name <> N'//ssbroker/pump';
+        IF @@ROWCOUNT > 0 SET @has_pending = 1;
+    END;
+
+    IF @has_pending = 1
+    BEGIN
+        DECLARE @last_unsent bigint = (
+            SELECT CASE
+                WHEN @state IN ('DI', 'CO') OR @code > 0 OR @is_own_queue = 1 THEN -1
+                -- -8489: the lifetime has expired. -8462: the target's endpoint is lost. -9719 and -9720: a database
+                -- was restored. -28052: the session key is lost.
+                WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1
+                -- -9615 and -8430: the first pending message has an invalid body.
+                WHEN @code IN (-9615, -8430) THEN MIN(position)
+                ELSE MAX(position)
+                END
+            FROM @pending);
         EXEC [ssbroker_internal].[take_back] @handle, @pending, @last_unsent, @code, @reason;
     END
     ELSE IF @has_unread = 1 OR @has_timer = 1 SET @is_ended = 0;
-    IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
+    IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL
+        EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
     IF @is_ended = 0 RETURN;
 
-    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error;
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error, @now;
+    IF @code > 0 AND @has_pending = 0 AND @is_own_queue = 0
+        INSERT INTO [ssbroker_internal].[unread_errors] WITH (ROWLOCK)
+            (conversation_handle, service_id, broker_id, noted, check_at)
+        SELECT @handle, @service, service_broker_guid, @now, DATEADD(second, 5, @now)
+        FROM sys.databases WITH (NOLOCK)
+        WHERE database_id = DB_ID();
     -- A dialog that is over in this state is abandoned, so nobody would acknowledge its end.
-    IF @state = 'CO' END CONVERSATION @handle WITH CLEANUP;
+    ELSE IF @state = 'CO' END CONVERSATION @handle WITH CLEANUP;
     ELSE END CONVERSATION @handle;
 END;
 GO

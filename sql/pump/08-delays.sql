@@ -1,68 +1,119 @@
 -- Delays: releasing the messages whose time has come.
 
--- Moves up to 1,000 due messages to the log. Those of the library that have a key or require encryption get five more seconds, in
--- which a program that runs `run_delayed` sends them on its own dialogs. The pump's dialogs do not require encryption.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_due] @next_due datetime2(3) OUTPUT AS
+-- Moves up to 1,000 due messages to the log. Those of the library that have a key or require encryption get five more
+-- seconds, in which a program that runs `run_delayed` sends them on its own dialogs. The pump's dialogs do not require
+-- encryption.
+--
+-- The messages that become due within 100 ms of a release share the next one, unless that release was full. The caller
+-- keeps that time in @not_before.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_due]
+    @next_due datetime2(3) OUTPUT, @not_before datetime2(3) = NULL OUTPUT
+AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @number bigint, @is_ours bit, @from nvarchar(256),
-        @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @key nvarchar(4000), @type nvarchar(256),
-        @body varbinary(max), @is_taken bit, @library_due datetime2(3), @requires_encryption bit, @problem nvarchar(200);
-    SELECT @next_due = (SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
-        @library_due = (SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
-    -- The search for a message without a key can read many rows. So it runs only during those five seconds, and only that far.
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @library_due datetime2(3), @keyed_due datetime2(3), @first bigint,
+        @count int;
+
+    SELECT @next_due = (
+            SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
+        @library_due = (
+            SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
+    -- The search for a message without a key can read many rows. So it runs only during those five seconds, and only
+    -- that far.
     IF @library_due BETWEEN DATEADD(second, -5, @now) AND @now
     BEGIN
-        DECLARE @keyed_due datetime2(3) = DATEADD(second, 5, @library_due);
-        SET @library_due = ISNULL((
-            SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-            WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0), @keyed_due);
+        SET @keyed_due = DATEADD(second, 5, @library_due);
+        SELECT @library_due = ISNULL(MIN(due), @keyed_due)
+        FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0;
     END;
     IF @next_due IS NULL OR @library_due < @next_due SET @next_due = @library_due;
+    IF @next_due < @not_before SET @next_due = @not_before;
     IF @next_due IS NULL OR @next_due > @now RETURN;
 
-    DECLARE due_messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT TOP (1000) due, number, is_ours FROM (
-            SELECT due, number, 1 FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE due <= @now
-            UNION ALL
-            SELECT due, id, 0 FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-            WHERE due <= @now AND (order_key IS NULL AND ISNULL(requires_encryption, 0) = 0 OR due <= DATEADD(second, -5, @now))
-        ) AS due_now (due, number, is_ours) ORDER BY due, number;
-    OPEN due_messages;
+    DECLARE @due TABLE (due datetime2(3) NOT NULL, number bigint NOT NULL, is_of_library bit NOT NULL);
+    INSERT INTO @due
+    SELECT TOP (1000) due, number, is_of_library
+    FROM (
+        SELECT due, number, 0
+        FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE due <= @now
+        UNION ALL
+        SELECT due, id, 1
+        FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE due <= @now
+            AND (order_key IS NULL AND ISNULL(requires_encryption, 0) = 0 OR due <= DATEADD(second, -5, @now))
+    ) AS due_now (due, number, is_of_library)
+    ORDER BY due, number;
+    SET @count = @@ROWCOUNT;
+    IF @count = 0 RETURN;
+
+    -- Another session may have taken or changed a row since then, so only the deleted rows move on.
+    DECLARE @taken TABLE (
+        due datetime2(3) NOT NULL,
+        number bigint NOT NULL,
+        from_service nvarchar(256) NOT NULL,
+        to_service nvarchar(256) NOT NULL,
+        contract nvarchar(256) NULL,
+        instance nvarchar(128) NULL,
+        order_key nvarchar(4000) NULL,
+        type nvarchar(256) NOT NULL,
+        body varbinary(max) NULL,
+        requires_encryption bit NULL,
+        problem nvarchar(200) NULL
+    );
     BEGIN TRANSACTION;
-    WHILE 1 = 1
-    BEGIN
-        FETCH NEXT FROM due_messages INTO @due, @number, @is_ours;
-        IF @@FETCH_STATUS <> 0 BREAK;
-        IF @is_ours = 1
-        BEGIN
-            SELECT @from = from_service_name, @to = to_service_name, @contract = contract_name, @instance = NULL,
-                @key = order_key, @type = message_type_name, @body = message_body, @requires_encryption = 0
-            FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, UPDLOCK) WHERE due = @due AND number = @number;
-            DELETE FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK) WHERE due = @due AND number = @number;
-            SET @is_taken = @@ROWCOUNT;
-        END
-        ELSE
-        BEGIN
-            SELECT @from = from_service_name, @to = to_service_name, @contract = ISNULL(contract_name, N'DEFAULT'),
-                @instance = broker_instance, @key = order_key, @type = message_type_name, @body = message_body,
-                @requires_encryption = requires_encryption
-            FROM [ssbroker].[delayed_messages] WITH (UPDLOCK) WHERE id = @number;
-            DELETE FROM [ssbroker].[delayed_messages] WHERE id = @number;
-            SET @is_taken = @@ROWCOUNT;
-        END;
-        SET @problem = CASE
-            WHEN @requires_encryption = 1 THEN (SELECT encryption_mark FROM [ssbroker_internal].[codes])
-                + N'no pool with encryption sent the delayed message when it was due, and the pump cannot require encryption'
-            -- The trigger on delayed_messages rejects these names, but older rows may have them.
-            WHEN 1 IN ([ssbroker_internal].[is_reserved](@from), [ssbroker_internal].[is_reserved](@to))
-                THEN N'the services of the pump and of watches are internal' END;
-        IF @is_taken = 1 AND @problem IS NOT NULL
-            INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
-                message_type_name, reason, message_body, message_sequence_number)
-            VALUES (@now, @from, @to, @contract, @instance, @type, @problem, @body, IIF(@key IS NULL, 0, NULL));
-        ELSE IF @is_taken = 1 EXEC [ssbroker_internal].[append] @from, @to, @contract, @instance, @key, @type, @body;
-    END;
+    IF EXISTS (SELECT 1 FROM @due WHERE is_of_library = 0)
+        DELETE s
+        OUTPUT deleted.due, deleted.number, deleted.from_service_name, deleted.to_service_name, deleted.contract_name,
+            deleted.order_key, deleted.message_type_name, deleted.message_body
+        INTO @taken (due, number, from_service, to_service, contract, order_key, type, body)
+        FROM @due AS d
+        JOIN [ssbroker_internal].[scheduled] AS s WITH (ROWLOCK, FORCESEEK) ON s.due = d.due AND s.number = d.number
+        WHERE d.is_of_library = 0;
+    IF EXISTS (SELECT 1 FROM @due WHERE is_of_library = 1)
+        DELETE m
+        OUTPUT deleted.due, deleted.id, deleted.from_service_name, deleted.to_service_name,
+            ISNULL(deleted.contract_name, N'DEFAULT'), deleted.broker_instance, deleted.order_key,
+            deleted.message_type_name, deleted.message_body, deleted.requires_encryption
+        INTO @taken
+            (due, number, from_service, to_service, contract, instance, order_key, type, body, requires_encryption)
+        FROM @due AS d
+        JOIN [ssbroker].[delayed_messages] AS m WITH (ROWLOCK, FORCESEEK) ON m.due = d.due AND m.id = d.number
+        WHERE d.is_of_library = 1;
+
+    -- The trigger on delayed_messages rejects the reserved names, but older rows may have them.
+    UPDATE @taken
+    SET problem = IIF(requires_encryption = 1,
+        (SELECT encryption_mark FROM [ssbroker_internal].[codes])
+            + N'no pool with encryption sent the delayed message when it was due, '
+            + N'and the pump cannot require encryption',
+        N'the services of the pump and of watches are internal')
+    WHERE requires_encryption = 1
+        OR [ssbroker_internal].[is_reserved](from_service) = 1
+        OR [ssbroker_internal].[is_reserved](to_service) = 1;
+    IF @@ROWCOUNT > 0
+        INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
+            message_type_name, reason, message_body, message_sequence_number)
+        SELECT @now, from_service, to_service, contract, instance, type, problem, body, IIF(order_key IS NULL, 0, NULL)
+        FROM @taken
+        WHERE problem IS NOT NULL
+        ORDER BY due, number;
+
+    -- A key gets the same lane as in `append`.
+    EXEC [ssbroker_internal].[take_numbers] @count, @first OUTPUT;
+    INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name,
+        contract_name, broker_instance, message_type_name, message_body)
+    SELECT @first + ROW_NUMBER() OVER (ORDER BY t.due, t.number) - 1,
+        [ssbroker_internal].[route_of](t.from_service, t.to_service, t.contract, t.instance),
+        IIF(t.order_key IS NULL, c.unordered_lane, 0) + CAST(SUBSTRING(
+            HASHBYTES('SHA2_256', ISNULL(t.order_key, CAST(t.number AS nvarchar(20)))), 1, 1) AS int) % 16,
+        t.from_service, t.to_service, t.contract, t.instance, t.type, t.body
+    FROM @taken AS t
+    CROSS JOIN [ssbroker_internal].[codes] AS c
+    WHERE t.problem IS NULL;
     COMMIT;
+
+    IF @count < 1000 SET @not_before = DATEADD(millisecond, 100, @now);
 END;
 GO

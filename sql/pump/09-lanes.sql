@@ -82,6 +82,41 @@ BEGIN
     END;
 END;
 GO
+-- Like plan_lane, for a range of lanes that all have keys, or all have none. @plan is 'shared' or 'separate' if they
+-- can be sent in one transaction. It is NULL if a lane has a dialog to close, or may have to wait for one.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[plan_lanes]
+    @route binary(32), @first_lane int, @last_lane int,
+    @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @plan varchar(10) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @has_key bit = (SELECT IIF(@first_lane < unordered_lane, 1, 0) FROM [ssbroker_internal].[codes]),
+        @is_separate bit = 0;
+    SET @plan = NULL;
+
+    IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 1
+        SET @is_separate = [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key);
+    IF @is_separate = 1 AND @has_key = 1 RETURN;
+
+    -- A dialog must work if it is in use, and must be over if it is retired.
+    IF EXISTS (
+        SELECT 1
+        FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+        WHERE d.route = @route
+            AND d.lane BETWEEN @first_lane AND @last_lane
+            AND d.is_retired = ISNULL((
+                SELECT TOP (1) 1
+                FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+                WHERE e.conversation_handle = d.conversation_handle AND e.state IN ('SO', 'CO')), 0)
+        UNION ALL
+        SELECT 1
+        FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE is_awaited = 1 AND route = @route AND lane BETWEEN @first_lane AND @last_lane)
+        RETURN;
+
+    SET @plan = IIF(@is_separate = 1, 'separate', 'shared');
+END;
+GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_lane_if_empty] @hold bigint AS
 BEGIN
     SET NOCOUNT ON;

@@ -72,105 +72,183 @@ BEGIN
     JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number;
 END;
 GO
--- Sends these rows in order and deletes them. Each transaction sends a run, which is the part of a lane within 4,000 consecutive
--- rows. A lane stops at its first error.
+-- Sends these rows of one route in one transaction, each lane in order, and deletes them. @outcome is:
+--
+--   sent     All rows were sent.
+--   split    Nothing was sent, because the lanes cannot share a transaction, or because one of them has failed.
+--   stopped  The rows are those of one lane, and no later row of it may be sent in this pass.
+--
+-- After an error that would repeat, the route's rows of that message type become unsent, up to the number @last.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_lanes]
+    @rows [ssbroker_internal].[log_rows] READONLY, @route binary(32), @first_lane int, @last_lane int, @last bigint,
+    @outcome varchar(10) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @number bigint, @lane int, @dialog_lane int, @hold bigint, @from nvarchar(256), @to nvarchar(256),
+        @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max),
+        @handle uniqueidentifier, @plan varchar(10), @error int, @reason nvarchar(2048), @cause nvarchar(10);
+    DECLARE @missing TABLE (number bigint NOT NULL PRIMARY KEY);
+    SET @outcome = IIF(@first_lane = @last_lane, 'stopped', 'split');
+
+    DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT number, lane
+        FROM @rows
+        ORDER BY lane, number;
+    OPEN messages;
+    FETCH NEXT FROM messages INTO @number, @lane;
+
+    SELECT @hold = hold_id, @from = from_service_name, @to = to_service_name, @contract = contract_name,
+        @instance = broker_instance,
+        @handle = (
+            SELECT TOP (1) d.conversation_handle
+            FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+            WHERE d.route = o.route AND d.lane = o.lane AND d.is_retired = 0)
+    FROM [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK)
+    WHERE number = @number AND route = @route AND lane = @lane;
+    IF @@ROWCOUNT = 0 RETURN;
+    -- Each held lane has its own cause.
+    IF @first_lane <> @last_lane AND @hold > 0 RETURN;
+
+    BEGIN TRY
+        IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
+            THROW 51001, N'The queue of the target service is disabled.', 1;
+
+        IF @first_lane <> @last_lane
+            EXEC [ssbroker_internal].[plan_lanes]
+                @route, @first_lane, @last_lane, @from, @to, @contract, @instance, @plan OUTPUT;
+        ELSE IF @handle IS NOT NULL AND NOT EXISTS (
+            SELECT 1
+            FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
+            -- This can put messages in front of these rows, so the lane continues in the next pass.
+            EXEC [ssbroker_internal].[close_dialog] @handle;
+        ELSE
+            EXEC [ssbroker_internal].[plan_lane] @route, @lane, @from, @to, @contract, @instance, @plan OUTPUT;
+        IF @plan = 'wait' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 0;
+        IF ISNULL(@plan, 'wait') = 'wait' RETURN;
+
+        BEGIN TRANSACTION;
+        EXEC [ssbroker_internal].[lock_pump] 'Shared';
+        WHILE 1 = 1
+        BEGIN
+            -- `ssbroker reroute` may have retired or replaced the dialog while it held that lock.
+            IF @plan = 'shared' AND @lane <> ISNULL(@dialog_lane, -1)
+                SELECT @dialog_lane = @lane, @handle = (
+                    SELECT TOP (1) conversation_handle
+                    FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+                    WHERE route = @route AND lane = @lane AND is_retired = 0);
+
+            SELECT @type = message_type_name, @body = ISNULL(message_body, 0x)
+            FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, UPDLOCK, FORCESEEK)
+            WHERE number = @number AND route = @route AND lane = @lane;
+            -- A negative number can be used again, so the DELETE below must get only the rows that are locked here.
+            IF @@ROWCOUNT = 0 INSERT INTO @missing VALUES (@number);
+            ELSE
+            BEGIN
+                IF @plan <> 'shared'
+                    EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
+                ELSE IF @handle IS NULL
+                    EXEC [ssbroker_internal].[begin_dialog]
+                        @from, @to, @contract, @instance, @lane, @handle OUTPUT, @route;
+                EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
+            END;
+
+            IF @plan = 'one' BREAK;
+            FETCH NEXT FROM messages INTO @number, @lane;
+            IF @@FETCH_STATUS <> 0 BREAK;
+        END;
+
+        DELETE o
+        FROM @rows AS r
+        JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
+        WHERE (@plan <> 'one' OR r.number = @number)
+            AND NOT EXISTS (SELECT 1 FROM @missing AS m WHERE m.number = r.number);
+
+        IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
+        ELSE IF @hold > 0
+        BEGIN
+            UPDATE [ssbroker_internal].[held_lanes]
+            SET reason = N'', cause = NULL
+            WHERE route = @route AND lane = @lane;
+            EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
+        END;
+        COMMIT;
+        IF @plan <> 'one' SET @outcome = 'sent';
+    END TRY
+    BEGIN CATCH
+        SELECT @error = ERROR_NUMBER(), @reason = ERROR_MESSAGE();
+        IF XACT_STATE() <> 0 ROLLBACK;
+        -- The caller sends each lane alone, so that the error stops only its own.
+        IF @first_lane <> @last_lane RETURN;
+
+        -- No later attempt would succeed. 208: a service, contract or message type is missing. 8412: the name of the
+        -- service is invalid. 8413: the broker instance is invalid. 8431 and 8432: the contract does not allow the
+        -- message type, or does not allow it to the initiator.
+        IF @type IS NOT NULL AND @error IN (208, 8412, 8413, 8431, 8432)
+            EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
+        -- 8426 and 8429: the dialog has just ended, and the next pass replaces it.
+        ELSE IF @error NOT IN (8426, 8429)
+        BEGIN
+            -- 51001 is raised above, and 51002 by plan_lane.
+            SET @cause = CASE @error WHEN 51001 THEN N'disabled' WHEN 51002 THEN N'key' END;
+            EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
+        END;
+    END CATCH;
+END;
+GO
+-- Sends these rows and deletes them. Within 4,000 consecutive rows, a route's lanes with keys form a batch, and so do
+-- those without. A batch has one transaction if it can, and otherwise one for each lane. A lane stops at its first
+-- error.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_rows] @rows [ssbroker_internal].[log_rows] READONLY AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @runs TABLE (run bigint NOT NULL, number bigint NOT NULL, PRIMARY KEY (run, number));
-    INSERT INTO @runs
-    SELECT DENSE_RANK() OVER (ORDER BY part, route, lane), number
-    FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r;
+    DECLARE @batch bigint, @route binary(32), @first_lane int, @last_lane int, @last bigint, @outcome varchar(10);
+    DECLARE @batches TABLE (
+        batch bigint NOT NULL,
+        lane int NOT NULL,
+        number bigint NOT NULL,
+        route binary(32) NOT NULL,
+        PRIMARY KEY (batch, lane, number)
+    );
+    DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL, PRIMARY KEY (route, lane));
+    DECLARE @lanes [ssbroker_internal].[log_rows];
+
+    INSERT INTO @batches
+    SELECT DENSE_RANK() OVER (ORDER BY r.part, r.route, r.lane / c.unordered_lane), r.lane, r.number, r.route
+    FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r
+    CROSS JOIN [ssbroker_internal].[codes] AS c;
     IF @@ROWCOUNT = 0 RETURN;
+    SET @last = (SELECT MAX(number) FROM @rows);
 
-    DECLARE @run bigint, @next_run bigint, @number bigint, @route binary(32), @lane int, @hold bigint, @from nvarchar(256), @to nvarchar(256),
-        @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier,
-        @error int, @reason nvarchar(2048), @cause nvarchar(10), @plan varchar(10), @last_sent bigint, @last bigint;
-    DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL);
-    DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT run, number FROM @runs ORDER BY run, number;
-    OPEN messages;
-    FETCH NEXT FROM messages INTO @next_run, @number;
-    WHILE @next_run IS NOT NULL
+    DECLARE batches CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT batch, route, MIN(lane), MAX(lane)
+        FROM @batches
+        GROUP BY batch, route
+        ORDER BY batch;
+    OPEN batches;
+    WHILE 1 = 1
     BEGIN
-        SELECT @run = @next_run, @type = NULL, @last_sent = NULL;
-        SELECT @route = route, @lane = lane, @hold = hold_id, @from = from_service_name, @to = to_service_name,
-            @contract = contract_name, @instance = broker_instance,
-            @handle = (SELECT TOP (1) d.conversation_handle FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
-                WHERE d.route = o.route AND d.lane = o.lane AND d.is_retired = 0)
-        FROM [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK)
-        WHERE number = @number AND NOT EXISTS (SELECT 1 FROM @stopped AS s WHERE s.route = o.route AND s.lane = o.lane);
-        IF @@ROWCOUNT = 1
-        BEGIN TRY
-            IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
-                THROW 51001, N'The queue of the target service is disabled.', 1;
-            IF @handle IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
-                WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
-            BEGIN
-                -- This can put messages in front of the run, so the lane continues in the next call.
-                EXEC [ssbroker_internal].[close_dialog] @handle;
-                SET @plan = 'closed';
-            END
-            ELSE EXEC [ssbroker_internal].[plan_lane] @route, @lane, @from, @to, @contract, @instance, @plan OUTPUT;
-            IF @plan IN ('shared', 'separate', 'one')
-            BEGIN
-                BEGIN TRANSACTION;
-                EXEC [ssbroker_internal].[lock_pump] 'Shared';
-                -- `ssbroker reroute` may have retired or replaced the dialog while it held that lock.
-                SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
-                    WHERE route = @route AND lane = @lane AND is_retired = 0);
-                WHILE @next_run = @run
-                BEGIN
-                    SELECT @type = message_type_name, @body = ISNULL(message_body, 0x), @last_sent = number
-                    FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, UPDLOCK) WHERE number = @number;
-                    -- A negative number can be used again, so the DELETE below must get only the rows that are locked here.
-                    IF @@ROWCOUNT = 0 DELETE FROM @runs WHERE run = @run AND number = @number;
-                    ELSE
-                    BEGIN
-                        IF @plan <> 'shared'
-                            EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
-                        ELSE IF @handle IS NULL
-                            EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, @instance, @lane, @handle OUTPUT, @route;
-                        EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
-                    END;
-                    SET @next_run = NULL;
-                    FETCH NEXT FROM messages INTO @next_run, @number;
-                    IF @plan = 'one' BREAK;
-                END;
-                DELETE o FROM @runs AS r JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
-                WHERE r.run = @run AND (@plan <> 'one' OR r.number = @last_sent);
+        FETCH NEXT FROM batches INTO @batch, @route, @first_lane, @last_lane;
+        IF @@FETCH_STATUS <> 0 BREAK;
 
-                IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
-                ELSE IF @hold > 0
-                BEGIN
-                    UPDATE [ssbroker_internal].[held_lanes] SET reason = N'', cause = NULL WHERE route = @route AND lane = @lane;
-                    EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
-                END;
-                COMMIT;
-            END;
-            IF @plan = 'wait' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 0;
-            IF @plan IN ('closed', 'wait', 'one') INSERT INTO @stopped VALUES (@route, @lane);
-        END TRY
-        BEGIN CATCH
-            SELECT @error = ERROR_NUMBER(), @reason = ERROR_MESSAGE();
-            SET @cause = CASE @error WHEN 51001 THEN N'disabled' WHEN 51002 THEN N'key' END;
-            IF XACT_STATE() <> 0 ROLLBACK;
-            INSERT INTO @stopped VALUES (@route, @lane);
-            -- A service, contract or message type is missing or invalid, so no later attempt would succeed.
-            IF @type IS NOT NULL AND @error IN (208, 8412, 8413, 8431, 8432)
-            BEGIN
-                SET @last = (SELECT MAX(number) FROM @rows);
-                EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
-            END
-            -- The next call replaces a dialog that has just ended.
-            ELSE IF @error NOT IN (8426, 8429)
-                EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
-        END CATCH;
-        -- Skips the rest of a run that has stopped.
-        WHILE @next_run = @run
+        WHILE @first_lane IS NOT NULL
         BEGIN
-            SET @next_run = NULL;
-            FETCH NEXT FROM messages INTO @next_run, @number;
+            SET @outcome = NULL;
+            INSERT INTO @lanes
+            SELECT b.number, b.route, b.lane
+            FROM @batches AS b
+            WHERE b.batch = @batch
+                AND b.lane BETWEEN @first_lane AND @last_lane
+                AND NOT EXISTS (SELECT 1 FROM @stopped AS s WHERE s.route = @route AND s.lane = b.lane);
+            IF @@ROWCOUNT > 0
+                EXEC [ssbroker_internal].[send_lanes] @lanes, @route, @first_lane, @last_lane, @last, @outcome OUTPUT;
+            DELETE FROM @lanes;
+
+            IF @outcome = 'stopped' INSERT INTO @stopped VALUES (@route, @first_lane);
+            IF @outcome <> 'split' OR @outcome IS NULL
+                SET @first_lane = (SELECT MIN(lane) FROM @batches WHERE batch = @batch AND lane > @last_lane);
+            SET @last_lane = @first_lane;
         END;
     END;
 END;

@@ -173,3 +173,24 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.rejection_state') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[rejection_state] TO [public];
 GO
+-- Counts up to 100,000 failed conversations that the pump leaves open for a reader of their Error message, so that
+-- `doctor` does not take them for forgotten ones. Everybody may call it, and gets only the endpoints that they can see.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[unread_error_state] AS
+BEGIN
+    SET NOCOUNT ON;
+    SELECT e.service_id AS service, e.far_service, COUNT(*) AS count
+    FROM (SELECT TOP (100000) conversation_handle FROM [ssbroker_internal].[unread_errors] WITH (NOLOCK)) AS u
+    CROSS APPLY (
+        -- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+        SELECT TOP (1) service_id, far_service
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = u.conversation_handle AND state = 'ER'
+    ) AS e
+    GROUP BY e.service_id, e.far_service;
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.unread_error_state')
+    AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[unread_error_state] TO [public];
+GO

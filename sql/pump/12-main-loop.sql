@@ -18,10 +18,11 @@ BEGIN
     END;
 END;
 GO
--- The activated procedure. Apart from errors, the messages on its queue only wake it. It keeps a timer running, as a safety net.
+-- The activated procedure. Apart from errors, the messages on its queue only wake it. It keeps a timer running, as a
+-- safety net.
 --
--- The server does not start a procedure again that has ended without a RECEIVE, and nothing starts one that has ended without a
--- timer. So every error leads to the RECEIVE, and the procedure returns only after it has set the timer.
+-- The server does not start a procedure again that has ended without a RECEIVE, and nothing starts one that has ended
+-- without a timer. So every error leads to the RECEIVE, and the procedure returns only after it has set the timer.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
@@ -32,12 +33,22 @@ BEGIN
     -- The pump loses every deadlock, and one locked row cannot stop it for long.
     SET DEADLOCK_PRIORITY -10;
     SET LOCK_TIMEOUT 250;
-    DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, handle uniqueidentifier NOT NULL, body varbinary(max) NULL);
-    DECLARE @failed uniqueidentifier, @error nvarchar(max), @has_old_errors bit = 1, @is_timer_fresh bit = 0, @is_done bit = 0, @timeout int = 0;
-    DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
-        @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1, @failure nvarchar(2400), @logged nvarchar(2400) = N'';
+
+    DECLARE @received TABLE (
+        type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        handle uniqueidentifier NOT NULL,
+        body varbinary(max) NULL
+    );
+    DECLARE @failed uniqueidentifier, @error nvarchar(max), @failure nvarchar(2400), @logged nvarchar(2400) = N'',
+        @timeout int = 0, @wait int = 0;
+    DECLARE @is_woken bit, @is_busy bit, @is_done bit = 0, @is_timer_fresh bit = 0, @is_reading bit = 0,
+        @is_polling bit = 0, @is_removing bit = 1, @has_old_errors bit = 1;
+    DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3),
+        @separate_due datetime2(3), @errors_due datetime2(3);
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
-        @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started, @separate_due datetime2(3);
+        @next_release datetime2(3) = @started, @next_count datetime2(3) = @started,
+        @stay_until datetime2(3) = @started;
+
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     BEGIN TRY
         EXEC [ssbroker_internal].[set_timer] 5;
@@ -47,31 +58,39 @@ BEGIN
         -- The first sweep tries again, and logs the error.
         IF XACT_STATE() <> 0 ROLLBACK;
     END CATCH;
+
     WHILE 1 = 1
     BEGIN
         IF @is_woken = 1 DELETE FROM @received;
         BEGIN TRY
             BEGIN TRANSACTION;
-            WAITFOR (RECEIVE message_type_name, conversation_handle, message_body FROM [ssbroker_internal].[pump_queue] INTO @received), TIMEOUT @timeout;
+            WAITFOR (
+                RECEIVE message_type_name, conversation_handle, message_body
+                FROM [ssbroker_internal].[pump_queue] INTO @received
+            ), TIMEOUT @timeout;
             SELECT @is_woken = @@ROWCOUNT, @failed = NULL;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
-            -- A queue that is disabled starts the procedure again when it is enabled.
+            -- 1205: a deadlock. 1222: a lock timeout. A queue that is disabled starts the procedure again when it is
+            -- enabled.
             IF ERROR_NUMBER() NOT IN (1205, 1222) THROW;
             CONTINUE;
         END CATCH;
 
-        -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets one at most.
+        -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets
+        -- one at most.
         BEGIN TRY
             IF @is_woken = 1
-                SELECT @failed = handle, @error = CAST(body AS nvarchar(max)) FROM @received
+                SELECT @failed = handle, @error = CAST(body AS nvarchar(max))
+                FROM @received
                 WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
             IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
             COMMIT;
         END TRY
         BEGIN CATCH
-            -- After a lock conflict, the message returns to the queue. Any other failure would repeat, and block the queue for good.
+            -- The message returns to the queue after 601 (rows have moved during a scan), 1205 (a deadlock) and 1222 (a
+            -- lock timeout). Any other failure would repeat, and block the queue for good.
             IF ERROR_NUMBER() NOT IN (601, 1205, 1222)
             BEGIN
                 PRINT CONCAT(N'Cannot store the error of conversation ', @failed, N': ', ERROR_MESSAGE());
@@ -82,7 +101,8 @@ BEGIN
 
         SELECT @now = SYSUTCDATETIME(), @is_busy = 0, @next_due = NULL;
         IF @is_woken = 1
-            IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer') SET @stay_until = DATEADD(second, 1, @now);
+            IF EXISTS (SELECT 1 FROM @received WHERE type NOT LIKE N'%/DialogTimer')
+                SET @stay_until = DATEADD(second, 1, @now);
 
         -- When the work is done, one more RECEIVE only has to find the queue empty.
         IF @is_woken = 1 OR @is_done = 0
@@ -91,61 +111,91 @@ BEGIN
             BEGIN
                 IF @is_timer_fresh = 0 EXEC [ssbroker_internal].[set_timer] 5;
                 SET @is_timer_fresh = 0;
-                -- Each recurring schedule has a dialog, so there can be thousands. The sweep gets at most a tenth of the time.
+
+                -- This sweep learns that a target ends conversations, so it must be complete before anything more is
+                -- sent. Each recurring schedule has a dialog, so there can be thousands. The sweep gets at most a
+                -- tenth of the time.
                 IF @now >= @no_sweep_before
                 BEGIN
                     EXEC [ssbroker_internal].[sweep_dialogs];
-                    SET @no_sweep_before = DATEADD(millisecond, 10 * DATEDIFF(millisecond, @now, SYSUTCDATETIME()), @now);
+                    SET @no_sweep_before
+                        = DATEADD(millisecond, 10 * DATEDIFF(millisecond, @now, SYSUTCDATETIME()), @now);
                 END;
-                IF OBJECT_ID(N'ssbroker_internal.collect_notes', N'P') IS NOT NULL EXEC [ssbroker_internal].[collect_notes];
-                SELECT @next_sweep = DATEADD(second, 1, @now), @separate_due = ISNULL(@separate_due, @now);
+                IF OBJECT_ID(N'ssbroker_internal.collect_notes', N'P') IS NOT NULL
+                    EXEC [ssbroker_internal].[collect_notes];
+                SELECT @next_sweep = DATEADD(second, 1, @now),
+                    @separate_due = ISNULL(@separate_due, @now),
+                    @errors_due = ISNULL(@errors_due, @now);
             END;
+
+            EXEC [ssbroker_internal].[relay] @is_busy OUTPUT;
+
+            -- Each time is cleared first, so that an error does not repeat its sweep at once.
             IF @now >= @separate_due
             BEGIN
-                SET @separate_due = NULL; -- So that an error does not repeat it at once.
+                SET @separate_due = NULL;
                 EXEC [ssbroker_internal].[sweep_separate] @separate_due OUTPUT;
             END;
-            EXEC [ssbroker_internal].[relay] @is_busy OUTPUT;
+            IF @now >= @errors_due
+            BEGIN
+                SET @errors_due = NULL;
+                EXEC [ssbroker_internal].[sweep_unread_errors] @errors_due OUTPUT;
+            END;
+
             IF OBJECT_ID(N'ssbroker_internal.read_watches', N'P') IS NOT NULL
                 EXEC [ssbroker_internal].[read_watches] @is_reading OUTPUT, @is_polling OUTPUT;
-            EXEC [ssbroker_internal].[release_due] @next_due OUTPUT;
-            IF OBJECT_ID(N'ssbroker_internal.run_schedules', N'P') IS NOT NULL EXEC [ssbroker_internal].[run_schedules] @next_due OUTPUT;
+            EXEC [ssbroker_internal].[release_due] @next_due OUTPUT, @next_release OUTPUT;
+            IF OBJECT_ID(N'ssbroker_internal.run_schedules', N'P') IS NOT NULL
+                EXEC [ssbroker_internal].[run_schedules] @next_due OUTPUT;
             IF @now >= @next_count AND OBJECT_ID(N'ssbroker_internal.check_row_counts', N'P') IS NOT NULL
             BEGIN
                 EXEC [ssbroker_internal].[check_row_counts];
                 SET @next_count = DATEADD(second, 5, @now);
             END;
+
             -- Once in each run of this procedure, until nothing is left.
             IF OBJECT_ID(N'ssbroker.finished_jobs', N'U') IS NULL SET @is_removing = 0;
             IF @is_removing = 1 EXEC [ssbroker_internal].[remove_finished_jobs] @is_removing OUTPUT;
             IF @has_old_errors = 1
             BEGIN
-                DELETE TOP (1000) r FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+                DELETE TOP (1000) r
+                FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
                 WHERE noted < DATEADD(day, -7, @now);
                 IF @@ROWCOUNT < 1000 SET @has_old_errors = 0;
             END;
 
-            SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
-                SELECT ISNULL(@next_due, '99990101') UNION ALL
-                SELECT ISNULL(@separate_due, '99990101') UNION ALL
-                SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
+            SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), IIF(MIN(moment) < @now, @now, MIN(moment)))
+            FROM (
+                SELECT ISNULL(@next_due, '99990101')
+                UNION ALL
+                SELECT ISNULL(@separate_due, '99990101')
+                UNION ALL
+                SELECT ISNULL(@errors_due, '99990101')
+                UNION ALL
+                SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK)
+                UNION ALL
                 SELECT DATEADD(millisecond, CASE
                     WHEN @is_reading = 1 THEN 0
-                    WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE hold_id = 0)
-                        THEN 0
+                    WHEN EXISTS (
+                        SELECT 1
+                        FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+                        WHERE hold_id = 0) THEN 0
                     WHEN 1 IN (@is_polling, @is_removing, @has_old_errors) THEN 250
-                    ELSE 10000 END, @now)
+                    ELSE 10000
+                    END, @now)
             ) AS reasons (moment);
             SET @is_done = IIF(@wait >= 1000 AND @now >= @stay_until, 1, 0);
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
             SET @is_done = 0;
+            -- 601: rows have moved during a scan. 1205: a deadlock. 1222: a lock timeout. 51222: the pump is paused.
             IF ERROR_NUMBER() IN (601, 1205, 1222, 51222)
-                SET @wait = CASE WHEN @is_busy = 1 THEN 0 ELSE 250 END;
+                SET @wait = IIF(@is_busy = 1, 0, 250);
             ELSE
             BEGIN
-                SET @failure = CONCAT(N'Error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N': ', ERROR_MESSAGE());
+                SET @failure = CONCAT(N'Error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(),
+                    N': ', ERROR_MESSAGE());
                 IF @failure <> @logged PRINT @failure;
                 SELECT @logged = @failure, @wait = 5000;
             END;
@@ -158,15 +208,21 @@ BEGIN
                 EXEC [ssbroker_internal].[set_timer] @wait;
                 RETURN;
             END;
-            -- Polling and steady traffic never end, so start anew now and then. That lets a change of the database through, and an
-            -- upgraded procedure take over.
-            IF @now > DATEADD(second, CASE WHEN @is_polling = 1 THEN 5 ELSE 60 END, @started)
+
+            -- Polling and steady traffic never end, so start anew now and then. That lets a change of the database
+            -- through, and an upgraded procedure take over.
+            IF @now > DATEADD(second, IIF(@is_polling = 1, 5, 60), @started)
             BEGIN
                 EXEC [ssbroker_internal].[set_timer] 5;
                 EXEC [ssbroker].[wake_pump];
                 RETURN;
             END;
-            SET @timeout = CASE WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0 WHEN @wait > 1000 THEN 1000 ELSE @wait END;
+
+            SET @timeout = CASE
+                WHEN @wait < 0 OR @now >= @stay_until AND @wait >= 1000 THEN 0
+                WHEN @wait > 1000 THEN 1000
+                ELSE @wait
+                END;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;

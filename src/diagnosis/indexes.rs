@@ -81,6 +81,8 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker_internal.foreign_ends", "pk_foreign_ends", PrimaryKey, "(to_service_name, id)"),
     ("ssbroker_internal.explained_ends", "pk_explained_ends", PrimaryKey, "(conversation_handle)"),
     ("ssbroker_internal.rejections", "pk_rejections", PrimaryKey, "(noted, conversation_handle)"),
+    ("ssbroker_internal.unread_errors", "pk_unread_errors", PrimaryKey, "(conversation_handle)"),
+    ("ssbroker_internal.unread_errors", "ix_unread_errors_check", Plain, "(check_at)"),
     ("ssbroker_internal.targets", "pk_targets", PrimaryKey, "(service_name)"),
     ("ssbroker_internal.held_lanes", "pk_held_lanes", PrimaryKey, "(route, lane)"),
     ("ssbroker_internal.subscribers", "pk_subscribers", PrimaryKey, "(queue_name)"),

@@ -67,6 +67,26 @@ fn the_script_of_the_pump_consists_of_its_parts() {
     assert!(script == assembled, "edit the parts, and then run: cat sql/pump/*.sql > sql/15-pump.sql");
 }
 
+/// Older procedures are denser. Add a procedure here when you write or rewrite it.
+#[test]
+fn the_formatted_procedures_stay_within_120_columns() {
+    const FORMATTED: &str = "check_dialog close_separate close_unread_error end_initiator follow_run is_expected_in_sweep
+        list_unnamed note_last_targets pause_sweep_until plan_lanes pump release_due run_schedules send_lanes send_rows store_targets
+        sweep_dialogs sweep_separate sweep_unread_errors unread_error_state";
+    let scripts = ["sql/15-pump.sql", "sql/17-schedules.sql"]
+        .map(|path| fs::read_to_string(root().join(path)).unwrap());
+
+    for name in FORMATTED.split_ascii_whitespace() {
+        let is_its_definition = |line: &str| {
+            line.starts_with("CREATE OR ALTER ") && line.contains(&format!("[ssbroker_internal].[{name}]"))
+        };
+        let mut batches = scripts.iter().flat_map(|script| script.split("\nGO\n"));
+        let batch = batches.find(|batch| batch.lines().any(is_its_definition)).expect(name);
+        let too_long = Vec::from_iter(batch.lines().filter(|line| line.chars().count() > 120));
+        assert!(too_long.is_empty(), "{name}: {too_long:#?}");
+    }
+}
+
 #[test]
 fn every_script_states_the_version_of_the_program() {
     let source = fs::read_to_string(root().join("src/client/statements/setup_tables.rs")).unwrap();

@@ -41,7 +41,8 @@ async fn a_dead_dialog_fails_no_trigger() {
     stage.sql("INSERT INTO dbo.T VALUES (1);").await;
     assert_eq!(stage.receive("dbo.Inbox", 2).await, ["x"; 2]);
     stage.has(2, TO_ORDERS).await;
-    assert_eq!(stage.count("dbo.Replies").await + stage.count("ssbroker.unsent").await, 0);
+    // Only the two Error messages of the target wait for a reader.
+    assert_eq!((stage.count("dbo.Replies").await, stage.count("ssbroker.unsent").await), (2, 0));
 }
 
 #[tokio::test(start_paused = true)]

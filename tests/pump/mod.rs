@@ -2,6 +2,7 @@
 //!
 //! `SSBROKER_FULL_SIZE=1` runs the tests with many concurrent callers at full size.
 
+mod batches;
 mod costs;
 mod dialogs;
 mod installing;
@@ -16,6 +17,7 @@ mod schedules;
 mod send;
 mod send_checks;
 pub(crate) mod stage;
+mod sweeping;
 mod targets;
 mod teams;
 mod teardown;

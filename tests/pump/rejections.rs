@@ -12,7 +12,7 @@ use crate::support::{Embedded, InDatabase};
 const STORED: &str = "ssbroker_internal.rejections";
 
 /// Receives one message, and ends its conversation with the error 402.
-async fn reject(stage: &Stage, queue: &str, text: &str) {
+pub(super) async fn reject(stage: &Stage, queue: &str, text: &str) {
     let sql = format!(
         "DECLARE @h uniqueidentifier; WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM {queue}), TIMEOUT 20000;
          END CONVERSATION @h WITH ERROR = 402 DESCRIPTION = N'{text}';"
@@ -36,7 +36,7 @@ async fn an_unread_error_is_kept_whole_for_seven_days() {
     {
         let stage = with_message(kind).await;
         reject(&stage, "dbo.Inbox", &text).await;
-        stage.has(0, "dbo.Replies").await;
+        stage.has(1, STORED).await;
         let query = "SELECT reason FROM ssbroker.rejections
             WHERE from_service_name = N'web' AND to_service_name = N'orders' AND error_code = 402;";
         assert_eq!(stage.sql(query).await[0].get::<String>(0).unwrap(), text);

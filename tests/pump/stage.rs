@@ -105,6 +105,7 @@ impl Stage {
             ("dialogs", "used quiet_since"),
             ("separate_dialogs", "begun check_at quiet_since"),
             ("close_attempts", "retry_at"),
+            ("unread_errors", "check_at"),
         ] {
             let moved = Vec::from_iter(
                 columns.split(' ').map(|it| format!("{it} = DATEADD(minute, -{minutes}, {it})")),
@@ -162,6 +163,12 @@ impl Stage {
     pub(crate) async fn finding(&self, id: &str) -> Option<serde_json::Value> {
         let diagnosis = judge(&self.broker.snapshot(None).await.unwrap(), &Focus::default());
         diagnosis.findings.iter().find(|it| it.id == id).map(|it| serde_json::to_value(it).unwrap())
+    }
+
+    /// The ids of all findings of `doctor`.
+    pub(crate) async fn finding_ids(&self) -> Vec<String> {
+        let diagnosis = judge(&self.broker.snapshot(None).await.unwrap(), &Focus::default());
+        diagnosis.findings.iter().map(|it| it.id.to_string()).collect()
     }
 
     /// What activated procedures have written to the server's error log in this database.

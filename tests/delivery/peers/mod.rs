@@ -2,14 +2,16 @@
 //! and no endpoint stays open.
 //!
 //! Two replicas send to two job queues by their names, while commits are cut. Hand-written procedures read `mail` and
-//! its replies, with long outages. A worker rejects the jobs of `bills`. The server fails over now and then.
+//! its replies, with long outages. A worker rejects the jobs of `bills`, and another handles those errors. Both readers of
+//! errors are sometimes down, and sometimes fail. The server fails over now and then.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use fastrand::Rng;
 use futures_util::future::join_all;
-use ssbroker::{Body, Broker, Delivery, HandlerResult};
+use ssbroker::client::workers::UnknownType;
+use ssbroker::{Body, Broker, Delivery, HandlerError, HandlerResult};
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::time::sleep;
 
@@ -21,12 +23,13 @@ const JOBS_PER_REPLICA: usize = 12;
 /// Enough for both outages, a timer, a late reply, and the pump's wait after it.
 const MINUTES: u32 = 150;
 
-/// An error counts whether its sender has read it or the pump has stored it.
+/// An error counts only if its sender has read it.
 const EVENTS: &str = "SELECT CONCAT(job, N': ', event) FROM dbo.Seen
-    UNION ALL SELECT CONCAT(reason, N': error') FROM ssbroker.rejections
     UNION ALL SELECT CONCAT(CAST(message_body AS nvarchar(50)), N': dead letter') FROM ssbroker.dead_letters
     UNION ALL SELECT CONCAT(CAST(message_body AS nvarchar(50)), N': unsent') FROM ssbroker.unsent;";
-const LEFTOVERS: [&str; 4] = [
+const LEFTOVERS: [&str; 6] = [
+    "SELECT reason FROM ssbroker.rejections;",
+    "SELECT CAST(conversation_handle AS nvarchar(36)) FROM ssbroker_internal.unread_errors;",
     "SELECT far_service FROM sys.conversation_endpoints WHERE far_service <> N'//ssbroker/pump' AND state <> 'CD';",
     "SELECT to_service_name FROM sys.transmission_queue;",
     "SELECT to_service_name FROM ssbroker_internal.separate_dialogs;",
@@ -54,7 +57,7 @@ impl Conduct {
             Self::Reject => &["handled", "error"],
             Self::ReplyLate => &["handled", "reply"],
             Self::SetTimer => &["handled", "timer", "reply"],
-            Self::RejectInWorker => &["dead letter"],
+            Self::RejectInWorker => &["dead letter", "error"],
         }
     }
 }
@@ -133,7 +136,9 @@ async fn read_by_hand(server: &Embedded, admin: &Broker, mut random: Rng, is_sen
             calls += &format!("EXEC dbo.read_jobs {}, {};", random.u32(300..520), random.u32(900..2_400));
         }
         if minute >= sender_starts {
-            calls += "EXEC dbo.read_replies;";
+            // Five rollbacks in a row would disable the queue.
+            calls +=
+                &format!("EXEC dbo.read_replies @fails = {};", u8::from(minute % 4 != 3 && random.bool()));
         }
         run(admin, &calls).await;
 
@@ -141,6 +146,29 @@ async fn read_by_hand(server: &Embedded, admin: &Broker, mut random: Rng, is_sen
             server.emulator.faults().fail_over();
         }
         sleep(Duration::from_secs(60)).await;
+    }
+}
+
+/// Handles the errors of `bills` after an outage, and is stopped once while its function still fails.
+async fn handle_errors(admin: &Broker, mut random: Rng) {
+    let minutes = |count: u64| Duration::from_secs(60 * count);
+    sleep(minutes(random.u64(..40))).await;
+
+    for (fails, runs_for) in [(true, minutes(random.u64(1..5))), (false, minutes(3))] {
+        let worker = admin.worker("dbo.bills_replies", UnknownType::Ignore).on_error(
+            move |delivery, error| async move {
+                delivery
+                    .execute("INSERT INTO dbo.Seen VALUES ('error', @P1);", &[error.description.into()])
+                    .await?;
+                if fails {
+                    Err(HandlerError::retry_after(Duration::from_secs(40), "an outage"))
+                } else {
+                    Ok(())
+                }
+            },
+        );
+        worker.run_until(sleep(runs_for)).await.unwrap();
+        sleep(minutes(random.u64(1..20))).await;
     }
 }
 
@@ -184,7 +212,8 @@ async fn play(seed: u64, server: Embedded) {
     };
     worker.run_until(sleep(Duration::from_secs(30))).await.unwrap();
 
-    read_by_hand(&server, &admin, random, seed % 2 == 1).await;
+    let errors = handle_errors(&admin, random.fork());
+    tokio::join!(errors, read_by_hand(&server, &admin, random, seed % 2 == 1));
     audit(&admin, &jobs).await;
 }
 

@@ -53,7 +53,7 @@ BEGIN
     COMMIT;
 END;
 GO
-CREATE PROCEDURE dbo.read_replies AS
+CREATE PROCEDURE dbo.read_replies @fails bit AS
 BEGIN
     SET XACT_ABORT ON;
     DECLARE @handle uniqueidentifier, @type sysname, @text nvarchar(max), @start int;
@@ -72,6 +72,6 @@ BEGIN
         IF @type = N'DEFAULT' INSERT INTO dbo.Seen VALUES ('reply', @text);
         ELSE END CONVERSATION @handle;
     END;
-    COMMIT;
+    IF @fails = 1 ROLLBACK; ELSE COMMIT;
 END;
 GO

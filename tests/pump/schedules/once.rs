@@ -119,3 +119,17 @@ async fn a_bad_call_names_its_cause_stores_nothing_and_keeps_the_transaction() {
     open.commit().await.unwrap();
     assert_eq!(stage.count("ssbroker.schedules").await, 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_login_that_may_execute_everything_gets_no_body_of_a_delayed_message() {
+    let stage = Stage::start().await;
+    stage.sql("EXEC ssbroker.send N'web', N'orders', N'private', @after_seconds = 600;").await;
+    stage.sql("CREATE USER runner WITHOUT LOGIN; GRANT EXECUTE TO runner;").await;
+    let list = "EXECUTE AS USER = N'runner'; EXEC ssbroker_internal.list_unnamed NULL, 0, 10; REVERT;";
+
+    for (grant, has_body) in [("", false), ("GRANT RECEIVE ON dbo.Replies TO runner;", true)] {
+        let results = stage.broker.batch(&format!("{grant} {list}")).await.unwrap();
+        let body: Option<Vec<u8>> = results.into_rows().last().unwrap().get("body_start").unwrap();
+        assert_eq!(body.is_some(), has_body);
+    }
+}

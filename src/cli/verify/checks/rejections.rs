@@ -18,7 +18,9 @@ pub(super) async fn leave_a_trace(scratch: &Scratch) -> Outcome<String> {
     scratch.run("EXEC ssbroker.set_target N'b_#', N'separate';").await?;
     by_hand(scratch).await?;
     by_worker(scratch).await?;
-    Ok("an unread error is stored for its team, and a message that a worker rejects is a dead letter"
+    read_late(scratch).await?;
+    Ok("an unread error is stored for its team and waits for its reader, and a message that a worker rejects is a \
+        dead letter"
         .to_owned())
 }
 
@@ -43,6 +45,19 @@ async fn by_worker(scratch: &Scratch) -> Outcome {
 
     scratch.run(SEND).await?;
     beside_worker(scratch, &scratch.broker, reject, scratch.wait_for(LETTERS, "an invoice")).await?;
-    wait_for_sweep(scratch, OPEN_ENDPOINTS, "0").await?;
+    wait_for_sweep(scratch, "SELECT COUNT(*) FROM ssbroker_internal.unread_errors;", "2").await?;
     scratch.expect(ERRORS, STORED).await
+}
+
+/// The reader ends only one of the two conversations, and leaves the other to the pump.
+async fn read_late(scratch: &Scratch) -> Outcome {
+    const READ: &str = "DECLARE @h uniqueidentifier, @count int;
+        WAITFOR (RECEIVE @h = conversation_handle FROM [qa_#]), TIMEOUT 60000; SET @count = @@ROWCOUNT;
+        WAITFOR (RECEIVE @h = conversation_handle FROM [qa_#]), TIMEOUT 60000; SET @count += @@ROWCOUNT;
+        END CONVERSATION @h; SELECT @count;";
+    scratch.expect(READ, "2").await?;
+
+    scratch.run("UPDATE ssbroker_internal.unread_errors SET check_at = noted;").await?;
+    wait_for_sweep(scratch, ERRORS, "").await?;
+    wait_for_sweep(scratch, OPEN_ENDPOINTS, "0").await
 }
