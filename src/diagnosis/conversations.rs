@@ -2,9 +2,9 @@
 
 use super::facts::{Facts, age, typed};
 use super::finding::{Sightings, Subject, with_safe_order};
-use super::fix;
 use super::outbox::{Undelivered, explain};
 use super::targets::separate_dialogs;
+use super::{fix, unread_errors};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{Backlog, CONVERSATIONS, Conversations, QUEUED_MESSAGES, Queue};
 use crate::printable::{shell_option, shell_word};
@@ -129,11 +129,12 @@ pub(super) fn doubled_slots(facts: &Facts<'_>, found: &mut Sightings) {
 /// The conversations of event notifications have checks of their own.
 pub(super) fn in_error(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.conversations("ER").filter(|it| !facts.is_for_events(it)) {
+        let count @ 1.. = unread_errors::other_conversations(facts, it) else { continue };
         found.add(
             facts.subject_of(it),
             format!(
                 "this side has not ended {}, for example {}; {}",
-                counted(it.count, "failed conversation"),
+                counted(count, "failed conversation"),
                 it.example,
                 unread_on(facts, it).describe()
             ),

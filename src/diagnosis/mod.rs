@@ -48,6 +48,7 @@ mod stranded;
 mod summary;
 mod table_changes;
 mod targets;
+mod unread_errors;
 mod waits;
 mod watch_queues;
 #[cfg_attr(not(feature = "activator"), allow(dead_code))]

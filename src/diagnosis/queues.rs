@@ -5,7 +5,7 @@ use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
 use super::jobs::explains_backlog;
 use super::sessions::is_stalled;
-use super::{fix, watch_queues};
+use super::{fix, unread_errors, watch_queues};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{QUEUED_MESSAGES, Queue};
 
@@ -70,7 +70,8 @@ fn slow_to_read<'a>(facts: &Facts<'a>) -> Vec<(&'a Queue, i64)> {
         let contents = facts.contents(queue);
         let is_read = facts.monitor(queue).is_some_and(|it| it.state == "RECEIVES_OCCURRING");
         let is_short = contents.ready > 0 && contents.seen < i64::from(QUEUED_MESSAGES);
-        let seconds = contents.seconds.filter(|seconds| *seconds >= STUCK_SECONDS)?;
+        let seconds =
+            unread_errors::oldest_seconds(facts, queue).filter(|seconds| *seconds >= STUCK_SECONDS)?;
         (is_read && is_short && !is_stalled(facts, queue)).then_some((queue, seconds))
     };
     facts.queues().filter_map(waited).collect()
@@ -116,7 +117,8 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues().filter(|it| sees_monitors && it.is_receive_enabled && it.procedure.is_none())
     {
         let contents = facts.contents(queue);
-        let Some(seconds) = contents.seconds.filter(|seconds| *seconds >= STUCK_SECONDS) else { continue };
+        let oldest = unread_errors::oldest_seconds(facts, queue);
+        let Some(seconds) = oldest.filter(|seconds| *seconds >= STUCK_SECONDS) else { continue };
         let is_explained = is_stalled(facts, queue) || explains_backlog(facts, &queue.quoted());
         if contents.ready > 0 && facts.monitor(queue).is_none() && !is_explained {
             found.add(
@@ -180,7 +182,7 @@ fn holds_guid(name: &str) -> bool {
 
 pub(super) fn errors_unread(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues() {
-        let errors = facts.contents(queue).errors;
+        let errors = unread_errors::other_errors(facts, queue);
         if errors > 0 {
             let unread = unread_in(facts, Some(queue), |it| it.state == "ER");
             found.add(

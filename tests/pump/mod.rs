@@ -22,6 +22,7 @@ mod targets;
 mod teams;
 mod teardown;
 mod unnoticed;
+mod unread_errors;
 mod waiting;
 mod waking;
 mod watch;

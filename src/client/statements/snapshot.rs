@@ -268,7 +268,10 @@ pub(crate) fn contents(id: i32, queue: &str) -> String {
          AS groups, SUM(CASE WHEN m.message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error' \
          THEN 1 ELSE 0 END) AS errors, SUM(CASE WHEN m.message_type_name = \
          N'http://schemas.microsoft.com/SQL/Notifications/EventNotification' THEN 1 ELSE 0 END) AS events, \
-         DATEDIFF(second, MIN(CASE WHEN m.status = 1 THEN m.message_enqueue_time END), GETUTCDATE()) AS seconds \
+         DATEDIFF(second, MIN(CASE WHEN m.status = 1 THEN m.message_enqueue_time END), GETUTCDATE()) AS seconds, \
+         DATEDIFF(second, MIN(CASE WHEN m.status = 1 AND m.message_type_name <> \
+         N'http://schemas.microsoft.com/SQL/ServiceBroker/Error' THEN m.message_enqueue_time END), GETUTCDATE()) \
+         AS seconds_without_errors \
          FROM (SELECT TOP ({QUEUED_MESSAGES}) status, conversation_group_id, message_type_name, \
          message_enqueue_time FROM {queue} WITH (NOLOCK)) AS m"
     )

@@ -31,6 +31,13 @@ pub(crate) const PUMP_STATE: (&[&str], &str) =
 pub(crate) const WATCH_STATES: (&[&str], &str) =
     (&["watches", "watch_queues"], "EXEC [ssbroker].[watch_states];");
 
+/// The Error messages that the pump leaves for their readers. There are none before schema version 8.
+pub(crate) const UNREAD_ERRORS: (&[&str], &str) = (
+    &["unread_errors"],
+    "IF HAS_PERMS_BY_NAME(N'ssbroker_internal.unread_error_state', N'OBJECT', N'EXECUTE') = 1 \
+     EXEC [ssbroker_internal].[unread_error_state];",
+);
+
 /// The parts of a snapshot that [`delivery_state`] returns, in order.
 pub(crate) const DELIVERY_PARTS: [&str; 6] =
     ["pumps", "outgoing", "overdue", "own_unsent", "held", "schedules"];

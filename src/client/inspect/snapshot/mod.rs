@@ -80,6 +80,7 @@ pub struct Snapshot {
     /// The unsent messages from and to the login's own queues, if it sees only those.
     pub(crate) own_unsent: Option<Vec<Outgoing>>,
     pub(crate) rejections: Vec<Rejections>,
+    pub(crate) unread_errors: Vec<parts::UnreadErrors>,
     pub(crate) due_retries: Vec<Stored>,
     pub(crate) jobs: Vec<Jobs>,
     /// Empty for a login that may only count the jobs.

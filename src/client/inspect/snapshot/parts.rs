@@ -164,6 +164,9 @@ parts! {
         reason: Option<String>,
     }
 
+    /// The failed conversations of a service that the pump leaves open for a reader of their Error messages.
+    UnreadErrors { service: i32, far_service: String, count: i64, }
+
     /// A watch of `ssbroker watch`.
     WatchState {
         name: String,
@@ -381,6 +384,8 @@ parts! {
         events: i64,
         /// Age of the oldest that is ready.
         seconds: Option<i64>,
+        /// The same without the Error messages.
+        seconds_without_errors: Option<i64>,
     }
 
     Monitor {

@@ -42,6 +42,7 @@ pub(crate) async fn snapshot(
     }
     if seen.server.has_pump {
         taking.rejections(&seen.server.database, None).await?;
+        taking.procedure(watches::UNREAD_ERRORS).await?;
     }
     taking.targets().await?;
     taking.watches(&seen).await?;
