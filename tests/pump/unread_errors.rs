@@ -8,7 +8,6 @@ use ssbroker::HandlerError;
 use ssbroker::client::workers::UnknownType;
 use tokio::time::sleep;
 
-use super::dialogs::end_all;
 use super::other_readers::with_message;
 use super::rejections::reject;
 use super::stage::{Stage, send};
@@ -116,19 +115,18 @@ async fn the_rejection_stays_if_the_error_is_deleted_unread() {
 async fn a_dialog_with_a_pending_message_is_ended_at_once_and_the_message_is_sent_once() {
     let stage = Stage::start().await;
     stage.sql(&format!("EXEC ssbroker.set_target N'orders', N'shared'; {}", send("first", KEY))).await;
-    stage.receive("dbo.Inbox", 1).await;
-    // The queue is disabled just after the pump has checked it.
+    // The second message is sent after the target's end, but before its error has arrived.
     stage
         .sql(
-            "ALTER QUEUE dbo.Inbox WITH STATUS = OFF;
-             DECLARE @h uniqueidentifier = (SELECT conversation_handle FROM ssbroker_internal.dialogs WHERE lane >= 0);
-             SEND ON CONVERSATION @h (N'pending');",
+            "DECLARE @target uniqueidentifier, @own uniqueidentifier;
+             WAITFOR (RECEIVE @target = conversation_handle FROM dbo.Inbox), TIMEOUT 20000;
+             SELECT @own = conversation_handle FROM ssbroker_internal.dialogs WHERE lane >= 0;
+             BEGIN TRANSACTION;
+             END CONVERSATION @target WITH ERROR = 402 DESCRIPTION = N'declined';
+             SEND ON CONVERSATION @own (N'pending');
+             COMMIT;",
         )
         .await;
-    stage.has(1, "sys.transmission_queue WHERE to_service_name = N'orders'").await;
-    stage.sql(&end_all("far_service = N'web'", "WITH ERROR = 402 DESCRIPTION = N'declined'")).await;
-    stage.has(1, STORED).await;
-    stage.sql("ALTER QUEUE dbo.Inbox WITH STATUS = ON;").await;
 
     assert_eq!(stage.receive("dbo.Inbox", 1).await, ["pending"]);
     stage.pass_minutes(1).await;

@@ -45,10 +45,13 @@ enum Conduct {
     ReplyLate,
     SetTimer,
     RejectInWorker,
+    /// The target does not accept its contract, so it stays pending on a failed dialog.
+    Undeliverable,
 }
 
 impl Conduct {
-    const ALL: [Self; 6] =
+    /// Those that the replicas send.
+    const OF_REPLICAS: [Self; 6] =
         [Self::End, Self::KeepOpen, Self::Reject, Self::ReplyLate, Self::SetTimer, Self::RejectInWorker];
 
     fn events(self) -> &'static [&'static str] {
@@ -58,6 +61,7 @@ impl Conduct {
             Self::ReplyLate => &["handled", "reply"],
             Self::SetTimer => &["handled", "timer", "reply"],
             Self::RejectInWorker => &["dead letter", "error"],
+            Self::Undeliverable => &["unsent"],
         }
     }
 }
@@ -97,7 +101,7 @@ async fn produce(server: &Embedded, replica: usize, mut random: Rng) -> Vec<Job>
     let cut_at = random.usize(..JOBS_PER_REPLICA);
 
     let mut jobs = Vec::new();
-    for (number, conduct) in Conduct::ALL.into_iter().cycle().take(JOBS_PER_REPLICA).enumerate() {
+    for (number, conduct) in Conduct::OF_REPLICAS.into_iter().cycle().take(JOBS_PER_REPLICA).enumerate() {
         if number == cut_at {
             let fault = if random.bool() { Fault::CutBefore } else { Fault::CutAfter };
             server.emulator.faults().plan(Trigger::commit().of_application("producer"), fault);
@@ -105,6 +109,21 @@ async fn produce(server: &Embedded, replica: usize, mut random: Rng) -> Vec<Job>
         let text = format!("{conduct:?} {replica}.{number}");
         let is_accepted = send(&broker, conduct, &text, &mut random).await.is_ok();
         jobs.push(Job { conduct, text, is_accepted });
+    }
+    jobs
+}
+
+/// These jobs become due while the consumer of their errors is down, failing or working.
+async fn add_undeliverable(admin: &Broker, random: &mut Rng) -> Vec<Job> {
+    const INSERT: &str = "INSERT INTO ssbroker.delayed_messages
+            (due, from_service_name, to_service_name, contract_name, message_type_name, message_body)
+        VALUES (DATEADD(second, @P1, SYSUTCDATETIME()), N'//bills/client', N'//bills/service', N'unaccepted', N'DEFAULT',
+            CAST(@P2 AS varbinary(max)));";
+    let mut jobs = Vec::new();
+    for number in 0..JOBS_PER_REPLICA {
+        let text = format!("Undeliverable {number}");
+        admin.execute(INSERT, &[random.i32(60..2_400).into(), text.as_str().into()]).await.unwrap();
+        jobs.push(Job { conduct: Conduct::Undeliverable, text, is_accepted: true });
     }
     jobs
 }
@@ -157,9 +176,11 @@ async fn handle_errors(admin: &Broker, mut random: Rng) {
     for (fails, runs_for) in [(true, minutes(random.u64(1..5))), (false, minutes(3))] {
         let worker = admin.worker("dbo.bills_replies", UnknownType::Ignore).on_error(
             move |delivery, error| async move {
-                delivery
-                    .execute("INSERT INTO dbo.Seen VALUES ('error', @P1);", &[error.description.into()])
-                    .await?;
+                if error.is_from_peer() {
+                    delivery
+                        .execute("INSERT INTO dbo.Seen VALUES ('error', @P1);", &[error.description.into()])
+                        .await?;
+                }
                 if fails {
                     Err(HandlerError::retry_after(Duration::from_secs(40), "an outage"))
                 } else {
@@ -200,7 +221,8 @@ async fn play(seed: u64, server: Embedded) {
     run_script(&admin, include_str!("objects.sql")).await;
 
     let replicas = join_all((0..2).map(|replica| produce(&server, replica, random.fork()))).await;
-    let jobs: Vec<Job> = replicas.into_iter().flatten().collect();
+    let mut jobs: Vec<Job> = replicas.into_iter().flatten().collect();
+    jobs.extend(add_undeliverable(&admin, &mut random).await);
     assert!(jobs.iter().filter(|job| !job.is_accepted).count() <= 2, "only a cut commit may fail");
 
     // The delayed jobs are sent before the worker makes its target shared.

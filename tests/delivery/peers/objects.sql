@@ -2,6 +2,7 @@
 CREATE TABLE dbo.Seen (event varchar(10) NOT NULL, job nvarchar(50) NOT NULL);
 -- The jobs that the target has yet to answer. Those without a time wait for their conversation timer.
 CREATE TABLE dbo.Waiting (handle uniqueidentifier NOT NULL, job nvarchar(50) NOT NULL, due datetime2 NULL);
+CREATE CONTRACT unaccepted ([DEFAULT] SENT BY ANY);
 GO
 -- The first word of a job says what to do with it.
 CREATE PROCEDURE dbo.read_jobs @work_seconds int, @timer_seconds int AS
