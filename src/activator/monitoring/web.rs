@@ -117,7 +117,8 @@ impl Web {
         let form = Form::wanted(&accept.collect::<Vec<_>>().join(","));
         let (apps, unmatched, unreadable) = self.board.counts();
         let dropped = DROPPED_LOG_LINES.load(Ordering::Relaxed);
-        let text = metrics::exposition(form, &self.board.status(), &apps, unmatched, unreadable, dropped);
+        let text =
+            metrics::exposition(form, &self.board.public_status(), &apps, unmatched, unreadable, dropped);
         let mut page = page(StatusCode::OK, text);
         let headers = page.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static(form.content_type()));

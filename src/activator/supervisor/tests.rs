@@ -26,7 +26,11 @@ impl Resolver for Nothing {
 pub(crate) fn config(apps: &[&str]) -> Arc<Config> {
     let mut text = "[[notification]]\nname = \"//n\"\nconnection = \"server=x\"\n".to_owned();
     for (index, keys) in apps.iter().enumerate() {
-        text.push_str(&format!("[[app]]\nname = \"app{index}\"\ncommand = \"/bin/app\"\n{keys}\n"));
+        text.push_str(&format!("[[app]]\nname = \"app{index}\"\n"));
+        if !keys.contains("http.url") {
+            text.push_str("command = \"/bin/app\"\n");
+        }
+        text.push_str(&format!("{keys}\n"));
         if !keys.contains("on =") {
             text.push_str(&format!("on = {{ database = \"Db\", schema = \"dbo\", queue = \"q{index}\" }}\n"));
         }

@@ -323,7 +323,7 @@ impl FeedTotals {
             cure: format!("restore the endpoint or change http.url, then run `activator resume {app}`"),
         });
         let feed_error = self.feed_error.as_ref().map(shown);
-        let unreadable = self.unreadable.values().next().cloned().or(feed_error).map(|reason| Found {
+        let unreadable = self.unreadable.values().next().map(shown).or(feed_error).map(|reason| Found {
             id: "cannot-receive",
             text: format!("cannot receive messages for {app}: {reason}"),
             cure: "find the cause with `activator check --live`; the activator keeps trying".to_owned(),

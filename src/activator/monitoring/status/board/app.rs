@@ -18,6 +18,11 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
+/// The id of the warning that a legacy handler keeps exiting with a code other than 0.
+const EXITS_WITH_ERROR: &str = "exits-with-error";
+/// How many such exits in a row raise it.
+const ERROR_EXITS_FOR_WARNING: u32 = 5;
+
 /// One application.
 #[derive(Debug)]
 pub(super) struct AppBoard {
@@ -30,6 +35,8 @@ pub(super) struct AppBoard {
     pub(super) notifications: u64,
     pub(super) failed_launches: u64,
     pub(super) failed_exits: u64,
+    /// The exit codes of a legacy handler since its last 0: how many they are, and the latest.
+    error_exits: Option<(u32, i32)>,
     /// How often its queue was re-enabled.
     pub(super) reenabled: u64,
     children: Vec<ChildStatus>,
@@ -65,6 +72,8 @@ pub(super) struct AppBoard {
 pub(super) struct QueueOnServer {
     pub(super) target: Option<Target>,
     pub(super) queue: QueueStatus,
+    /// When the queue was last inspected.
+    pub(super) inspected: Option<Instant>,
     pub(super) warnings: Warnings,
     /// Rows of the queue in `ssbroker.dead_letters`; `None` while they cannot be read.
     pub(super) dead_letters: Option<u64>,
@@ -146,6 +155,7 @@ impl AppBoard {
             notifications: 0,
             failed_launches: 0,
             failed_exits: 0,
+            error_exits: None,
             reenabled: 0,
             children: Vec::new(),
             last_exit: None,
@@ -345,17 +355,27 @@ impl AppBoard {
         });
     }
 
-    /// Records that a process has ended.
-    pub(super) fn end(&mut self, launch: LaunchId, outcome: Outcome, now: SystemTime) {
+    /// Records that a process has ended. `was_asked` says whether the activator had asked it to.
+    pub(super) fn end(&mut self, launch: LaunchId, outcome: Outcome, was_asked: bool, now: SystemTime) {
         let is_excused = self.feeds.get(&launch).is_some_and(|feed| feed.has_lost_job());
         self.forget(launch);
-        let is_ignored = self.app.ignores_exit_code() && matches!(outcome, Outcome::Code(code) if code != 0);
-        self.handlers.has_ignored_exit_code = is_ignored;
-        if outcome != Outcome::Code(0) && !is_excused && !is_ignored {
+        if outcome != Outcome::Code(0) && !is_excused {
             self.failed_exits += 1;
         }
         let stderr_tail = self.tails.remove(&launch).unwrap_or_default();
         self.last_exit = Some(LastExit { outcome, at: rfc3339(now), stderr_tail });
+
+        let is_ignored = self.app.ignores_exit_code() && matches!(outcome, Outcome::Code(code) if code != 0);
+        self.handlers.has_ignored_exit_code = is_ignored;
+        match outcome {
+            Outcome::Code(0) => self.error_exits = None,
+            Outcome::Code(code) if is_ignored && !was_asked => {
+                let earlier = self.error_exits.map_or(0, |(count, _)| count);
+                self.error_exits = Some((earlier.saturating_add(1), code));
+            }
+            _ => {}
+        }
+        self.warn(now);
     }
 
     /// Removes a launch from the processes of this application.
@@ -419,8 +439,21 @@ impl AppBoard {
         self.feeds.values().filter(|feed| feed.is_occupied()).count() >= self.handlers.running as usize
     }
 
-    /// Finds the problems of its processes, and logs the only one that nothing else logs.
+    /// Updates the warnings about its processes, and logs those that nothing else logs.
     fn warn(&mut self, now: SystemTime) {
+        let found = self.problems_of_processes(Audience::Operator);
+        let mut changes = self.own_warnings.replace(found, now);
+
+        changes.came.retain(|warning| [CONSUMER_FAILING, EXITS_WITH_ERROR].contains(&warning.id.as_str()));
+        // A pause takes the place of `consumer-failing` without resolving it.
+        changes.went.retain(|warning| {
+            warning.id == EXITS_WITH_ERROR
+                || (warning.id == CONSUMER_FAILING && self.totals().failures.is_none())
+        });
+        super::polls::log_app_warnings(&self.app.name, changes);
+    }
+
+    fn problems_of_processes(&self, audience: Audience) -> Vec<Found> {
         let mut found = Vec::new();
         let obstacle = self.obstacle.as_ref().or(self.missing_program.as_ref());
         found.extend(obstacle.map(|reason| self.cannot_launch(reason)));
@@ -429,12 +462,9 @@ impl AppBoard {
         } else if self.failures > 1 && self.obstacle.is_none() {
             found.push(self.crash_loop());
         }
-        found.extend(self.feed_warnings(Audience::Operator));
-        let mut changes = self.own_warnings.replace(found, now);
-        changes.came.retain(|warning| warning.id == CONSUMER_FAILING);
-        // A pause takes its place without resolving it.
-        changes.went.retain(|warning| warning.id == CONSUMER_FAILING && self.totals().failures.is_none());
-        super::polls::log_app_warnings(&self.app.name, changes);
+        found.extend(self.exits_with_error());
+        found.extend(self.feed_warnings(audience));
+        found
     }
 
     /// Whether the warning about dead letters comes from their table, and not from the feeds' own count.
@@ -477,6 +507,22 @@ impl AppBoard {
         }
     }
 
+    fn exits_with_error(&self) -> Option<Found> {
+        let (count, code) = self.error_exits.filter(|(count, _)| *count >= ERROR_EXITS_FOR_WARNING)?;
+        let name = &self.app.name;
+        (self.app.enabled && self.app.ignores_exit_code()).then(|| Found {
+            id: EXITS_WITH_ERROR,
+            text: format!(
+                "the legacy handler of {name} exited {count} times in a row with a code other than 0, most recently \
+                 {code}; if it receives without a transaction, each crash can lose a message"
+            ),
+            cure: format!(
+                "find the cause with `activator status --history {name}`; if the program always exits with this code \
+                 although it works, start it from a script that turns this code into 0"
+            ),
+        })
+    }
+
     fn given_up(&self) -> Found {
         let name = &self.app.name;
         Found {
@@ -504,6 +550,7 @@ impl AppBoard {
         let warnings = own
             .into_iter()
             .chain(of_places.chain(dead_letters).chain(jobs).chain(delivery).cloned())
+            .map(|warning| audience.warning(warning))
             .collect();
         let (is_http, running) = (self.app.kind.http().is_some(), self.current_handlers().running);
         let knows_retries = places.iter().any(|(_, place)| place.knows_retries);
@@ -525,7 +572,7 @@ impl AppBoard {
             pending: self.handlers.pending,
             paused: self.handlers.paused,
             children: self.children.iter().map(|child| self.counted(child)).collect(),
-            last_exit: self.last_exit.clone(),
+            last_exit: self.last_exit_for(audience),
             warnings,
             notifications: self.notifications,
             launches: self.handlers.launches,
@@ -547,19 +594,25 @@ impl AppBoard {
         }
     }
 
+    fn last_exit_for(&self, audience: Audience) -> Option<LastExit> {
+        let exit = self.last_exit.clone()?;
+        Some(match audience {
+            Audience::Operator => exit,
+            Audience::Public => LastExit { stderr_tail: String::new(), ..exit },
+        })
+    }
+
     fn own_warnings_for(&self, audience: Audience) -> Vec<Warning> {
-        let mut warnings = self.own_warnings.list().to_vec();
-        if audience == Audience::Public {
-            let mut public = self.feed_warnings(audience);
-            // A warning of a feed that has just ended has no public text, and is left out.
-            warnings.retain_mut(|warning| match public.iter_mut().find(|found| found.id == warning.id) {
-                Some(found) => {
-                    warning.text = std::mem::take(&mut found.text);
-                    true
-                }
-                None => OF_HANDLERS.contains(&warning.id.as_str()),
-            });
+        let active = self.own_warnings.list();
+        if audience == Audience::Operator {
+            return active.to_vec();
         }
-        warnings
+
+        // The stored texts are the operator's, so only the time of each warning is taken from there.
+        let with_time = |Found { id, text, cure }| {
+            let since = active.iter().find(|warning| warning.id == id)?.since.clone();
+            Some(Warning { id: id.to_owned(), since, text, cure })
+        };
+        self.problems_of_processes(audience).into_iter().filter_map(with_time).collect()
     }
 }

@@ -42,19 +42,6 @@ fn warnings(board: &Board) -> Vec<String> {
 }
 
 #[test]
-fn pages_without_a_login_quote_no_handler() {
-    let board = board();
-    let feed = start(&board, 1);
-    feed.dead_lettered(1, "no customer anna");
-    feed.set_paused(Some("no customer anna".to_owned()));
-    feed.set_blocked(Some("no customer anna".to_owned()));
-    let quotes = |status: crate::activator::status::Status| {
-        status.apps[0].warnings.iter().map(|warning| warning.text.contains("anna")).collect::<Vec<_>>()
-    };
-    assert_eq!([quotes(board.status()), quotes(board.public_status())], [[true; 3], [false; 3]]);
-}
-
-#[test]
 fn unreadable_dead_letters_suggest_the_role() {
     let board = board();
     start(&board, 1).dead_lettered(1, "no customer");

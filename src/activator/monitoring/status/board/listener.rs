@@ -1,5 +1,6 @@
 //! The status of the notification services and their listeners.
 
+use super::super::quotes::Audience;
 use super::super::view::{ListenerState, ListenerStatus, Warning};
 use super::super::warnings::{Changes, Found, Warnings};
 use super::Board;
@@ -39,7 +40,8 @@ impl ListenerBoard {
         }
     }
 
-    pub(super) fn status(&self) -> ListenerStatus {
+    pub(super) fn status(&self, audience: Audience) -> ListenerStatus {
+        let warnings = self.warnings.list().iter().chain(self.shared_queue.list());
         ListenerStatus {
             service: self.service.clone(),
             server: self.server.clone(),
@@ -48,7 +50,7 @@ impl ListenerBoard {
             last_event: self.last_event.map(rfc3339),
             error: self.error.clone(),
             depth: self.depth,
-            warnings: [self.warnings.list(), self.shared_queue.list()].concat(),
+            warnings: warnings.map(|warning| audience.warning(warning.clone())).collect(),
         }
     }
 }

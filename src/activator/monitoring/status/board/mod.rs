@@ -303,20 +303,28 @@ impl Board {
         self.status_for(Audience::Operator)
     }
 
-    /// The status for pages without a login. Its warnings do not quote handlers or responses.
+    /// The time since the last inspection of the queue that has gone longest without one.
+    pub(crate) fn inspection_age(&self) -> Option<Duration> {
+        let state = self.lock();
+        let places = state.apps.iter().flat_map(|app| app.places.values());
+        places.filter_map(|place| place.inspected).min().map(|oldest| oldest.elapsed())
+    }
+
+    /// The status for pages without a login. It quotes no message, handler or response.
     pub(crate) fn public_status(&self) -> Status {
         self.status_for(Audience::Public)
     }
 
     fn status_for(&self, audience: Audience) -> Status {
         let state = self.current();
+        let warnings = state.warnings.list().iter().chain(state.log_warning.list());
         Status {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             started: rfc3339(self.0.started),
             apps: state.apps.iter().map(|app| app.status(audience)).collect(),
-            listeners: state.listeners.iter().map(ListenerBoard::status).collect(),
+            listeners: state.listeners.iter().map(|listener| listener.status(audience)).collect(),
             pair: state.pair.clone(),
-            warnings: [state.warnings.list(), state.log_warning.list()].concat(),
+            warnings: warnings.map(|warning| audience.warning(warning.clone())).collect(),
         }
     }
 
@@ -325,7 +333,7 @@ impl Board {
     pub(crate) fn counts(&self) -> (Vec<AppCounts>, u64, u64) {
         let state = self.current();
         let counts = |app: &AppBoard| AppCounts {
-            status: app.status(Audience::Operator),
+            status: app.status(Audience::Public),
             failed_launches: app.failed_launches,
             failed_exits: app.failed_exits,
             reenabled: app.reenabled,
@@ -393,8 +401,8 @@ impl State {
                 board.failed_launches += 1;
                 board.set_obstacle(Some(reason.clone()), now);
             }),
-            Record::Exited { launch, app, outcome, .. } => {
-                self.with(app, |board| board.end(*launch, *outcome, now));
+            Record::Exited { launch, app, outcome, asked, .. } => {
+                self.with(app, |board| board.end(*launch, *outcome, *asked, now));
             }
             Record::LeftBehind { launch, app, .. } => {
                 self.with(app, |board| board.forget(*launch));
@@ -423,6 +431,10 @@ impl State {
 
 #[cfg(test)]
 mod feed_tests;
+#[cfg(test)]
+mod legacy_tests;
+#[cfg(test)]
+mod public_tests;
 
 #[cfg(test)]
 mod tests {

@@ -7,7 +7,7 @@ use crate::activator::monitoring::status::view::{QueueStatus, Warning};
 use crate::activator::monitoring::status::warnings::{Changes, Found};
 use crate::client::inspect::snapshot::Jobs;
 use std::collections::HashMap;
-use std::time::SystemTime;
+use std::time::{Instant, SystemTime};
 
 impl Board {
     /// Records the result of polling an application's queue on a listener's server. `target` is `None` if the queue is
@@ -26,7 +26,7 @@ impl Board {
             board.totals().queue_emptied();
         }
         let place = board.places.entry(listener).or_default();
-        (place.target, place.queue) = (target, queue);
+        (place.target, place.queue, place.inspected) = (target, queue, Some(Instant::now()));
         let changes = place.warnings.replace(found, SystemTime::now());
         drop(state);
         log_app_warnings(app, changes);

@@ -3,6 +3,7 @@
 use super::Board;
 use crate::activator::monitoring::log_lines::log_failure;
 use crate::activator::monitoring::readiness::{Facts, Problem, RECENT_SUCCESS};
+use crate::activator::monitoring::status::quotes::public_substitute;
 use crate::activator::monitoring::status::warnings::Found;
 use std::time::SystemTime;
 
@@ -20,8 +21,13 @@ impl Board {
         }
     }
 
-    /// Records the result of a standby's check of the servers; `None` forgets it.
-    pub(crate) fn set_standby_problems(&self, problems: Option<Vec<Problem>>) {
+    /// Records the result of a standby's check of the servers; `None` forgets it. Only `/readyz` shows it.
+    pub(crate) fn set_standby_problems(&self, mut problems: Option<Vec<Problem>>) {
+        for problem in problems.iter_mut().flatten() {
+            if let Some(text) = public_substitute(&problem.id) {
+                problem.text = text;
+            }
+        }
         self.lock().standby_problems = problems;
     }
 

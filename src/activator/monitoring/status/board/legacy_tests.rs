@@ -1,0 +1,53 @@
+//! Tests that the exit codes of a legacy handler reach the metrics and the warnings.
+
+use super::Board;
+use crate::activator::launch::{LaunchId, Outcome};
+use crate::activator::monitoring::readiness::judge;
+use crate::activator::monitoring::status::{ListenerState, Warning};
+use crate::activator::supervisor::Record;
+use crate::activator::supervisor::testing::config;
+use std::time::SystemTime;
+
+fn board(keys: &str) -> Board {
+    let board = Board::new(&config(&[keys]), &["x".to_owned()], SystemTime::now());
+    board.listener(0, ListenerState::Listening, None);
+    board
+}
+
+/// Records exits with this code, and returns the warnings after them.
+fn exit(board: &Board, times: usize, code: i32, asked: bool) -> Vec<Warning> {
+    for _ in 0..times {
+        board.record(&Record::Exited {
+            launch: LaunchId::from_u128(1),
+            app: "app0".to_owned(),
+            pid: None,
+            outcome: Outcome::Code(code),
+            asked,
+            lasted: None,
+            running: 0,
+        });
+    }
+    board.public_status().apps.remove(0).warnings
+}
+
+#[test]
+fn five_exit_codes_in_a_row_raise_a_warning_until_an_exit_with_0() {
+    let board = board("legacy = true");
+    assert_eq!(exit(&board, 4, 1, false), []);
+    assert_eq!(exit(&board, 1, 0, false), []);
+    assert_eq!(exit(&board, 4, 1, false), []);
+
+    let warnings = exit(&board, 1, 7, false);
+    assert!(matches!(&warnings[..], [only] if only.id == "exits-with-error"), "{warnings:?}");
+    assert!(warnings[0].text.contains("5 times") && warnings[0].text.contains("recently 7"), "{warnings:?}");
+    assert_eq!(board.counts().0[0].failed_exits, 9);
+    assert_eq!(judge(&board.public_status(), &board.readiness_facts()), Ok("ready".to_owned()));
+
+    assert_eq!(exit(&board, 1, 0, false), []);
+}
+
+#[test]
+fn a_stop_and_a_handler_that_is_not_legacy_raise_no_such_warning() {
+    assert_eq!(exit(&board("legacy = true"), 8, 143, true), []);
+    assert_eq!(exit(&board(""), 8, 1, false), []);
+}
