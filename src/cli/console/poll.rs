@@ -15,7 +15,7 @@ use super::observation::{Observation, Reading};
 use super::rates::Rates;
 use super::visit::Loaded;
 use super::waiting;
-use crate::activator::control::{Answer, Request, ask};
+use crate::activator::control::{Answer, ask_last_known_status};
 use crate::activator::status::{AppStatus, Status};
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
@@ -48,12 +48,19 @@ pub(super) struct Polled {
     pub(super) failure: Option<Failure>,
     /// The activator's status, or why it is unknown. `None` without `--config`.
     pub(super) activator: Option<Loaded<Arc<Status>>>,
+    /// How old the activator's oldest inspection of a queue was at this poll.
+    activator_age: Option<Duration>,
     started: Instant,
 }
 
 impl Polled {
     pub(super) fn is_current(&self) -> bool {
         self.failure.is_none() && self.observed.elapsed() < OUTDATED_AFTER
+    }
+
+    /// The age of what the activator's status says about its queues.
+    pub(super) fn activator_age(&self) -> Option<Duration> {
+        self.activator_age.map(|age| age.saturating_add(self.started.elapsed()))
     }
 }
 
@@ -92,9 +99,17 @@ impl Poll {
     /// Takes the first snapshot.
     pub(super) async fn start(broker: Broker, state_dir: Option<PathBuf>) -> Result<Self, CliError> {
         let started = Instant::now();
-        let (reading, activator) = tokio::join!(read(&broker), activator_status(state_dir.as_ref()));
+        let (reading, (activator, activator_age)) =
+            tokio::join!(read(&broker), activator_status(state_dir.as_ref()));
         let observation = Arc::new(Observation::new(reading?, activator.as_ref()));
-        let first = Polled { observation, observed: Instant::now(), failure: None, activator, started };
+        let first = Polled {
+            observation,
+            observed: Instant::now(),
+            failure: None,
+            activator,
+            activator_age,
+            started,
+        };
         let poll = Self {
             broker,
             state_dir,
@@ -169,7 +184,7 @@ impl Poll {
     }
 
     async fn poll(&self, started: Instant) -> bool {
-        let (reading, activator) =
+        let (reading, (activator, activator_age)) =
             tokio::join!(read(&self.broker), activator_status(self.state_dir.as_ref()));
         self.record_counters(activator.as_ref());
         let previous = self.latest.borrow().clone();
@@ -189,7 +204,14 @@ impl Poll {
         if has_succeeded {
             self.record_unfinished(&observation);
         }
-        self.latest.send_replace(Polled { observation, observed, failure, activator, started });
+        self.latest.send_replace(Polled {
+            observation,
+            observed,
+            failure,
+            activator,
+            activator_age,
+            started,
+        });
         has_succeeded
     }
 
@@ -228,11 +250,14 @@ pub(super) async fn read(broker: &Broker) -> Result<Reading, CliError> {
     })
 }
 
-async fn activator_status(state_dir: Option<&PathBuf>) -> Option<Loaded<Arc<Status>>> {
-    Some(match timeout(ACTIVATOR_TIMEOUT, ask(state_dir?, Request::Status)).await {
-        Ok(Ok(Answer::Status(status))) => Ok(Arc::from(status)),
-        Ok(Ok(Answer::Error(reason))) => Err(reason),
-        Ok(Ok(_)) | Err(_) => Err("the activator did not send its status".to_owned()),
-        Ok(Err(error)) => Err(terminal::chain(&error)),
-    })
+/// The activator's last known status and its age. A current one would cost an inspection of every queue at each poll.
+async fn activator_status(state_dir: Option<&PathBuf>) -> (Option<Loaded<Arc<Status>>>, Option<Duration>) {
+    let Some(state_dir) = state_dir else { return (None, None) };
+    let reason = match timeout(ACTIVATOR_TIMEOUT, ask_last_known_status(state_dir)).await {
+        Ok(Ok((Answer::Status(status), age))) => return (Some(Ok(Arc::from(status))), age),
+        Ok(Ok((Answer::Error(reason), _))) => reason,
+        Ok(Ok(_)) | Err(_) => "the activator did not send its status".to_owned(),
+        Ok(Err(error)) => terminal::chain(&error),
+    };
+    (Some(Err(reason)), None)
 }

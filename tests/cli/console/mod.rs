@@ -1,5 +1,7 @@
 //! `ssbroker console` over HTTP. `tests/browser` covers what needs a browser.
 
+#[cfg(unix)]
+mod activator;
 mod bulk;
 mod headline;
 mod health;

@@ -1,6 +1,6 @@
 //! The client of the control socket.
 
-use super::protocol::{Answer, Request, Versioned};
+use super::protocol::{Answer, Call, Reply, Request, Versioned};
 use super::socket_path;
 use crate::activator::platform;
 use std::error::Error;
@@ -62,18 +62,31 @@ impl Error for ControlError {
 /// # Errors
 /// [`ControlError`]. Dropping the future leaves it unknown whether it is done.
 pub async fn ask(state_dir: &Path, request: Request) -> Result<Answer, ControlError> {
+    Ok(send(state_dir, Call { request, last_known: false }).await?.answer)
+}
+
+/// Asks for the status without making the activator poll its queues. Also returns the age of its oldest inspection.
+#[cfg(feature = "console")]
+pub(crate) async fn ask_last_known_status(
+    state_dir: &Path,
+) -> Result<(Answer, Option<Duration>), ControlError> {
+    let reply = send(state_dir, Call { request: Request::Status, last_known: true }).await?;
+    Ok((reply.answer, reply.age_seconds.map(Duration::from_secs)))
+}
+
+async fn send(state_dir: &Path, call: Call) -> Result<Reply, ControlError> {
     let socket = socket_path(state_dir);
     let connected = platform::call(&socket).await;
     let stream = connected.map_err(|source| ControlError::NotReached { socket, source })?;
-    let exchange = tokio::time::timeout(PATIENCE, exchange(stream, request)).await;
+    let exchange = tokio::time::timeout(PATIENCE, exchange(stream, call)).await;
     let line =
         exchange.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())).map_err(ControlError::NoAnswer)?;
-    let answer: Versioned<Answer> = serde_json::from_str(&line).map_err(ControlError::NotUnderstood)?;
+    let answer: Versioned<Reply> = serde_json::from_str(&line).map_err(ControlError::NotUnderstood)?;
     Ok(answer.content)
 }
 
-async fn exchange(mut stream: impl AsyncRead + AsyncWrite + Unpin, request: Request) -> io::Result<String> {
-    let line = serde_json::to_string(&Versioned::new(request))? + "\n";
+async fn exchange(mut stream: impl AsyncRead + AsyncWrite + Unpin, call: Call) -> io::Result<String> {
+    let line = serde_json::to_string(&Versioned::new(call))? + "\n";
     stream.write_all(line.as_bytes()).await?;
     let mut answer = String::new();
     if BufReader::new(stream).read_line(&mut answer).await? == 0 {

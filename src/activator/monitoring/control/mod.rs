@@ -9,6 +9,8 @@ mod protocol;
 mod reload_handle;
 mod server;
 
+#[cfg(feature = "console")]
+pub(crate) use client::ask_last_known_status;
 pub use client::{ControlError, ask};
 pub use protocol::{Answer, Request};
 pub(crate) use reload_handle::ReloadRequest;

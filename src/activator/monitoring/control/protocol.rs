@@ -2,6 +2,9 @@
 //!
 //! Plain values. A request is `{"v":1,"op":"kick","app":"orders"}`; a response is `{"v":1,"done":"..."}`,
 //! `{"v":1,"status":{..}}`, `{"v":1,"history":[..]}` or `{"v":1,"error":"..."}`.
+//!
+//! The console adds `"last_known":true` to a request for the status, and then gets `age_seconds` beside the status. An
+//! older activator ignores that key, and polls its queues.
 
 use crate::activator::monitoring::status::Status;
 use crate::activator::state::history::Run;
@@ -64,6 +67,26 @@ pub enum Answer {
     Error(String),
 }
 
+/// A request as it is sent.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Call {
+    #[serde(flatten)]
+    pub(super) request: Request,
+    /// Whether the status is wanted without a poll.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) last_known: bool,
+}
+
+/// A response as it is sent.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Reply {
+    #[serde(flatten)]
+    pub(super) answer: Answer,
+    /// For the last known status, the age of its oldest inspection of a queue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) age_seconds: Option<u64>,
+}
+
 /// A request or response with the protocol version.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Versioned<T> {
@@ -79,7 +102,7 @@ impl<T> Versioned<T> {
 }
 
 /// Reads a request.
-pub(super) fn read_request(line: &str) -> Result<Request, String> {
+pub(super) fn read_request(line: &str) -> Result<Call, String> {
     let value: serde_json::Value =
         serde_json::from_str(line).map_err(|error| format!("the request is not valid JSON: {error}"))?;
     match value.get("v").and_then(serde_json::Value::as_u64) {
@@ -89,23 +112,31 @@ pub(super) fn read_request(line: &str) -> Result<Request, String> {
         }
         None => return Err(format!("the request has no version; use version {VERSION}")),
     }
-    serde_json::from_value::<Versioned<Request>>(value)
+    serde_json::from_value::<Versioned<Call>>(value)
         .map(|request| request.content)
         .map_err(|error| format!("invalid request: {error}"))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Answer, Request, Versioned, read_request};
+    use super::{Answer, Call, Reply, Request, Versioned, read_request};
 
     #[test]
     fn requests_and_answers_are_written_as_documented() {
-        let kick = Request::Kick { app: "orders".to_owned() };
-        let line = serde_json::to_string(&Versioned::new(kick.clone())).unwrap();
+        let kick = Call { request: Request::Kick { app: "orders".to_owned() }, last_known: false };
+        let line = serde_json::to_string(&Versioned::new(&kick)).unwrap();
         assert_eq!(line, r#"{"v":1,"op":"kick","app":"orders"}"#);
         assert_eq!(read_request(&line), Ok(kick));
-        let answer = Versioned::new(Answer::Done("started".to_owned()));
+        let answer = Versioned::new(Reply { answer: Answer::Done("started".to_owned()), age_seconds: None });
         assert_eq!(serde_json::to_string(&answer).unwrap(), r#"{"v":1,"done":"started"}"#);
+    }
+
+    #[test]
+    fn an_older_activator_understands_the_request_for_the_last_known_status() {
+        let call = Call { request: Request::Status, last_known: true };
+        let line = serde_json::to_string(&Versioned::new(&call)).unwrap();
+        assert_eq!(serde_json::from_str::<Versioned<Request>>(&line).unwrap().content, Request::Status);
+        assert_eq!(read_request(&line), Ok(call));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The server of the control socket.
 
-use super::protocol::{Answer, Request, Versioned, read_request};
+use super::protocol::{Answer, Call, Reply, Request, Versioned, read_request};
 use super::reload_handle::{ReloadHandle, Reloaded};
 use super::socket_path;
 use crate::activator::inbox::EventSender;
@@ -87,12 +87,12 @@ impl ControlServer {
                 Ok(Ok(length)) if length > 0 => {}
                 _ => return,
             }
-            let answer = match read_request(&line) {
-                Ok(request) => self.answer(request).await,
-                Err(reason) => Answer::Error(reason),
+            let reply = match read_request(&line) {
+                Ok(Call { request: Request::Status, last_known: true }) => self.last_known_status(),
+                Ok(Call { request, .. }) => Reply { answer: self.answer(request).await, age_seconds: None },
+                Err(reason) => Reply { answer: Answer::Error(reason), age_seconds: None },
             };
-            let text =
-                serde_json::to_string(&Versioned::new(answer)).expect("an answer is plain data") + "\n";
+            let text = serde_json::to_string(&Versioned::new(reply)).expect("an answer is plain data") + "\n";
             let sent = tokio::time::timeout(CLIENT_PATIENCE, output.write_all(text.as_bytes())).await;
             if !matches!(sent, Ok(Ok(()))) {
                 return;
@@ -121,6 +121,11 @@ impl ControlServer {
         // A server that is slow must not make the status slow.
         let _ = tokio::time::timeout(LOOK_PATIENCE, self.looks.now()).await;
         Answer::Status(Box::new(self.board.status()))
+    }
+
+    fn last_known_status(&self) -> Reply {
+        let age_seconds = self.board.inspection_age().map(|age| age.as_secs());
+        Reply { answer: Answer::Status(Box::new(self.board.status())), age_seconds }
     }
 
     async fn kick(&self, app: String) -> Result<Answer, String> {

@@ -41,9 +41,18 @@ pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
                     "Start the console on the activator's machine, with " code { "--config activator.toml" } "."
                 })),
             }
+            (age_of_status(&visit))
         }
     };
     frame(&visit, "/applications", "Applications", &content)
+}
+
+fn age_of_status(visit: &Visit) -> Markup {
+    html! {
+        @if let Some(age) = visit.polled.activator_age() {
+            p.muted { "The activator last inspected all its queues " (parts::elapsed(age)) " ago." }
+        }
+    }
 }
 
 fn cards(visit: &Visit, is_shown: impl Fn(&Problem) -> bool) -> Markup {
@@ -139,6 +148,7 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
             (cards(&visit, |it| it.page.as_ref() == Some(&own) || queue.is_some_and(|queue| it.concerns(queue))))
             h2 { "Since the activator started" }
             div.card { (counters(app)) }
+            (age_of_status(&visit))
         }
         // An endpoint has no processes.
         @if app.requests.is_none() {
