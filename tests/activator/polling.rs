@@ -105,3 +105,31 @@ async fn status_check_and_doctor_give_the_same_explanation_and_fix() {
     site.run(&standing.cure).await;
     cured(state.path(), "Orders", "receive-uncommitted").await;
 }
+
+/// Unlike the status, the metrics do not ask for a poll. The next full one is due after a minute.
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_queue_that_is_created_again_is_noticed_before_the_next_full_poll() {
+    const DEPTH: &str = "queue_depth{app=\"Orders\"}";
+    const DROP: &str = "DROP SERVICE [//Orders]; DROP QUEUE dbo.Orders;";
+    let site = Site::new(&[]).await;
+    site.run(ORDERS).await;
+    let connection = site.embedded.emulator.connection_string("Sales");
+    let started = std::time::Instant::now();
+    let activator = super::process::Process::started(&connection, &reader("Orders", ""));
+    activator.page("/metrics", |page| page.contains(DEPTH)).await;
+
+    site.run(DROP).await;
+    activator.page("/metrics", |page| page.contains("queue-missing")).await;
+    site.run(ORDERS).await;
+    activator.page("/metrics", |page| page.contains(DEPTH) && !page.contains("queue-missing")).await;
+
+    // No poll fails if the queue is replaced in one step.
+    site.notify_of("Orders").await;
+    status(activator.state()).await;
+    activator.page("/metrics", |page| !page.contains("notification-missing")).await;
+    site.run(&format!("BEGIN TRANSACTION; {DROP} {ORDERS} COMMIT;")).await;
+    activator.page("/metrics", |page| page.contains("notification-missing")).await;
+    assert!(started.elapsed().as_secs() < 60, "{}", activator.log());
+}

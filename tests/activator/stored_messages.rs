@@ -9,6 +9,7 @@ use crate::conformance::session::Session;
 use crate::conformance::sql::Sql;
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
+use ssbroker::activator::Record;
 use ssbroker::client::Broker;
 use ssbroker::diagnosis::{Focus, judge};
 use std::path::Path;
@@ -119,6 +120,8 @@ async fn a_retry_launches_only_a_feed_of_its_own_queue_and_only_when_it_is_due()
     until(state.path(), "Orders", |app| (app.launches > 0).then_some(())).await;
     let status = status(state.path()).await.unwrap();
     assert_eq!((status.apps[0].launches, status.apps[1].launches), (0, 0));
+    let lacks_reader = |record: &Record| matches!(record, Record::Reconciled { .. });
+    assert!(!daemon.records().iter().any(lacks_reader), "a due retry is no sign of a lost notification");
 }
 
 #[tokio::test(flavor = "multi_thread")]

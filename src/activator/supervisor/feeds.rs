@@ -20,6 +20,8 @@ pub(crate) enum FeedEvent {
     Finished { launch: LaunchId, needs_successor: bool },
     /// Messages wait although all handlers are busy, and there should be `wanted` handlers.
     Backlog { listener: usize, target: Target, wanted: u32 },
+    /// A retry, a job or a requeued dead letter is due. The server sends no notification for those.
+    Due { listener: usize, target: Target },
     /// The settings of a job queue can keep at most this many feeds busy. `Some(0)` means that it is paused.
     JobLimit { app: String, limit: Option<u32> },
     /// `activator restart`.
@@ -49,6 +51,11 @@ impl Supervisor {
             }
             FeedEvent::Backlog { listener, target, wanted } => {
                 self.grow(Source { listener, target }, wanted, now, &mut actions);
+            }
+            FeedEvent::Due { listener, target } => {
+                if let Some(index) = self.idle_app_of(&target, now, &mut actions) {
+                    self.launch_unnotified(index, Source { listener, target }, now, &mut actions);
+                }
             }
             FeedEvent::JobLimit { app, limit } => self.limit_jobs(&app, limit, now, &mut actions),
             FeedEvent::Restart { app } => self.restart(&app, now, &mut actions),

@@ -418,20 +418,30 @@ impl Supervisor {
         self.journal_pending(index, out);
     }
 
-    /// Launches for a queue with waiting messages, but only if it has no process. A running process may be about to
-    /// read.
+    /// Launches for a queue whose messages wait without a reader.
     fn reconcile(&mut self, listener: usize, target: Target, now: Instant, out: &mut Vec<Action>) {
-        let Some(index) = self.route(&target, out) else { return };
+        let Some(index) = self.idle_app_of(&target, now, out) else { return };
+        let app = self.apps[index].app.name.clone();
+        out.push(Action::Log(Record::Reconciled { app, target: target.clone() }));
+        self.launch_unnotified(index, Source { listener, target }, now, out);
+    }
+
+    /// The application of a queue, if it may launch and has no process. A running process may be about to read.
+    fn idle_app_of(&mut self, target: &Target, now: Instant, out: &mut Vec<Action>) -> Option<usize> {
+        let index = self.route(target, out)?;
         let state = &mut self.apps[index];
-        let idle = state.slots.occupied() == 0 && state.policy.allowance(now).is_ok();
-        if self.stage == Stage::Running && idle && state.is_launchable() {
-            state.last = Some(Source { listener, target: target.clone() });
-            let permits = state.slots.notified();
-            out.push(Action::Log(Record::Reconciled { app: state.app.name.clone(), target }));
-            let permits = self.within_rate(index, permits, now);
-            self.launch(index, permits, now, out);
-            self.journal_pending(index, out);
-        }
+        let is_idle = state.slots.occupied() == 0 && state.policy.allowance(now).is_ok();
+        (self.stage == Stage::Running && is_idle && state.is_launchable()).then_some(index)
+    }
+
+    /// Launches as a notification would.
+    fn launch_unnotified(&mut self, index: usize, source: Source, now: Instant, out: &mut Vec<Action>) {
+        let state = &mut self.apps[index];
+        state.last = Some(source);
+        let permits = state.slots.notified();
+        let permits = self.within_rate(index, permits, now);
+        self.launch(index, permits, now, out);
+        self.journal_pending(index, out);
     }
 
     fn tick(&mut self, now: Instant, out: &mut Vec<Action>) {

@@ -28,21 +28,23 @@ impl DepthPoll {
         &mut self,
         broker: &Broker,
         parts: &Parts,
-        queues: &[Watched],
+        queues: &mut [Watched],
     ) -> client::Result<Instant> {
         if Instant::now() < self.due_at {
             return Ok(self.due_at);
         }
-        let mut databases: BTreeMap<&str, Vec<(i32, &Watched)>> = BTreeMap::new();
+        let mut databases: BTreeMap<String, Vec<(i32, &mut Watched)>> = BTreeMap::new();
         for queue in queues {
-            if let (Some(database), Some(id)) = (queue.accessible_database(), queue.counted_as) {
+            if let (Some(database), Some(id)) =
+                (queue.accessible_database().map(str::to_owned), queue.counted_as)
+            {
                 databases.entry(database).or_default().push((id, queue));
             }
         }
-        for (database, queues) in databases {
-            match poll_database(broker, parts, database, &queues).await {
+        for (database, mut queues) in databases {
+            match poll_database(broker, parts, &database, &mut queues).await {
                 // The next full poll reports the cause. Until then, old numbers must not look current.
-                Err(error) if concerns_only(database, parts.link.options().database(), &error) => {
+                Err(error) if concerns_only(&database, parts.link.options().database(), &error) => {
                     queues.iter().for_each(|(_, queue)| {
                         parts.board.set_depth(parts.index, &queue.app.name, None, None)
                     });
@@ -59,12 +61,16 @@ async fn poll_database(
     broker: &Broker,
     parts: &Parts,
     database: &str,
-    queues: &[(i32, &Watched)],
+    queues: &mut [(i32, &mut Watched)],
 ) -> client::Result<()> {
     let ids: Vec<i32> = queues.iter().map(|(id, _)| *id).collect();
     let depths = broker.admin().queue_depths(database, &ids).await?;
     for (id, queue) in queues {
         let depth = depths.get(id).copied();
+        if depth.is_none() {
+            // The queue has been dropped, and a new one of that name has another id.
+            queue.inspect_by(Instant::now());
+        }
         let oldest = match depth > Some(0) && queue.is_readable() {
             true => broker.admin().oldest_message_age(&queue.location).await?,
             false => None,

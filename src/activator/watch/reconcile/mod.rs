@@ -5,9 +5,9 @@
 //!
 //! - [`sweep`], every second: one request for each group of queues, which asks for the first row that can be received
 //!   and never counts rows. Its results are evaluated by the pure [`missing_handler`].
-//! - *full poll*, at start, once a minute, after an outage, and for each status request. It *inspects* each queue: its
+//! - *full poll*, at start, once a minute, after an outage, and for `activator status`. It *inspects* each queue: its
 //!   settings, permissions, depth, age, monitor and event notifications. The pure [`findings`] turn them into warnings.
-//! - the inspection of a single queue that is due sooner, such as one with a new warning.
+//! - the inspection of a single queue that is due sooner, such as one that is missing or has a new warning.
 //! - whether a queue is enabled, while it is not or while its handlers fail ([`availability`]).
 //! - the tables of dead letters and retries, every five seconds and with each full poll ([`stored`]). The check
 //!   that delivery goes on follows it ([`stall`]).
@@ -230,7 +230,7 @@ impl Reconciler {
         self.sweep_if_due(broker).await?;
         self.check_between_sweeps(broker).await?;
 
-        let depths_at = self.depths.poll(broker, &self.parts, &self.queues).await?;
+        let depths_at = self.depths.poll(broker, &self.parts, &mut self.queues).await?;
         let stored_at = self.stored.poll(broker, &self.parts, &mut self.queues).await?;
         let queues_at = self.queue_due_at.max(now + MIN_POLL_INTERVAL);
         Ok(self.full_look_at.min(self.sweep_at).min(queues_at).min(depths_at).min(stored_at))

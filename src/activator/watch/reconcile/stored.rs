@@ -9,9 +9,9 @@ use super::watched::Watched;
 use super::{Parts, concerns_only, rights};
 use crate::activator::config::Application;
 use crate::activator::connections::Health;
-use crate::activator::inbox::{Receipt, Until};
+use crate::activator::inbox::Receipt;
 use crate::activator::monitoring::status::warnings::Found;
-use crate::activator::supervisor::{Event, FeedEvent};
+use crate::activator::supervisor::FeedEvent;
 use crate::activator::tasks::beat;
 use crate::activator::text::errors;
 use crate::admin::stored_messages::{StoredMessages, SummaryPart};
@@ -199,9 +199,8 @@ impl StoredPoll {
                 && (stored.has_due(name) || is_resumed)
                 && queue.is_idle(&parts.board);
             if let Some(target) = queue.target.clone().filter(|_| is_wanted) {
-                let event = Event::Reconcile { listener: parts.index, target };
-                // Sending fails only if the event loop has ended. The next poll shows whether a row is left.
-                let _ = parts.events.send(event, Until::Safe).await.map(drop);
+                // No receipt is needed, because the next poll shows whether a row is left.
+                parts.events.report(FeedEvent::Due { listener: parts.index, target }, Receipt::none()).await;
             }
         }
         let idle = queues.iter().filter_map(|queue| queue.ready_for_jobs(&parts.board));

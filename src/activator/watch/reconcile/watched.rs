@@ -27,6 +27,9 @@ use crate::diagnosis::watching::{Watcher, time_until_late};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+/// The time between two inspections of a queue that is gone, so that a new one is noticed within ten seconds.
+const WHILE_MISSING: Duration = Duration::from_secs(8);
+
 /// A queue that is polled.
 #[derive(Debug)]
 pub(super) struct Watched {
@@ -52,6 +55,8 @@ pub(super) struct Watched {
     held: Held,
     /// The ids of the warnings at the last inspection.
     pub(super) warned: Vec<&'static str>,
+    /// Whether the login has ever seen the queue's definition.
+    was_visible: bool,
     can_select: bool,
     /// Whether the login had RECEIVE on the queue at the last full poll.
     pub(super) can_receive: bool,
@@ -86,6 +91,7 @@ impl Watched {
             progress: QueueProgress::default(),
             held: Held::default(),
             warned: Vec::new(),
+            was_visible: false,
             can_select: false,
             can_receive: false,
             login: String::new(),
@@ -154,9 +160,18 @@ impl Watched {
             self.stop_polling();
             self.availability.lose();
             let found = missing_queue(broker, &self.app).await?;
+            self.warned = vec![found.id];
             parts.board.look(parts.index, &self.app.name, None, nothing(), vec![found]);
-            return Ok(None);
+            return Ok(Some(looked_at + WHILE_MISSING));
         }
+
+        // To a login without VIEW DEFINITION on the database, a dropped queue looks like a hidden one.
+        let is_visible = state.details.missing().is_none();
+        if self.was_visible && !is_visible {
+            self.inspect_by(looked_at + WHILE_MISSING);
+        }
+        self.was_visible |= is_visible;
+
         self.learn(&state);
         let unread_since = self.follow_backlog(broker, &parts.board, &state).await?;
         let to = parts.roster.borrow().addressee(parts.index, &state);
