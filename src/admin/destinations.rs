@@ -24,6 +24,8 @@ pub(crate) struct Target {
     pub(crate) sees_all: bool,
     /// Whether it is a service of this database, or a route may lead to it.
     pub(crate) is_known: bool,
+    /// Whether this database has the service, or may have it without the login seeing it.
+    pub(crate) may_be_here: bool,
     /// The contracts that it accepts, if it is certain to be in this database.
     pub(crate) contracts: Option<Vec<String>>,
     /// A setting that holds up its messages.
@@ -70,6 +72,7 @@ impl Admin<'_> {
             database: database.get("database_name")?,
             sees_all,
             is_known: is_here || has_own_route || database.get::<i32>("default_routes")? > 0,
+            may_be_here: !service.is_empty() || !sees_all,
             contracts: (is_here && sees_all).then_some(contracts),
             obstacle,
         })

@@ -73,11 +73,10 @@ impl Admin<'_> {
     pub(crate) async fn reader_of_service(self, service: &str) -> Result<ServiceReader> {
         let results = self.session().await?.execute(&rule::reader_of_service(service, None)).await?;
         let Some(row) = results.first_row() else { return Ok(ServiceReader::default()) };
-        let reason: Option<String> = row.get("target_rule")?;
         Ok(ServiceReader {
             procedure: row.get("activation_procedure")?,
             rule: Rule::from_row(row)?,
-            is_trusted: matches!(reason.as_deref(), Some("shared by setting" | "shared by upgrade")),
+            basis: row.get("target_rule")?,
         })
     }
 }
@@ -88,8 +87,8 @@ pub(crate) struct ServiceReader {
     /// The activation procedure.
     pub(crate) procedure: Option<String>,
     pub(crate) rule: Rule,
-    /// Whether its dialogs are known to stay open despite any procedure.
-    pub(crate) is_trusted: bool,
+    /// The rule with its cause, such as `shared by setting`. `None` without the pump.
+    pub(crate) basis: Option<String>,
 }
 
 #[cfg(test)]

@@ -87,7 +87,9 @@ async fn an_interrupted_pipe_reports_how_far_it_came() {
     stdin.write_all(("{}\n".repeat(99) + "{\"type\":\"//none\"}\n").as_bytes()).await.unwrap();
     // The rejection of line 100 shows that the first transaction is over.
     let (mut stderr, mut errors) = (BufReader::new(child.stderr.take().unwrap()), String::new());
-    stderr.read_line(&mut errors).await.unwrap();
+    while !errors.contains("line 100 is not sent") {
+        assert_ne!(stderr.read_line(&mut errors).await.unwrap(), 0, "{errors}");
+    }
     let pid = child.id().unwrap().to_string();
     assert!(std::process::Command::new("kill").args(["-s", "INT", &pid]).status().unwrap().success());
     stderr.read_to_string(&mut errors).await.unwrap();
@@ -194,7 +196,9 @@ async fn after_one_signal_each_line_is_sent_or_still_in_the_pipe_and_a_second_on
 
         kill(pid, Signal::SIGTERM).unwrap();
         let (mut stderr, mut errors) = (BufReader::new(child.stderr.take().unwrap()), String::new());
-        within(stderr.read_line(&mut errors)).await.unwrap();
+        while !errors.contains("a second signal") {
+            assert_ne!(within(stderr.read_line(&mut errors)).await.unwrap(), 0, "{errors}");
+        }
         writer.write_all(late).unwrap();
         if is_repeated {
             kill(pid, Signal::SIGTERM).unwrap();

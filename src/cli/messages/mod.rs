@@ -20,6 +20,7 @@ mod request;
 mod send;
 mod send_lines;
 mod sharing;
+mod sharing_risk;
 mod timer;
 
 pub(super) use body::BodyArguments;

@@ -7,6 +7,7 @@ use super::body::BodyArguments;
 use super::dialog::{DialogArguments, Way, destination};
 use super::line_source::Source;
 use super::send_lines;
+use super::sharing_risk::{self, SharedBy};
 use crate::activator::config::parse_duration;
 use crate::admin::send_procedure::ProcedureCall;
 use crate::cli::environment::Environment;
@@ -229,10 +230,21 @@ impl SendArguments {
     async fn way(&self, broker: Broker, places: Places<'_>) -> Result<Way, CliError> {
         let (from, to) = match places {
             Places::Between { from, to } => (from, to),
-            Places::On(conversation) => return Ok(Way::go_on(broker, conversation)),
+            Places::On(conversation) => {
+                // The first send reports a conversation that does not exist.
+                if self.lines
+                    && let Ok(destination) = broker.admin().destination_of(conversation).await
+                {
+                    sharing_risk::warn(&broker, &destination, SharedBy::Conversation).await;
+                }
+                return Ok(Way::go_on(broker, conversation));
+            }
         };
         let destination = destination(from, to, self.dialog.contract.as_deref());
 
+        if self.lines && self.key.is_some() {
+            sharing_risk::warn(&broker, &destination, SharedBy::Key).await;
+        }
         if self.key.is_some() || self.delay.is_some() {
             let call = ProcedureCall {
                 from: from.to_owned(),

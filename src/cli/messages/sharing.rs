@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::delivery::{self, Trouble};
+use super::sharing_risk::{self, SharedBy};
 use crate::admin::destinations::Destination;
 use crate::cli::terminal;
 use crate::client::{
@@ -35,7 +36,7 @@ impl LineDialogs {
         let dialog = OwnDialog::new(broker.dialog_pool(PoolOptions::default())?, dialog)?;
         let mut lines = Self { broker, destination, dialog, is_separate, failed_before: None };
         if lines.may_share().await? {
-            warn_of_risk(&lines.broker, &lines.destination, lines.dialog.is_target_unknown()).await?;
+            sharing_risk::warn(&lines.broker, &lines.destination, SharedBy::Default).await;
         }
         Ok(lines)
     }
@@ -141,30 +142,6 @@ impl LineDialogs {
         }
         delivery::of_destination(broker, destination, &status.delivery.reason).await
     }
-}
-
-/// Warns if other code may end the one dialog before all its lines are read.
-async fn warn_of_risk(broker: &Broker, destination: &Destination, is_unknown: bool) -> Result<(), Error> {
-    let Destination { from, to, .. } = destination;
-    let target = broker.admin().reader_of_service(to).await?;
-    if target.is_trusted {
-        return Ok(());
-    }
-
-    let reader = if let Some(procedure) = target.procedure {
-        format!("the target's activation procedure {procedure}")
-    } else if let Some(procedure) = broker.admin().reader_of_service(from).await?.procedure {
-        format!("the activation procedure {procedure} on the sender's queue")
-    } else if is_unknown {
-        "its reader, which is unknown (see ssbroker.set_target),".to_owned()
-    } else {
-        return Ok(());
-    };
-    terminal::remark(format_args!(
-        "warning: all lines to {to} share one dialog, and {reader} may end it. Ending the conversation deletes its \
-         unread messages; --dialog-per-message avoids that"
-    ));
-    Ok(())
 }
 
 /// Warns if other code has ended the lines' dialog. That is no error, because a reader may end it after the last line,

@@ -15,7 +15,7 @@ const IDLE_PROCEDURE: &str = "WITH ACTIVATION (STATUS = OFF, PROCEDURE_NAME = db
 #[tokio::test(start_paused = true)]
 async fn lines_on_one_dialog_name_the_procedure_that_may_end_it() {
     let stage = without_pump().await;
-    assert_eq!(stage.send_lines(1, "").await, "");
+    assert!(stage.send_lines(1, "").await.contains("its reader, which is unknown"));
     stage.attach("Replies", "cleanup_ends_all").await;
     assert!(stage.send_lines(1, "").await.contains("cleanup_ends_all"));
     stage.attach("Orders", "target_ends").await;
@@ -28,6 +28,46 @@ async fn lines_on_one_dialog_name_the_procedure_that_may_end_it() {
     stage.install().await;
     stage.set_target(Some("shared")).await;
     assert_eq!(stage.send_lines(1, "").await, "");
+}
+
+#[tokio::test(start_paused = true)]
+async fn lines_warn_of_an_unknown_reader_without_the_pump_unless_it_is_known_to_be_elsewhere() {
+    let stage = without_pump().await;
+    let sent = stage.try_lines(1, "").await;
+    let warning = String::from_utf8(sent.stderr).unwrap();
+    assert!(warning.contains("--dialog-per-message") && !warning.contains("set_target"), "{warning}");
+
+    let printed: serde_json::Value = serde_json::from_slice(&sent.stdout).unwrap();
+    let again =
+        ["send", "--conversation", printed["conversation"].as_str().unwrap(), "--type=Work", "--lines"];
+    let again = stage.run_with(&again, "{}\n").await;
+    assert!(String::from_utf8_lossy(&again.stderr).contains("replace --conversation"), "{again:?}");
+
+    let elsewhere = stage.run_with(&["send", "web", "far", "--lines"], "{}\n").await;
+    assert!(!String::from_utf8_lossy(&elsewhere.stderr).contains("share one dialog"), "{elsewhere:?}");
+
+    // This login cannot see the target's service.
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    command.args(["send", "web", "orders", "--lines"]).stdin(Stdio::null());
+    command.env("SSBROKER_CONNECTION", stage.login("other").await);
+    let hidden = in_real_time(command.output()).await.unwrap();
+    assert!(String::from_utf8_lossy(&hidden.stderr).contains("share one dialog"), "{hidden:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn lines_with_a_key_warn_of_an_unknown_reader_and_name_the_statement_that_protects_them() {
+    let stage = with_pump().await;
+    let warning = stage.send_lines(1, "--key k").await;
+    assert!(warning.contains("share one dialog") && !warning.contains("--dialog-per-message"), "{warning}");
+    assert_eq!(stage.send_lines(1, "--delay 1h").await, "");
+
+    stage.sql(warning.split('`').nth(1).unwrap()).await;
+    assert_eq!(stage.rule().await, "separate by setting");
+    assert_eq!(stage.send_lines(1, "--key k").await, "");
+
+    stage.set_target(None).await;
+    stage.record("dbo.Orders").await;
+    assert_eq!(stage.send_lines(1, "--key k").await, "");
 }
 
 #[tokio::test(flavor = "multi_thread")]

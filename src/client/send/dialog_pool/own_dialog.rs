@@ -9,7 +9,6 @@ use crate::client::conversation::{self, SendOutcome};
 use crate::client::error::Result;
 use crate::client::send::delivery_status::SeparateStatus;
 use crate::client::send::dialog::{DialogBuilder, rolled_back};
-use crate::client::statements::slots::rule::Rule;
 use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage, new_lines_group};
 
@@ -44,11 +43,6 @@ impl OwnDialog {
             pool.read_rule(&mut *pool.sessions.get().await?, route).await?;
         }
         Ok(pool.last_choice(route, SHARING) == Choice::Separate)
-    }
-
-    /// Whether the target was unknown when the rule was last read.
-    pub(crate) fn is_target_unknown(&self) -> bool {
-        self.pool.state().routes.target(&self.route, |target| target.rule == Rule::Unknown)
     }
 
     /// Sends on the dialog. Returns `None` and sends nothing if the target has become separate.
