@@ -63,6 +63,10 @@ async fn a_login_without_rights_is_told_what_it_does_not_see() {
     assert!(queues.err.contains("VIEW SERVER STATE"), "{queues:?}");
     let outbox = look("outbox").await;
     assert!(outbox.code == Some(0) && outbox.err.contains("db_owner"), "{outbox:?}");
+    assert!(outbox.err.contains("unknown") && !outbox.err.contains("no message waits"), "{outbox:?}");
+    let mut top = server.sqlcmd_style(&["top", "--rounds=1"], "reader", "Reader#12345");
+    let top = super::at_server::Ended::from(top.output().await.unwrap());
+    assert!(top.out.contains("unknown: messages") && !top.out.contains("no message waits"), "{top:?}");
     let waits = look("waits").await;
     assert!(waits.code == Some(4) && waits.err.contains("VIEW SERVER STATE"), "{waits:?}");
 }

@@ -122,6 +122,33 @@ async fn the_recipe_for_erasing_previews_and_spares_a_longer_address() {
 }
 
 #[tokio::test]
+async fn the_recipe_for_erasing_names_every_table_with_a_body_or_an_error() {
+    let server = super::at_server::AtServer::start("SELECT 1;").await;
+    crate::support::run_script(&server.owner, &server.run(&["setup", "print", "tables"]).await.out).await;
+    let columns = "SELECT SCHEMA_NAME(t.schema_id) + N'.' + t.name, c.name
+        FROM sys.tables AS t JOIN sys.columns AS c ON c.object_id = t.object_id
+        WHERE TYPE_NAME(c.system_type_id) IN (N'varbinary', N'nvarchar', N'varchar', N'xml')";
+
+    let mut tables = std::collections::BTreeSet::new();
+    for row in server.batch(columns).await.into_rows() {
+        let (table, column) = (row.get::<String>(0).unwrap(), row.get::<String>(1).unwrap());
+        let may_quote =
+            ["body", "error", "reason", "rejection", "stderr"].iter().any(|word| column.contains(word));
+        // An operator writes the reason for a pause, and ssbroker the reason why a watch is stale.
+        if may_quote && !["pause_reason", "stale_reason"].contains(&column.as_str()) {
+            tables.insert(table);
+        }
+    }
+    for expected in ["ssbroker.runs", "ssbroker.waiters", "ssbroker_internal.rejections"] {
+        assert!(tables.contains(expected), "{expected} was not installed: {tables:?}");
+    }
+
+    let recipe = include_str!("../../docs/operations/erasing.md");
+    tables.retain(|table| !recipe.contains(&format!("`{table}`")));
+    assert!(tables.is_empty(), "docs/operations/erasing.md does not name {tables:?}");
+}
+
+#[tokio::test]
 async fn only_find_searches_stack_traces_and_first_errors() {
     let server = start_with_jobs().await;
     add_jobs(&server, "VALUES (N'x', N'KeyError\nStack trace:\nin smtp.py'), (N'x', N'failed:\nSMTP')").await;

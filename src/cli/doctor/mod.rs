@@ -37,7 +37,7 @@ pub(super) struct Arguments {
     /// Report only on this conversation
     #[arg(long, value_name = "HANDLE", conflicts_with_all = ["service", "to", "queue"])]
     conversation: Option<ConversationHandle>,
-    /// Save a snapshot to check elsewhere; it has names, settings and counts, but no messages or passwords
+    /// Save a snapshot to check elsewhere; it has names, settings, counts and errors, which can quote messages, but no passwords
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
     /// Print one JSON object

@@ -6,7 +6,8 @@ use super::{Arguments, remark_hidden, show};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
-use crate::client::inspect::snapshot::HELD_MESSAGES;
+use crate::client::inspect::snapshot::read::DELIVERY;
+use crate::client::inspect::snapshot::{HELD_MESSAGES, Snapshot};
 use crate::diagnosis::age;
 
 /// The snapshot parts that this command needs.
@@ -28,7 +29,18 @@ pub(in crate::cli) async fn run(
     }
     let rows = outbox(&seen);
     shortened(&rows).into_iter().for_each(terminal::remark);
-    show(arguments.json, &rows, HEADING, cells, "no message waits to be sent")
+    show(arguments.json, &rows, HEADING, cells, without_rows(&seen))
+}
+
+/// What to say if no waiting message was found.
+pub(super) fn without_rows(seen: &Snapshot) -> &'static str {
+    let is_unread =
+        seen.unread.iter().any(|it| ["held", "outgoing", "overdue", DELIVERY].contains(&&*it.part));
+    if seen.server.is_owner && !is_unread {
+        "no message waits to be sent"
+    } else {
+        "unknown: messages that this login cannot see may wait to be sent"
+    }
 }
 
 /// The note for rows that do not count all messages.

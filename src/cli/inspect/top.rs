@@ -141,7 +141,7 @@ fn page(seen: &Snapshot, before: Option<&Snapshot>, every: Duration) -> String {
     let mut waiting = outbox(seen);
     let more_waiting = cut(&mut waiting, "outbox");
     match waiting.is_empty() {
-        true => text.push_str("no message waits to be sent\n"),
+        true => text.extend([outbox_look::without_rows(seen), "\n"]),
         false => {
             text.push_str("\nmessages that wait to be sent\n");
             text.push_str(&in_columns(&waiting, outbox_look::HEADING, outbox_look::cells));
