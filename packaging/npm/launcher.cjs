@@ -9,9 +9,11 @@ const manifest = require('./package.json');
 
 const PLATFORM = `${process.platform}-${process.arch}`;
 const IS_WINDOWS = process.platform === 'win32';
-const RELAYED = ['SIGINT', 'SIGTERM', 'SIGHUP'];
-// Signals within this time count as one, because `npm run` repeats a signal that the launcher has already received.
-const SAME_SIGNAL_MS = 250;
+// The signals of each request: to stop, and to reload. A reload must not hide a stop that arrives with it.
+const REQUESTS = [['SIGINT', 'SIGTERM'], ['SIGHUP']];
+const RELAYED = REQUESTS.flat();
+// Signals within this time are one request. After Ctrl-C, `npm run` repeats the SIGINT, and `pnpm exec` adds a SIGTERM.
+const SAME_REQUEST_MS = 250;
 const BUILD_ADVICE = 'build it in a clone of its repository with: cargo install --path . --locked';
 
 function fail(message) {
@@ -20,7 +22,7 @@ function fail(message) {
 }
 
 function findProgram() {
-  const name = `ssbroker-${PLATFORM}`;
+  const name = `@ssbroker/${PLATFORM}`;
   const file = IS_WINDOWS ? 'ssbroker.exe' : 'ssbroker';
   if (manifest.name === name) return path.join(__dirname, file);
 
@@ -31,18 +33,18 @@ function findProgram() {
     return require.resolve(`${name}/${file}`);
   } catch {
     return fail(
-      `the optional dependency ${name} is not installed; install the file ${name}-${manifest.version}.tgz. ` +
+      `the optional dependency ${name} is not installed; install the file ssbroker-${PLATFORM}-${manifest.version}.tgz. ` +
         `On a Linux without glibc, such as Alpine, use ssbroker's static tarball`,
     );
   }
 }
 
-// Starts an idle shell in our process group. The returned function ends it, and reports whether `signal` had killed it.
-function startWitness(signal) {
-  const others = RELAYED.filter((other) => other !== signal).map((other) => constants.signals[other]);
+// Starts an idle shell in our process group. The returned function ends it, and reports whether one of `signals` had killed it.
+function startWitness(signals) {
+  const others = RELAYED.filter((other) => !signals.includes(other)).map((other) => constants.signals[other]);
   const shell = spawn('/bin/sh', ['-c', `trap '' ${others.join(' ')}; read line`], { stdio: ['pipe', 'ignore', 'ignore'] });
   const wasKilled = new Promise((resolve) => {
-    shell.on('exit', (_code, killedBy) => resolve(killedBy === signal));
+    shell.on('exit', (_code, killedBy) => resolve(signals.includes(killedBy)));
     shell.on('error', () => resolve(false));
   });
 
@@ -52,24 +54,26 @@ function startWitness(signal) {
   };
 }
 
-// Passes a signal on, unless the program has received it too: a second one makes the activator kill its handlers.
+// Passes a request on, unless the program has received it too: a second one makes the activator kill its handlers.
 // Node.js cannot tell whether a signal went to the whole group, as Ctrl-C does, so a witness in that group shows it.
-function relay(signal, program) {
+function relay(signals, program) {
   let endWitness;
   let isPending = false;
 
-  async function decide() {
+  async function decide(signal) {
     const wentToGroup = endWitness();
-    endWitness = startWitness(signal);
+    endWitness = startWitness(signals);
     isPending = false;
     if (!(await wentToGroup)) program.kill(signal);
   }
 
-  process.on(signal, () => {
-    if (!isPending) setTimeout(decide, SAME_SIGNAL_MS);
-    isPending = true;
-  });
-  endWitness = startWitness(signal);
+  for (const signal of signals) {
+    process.on(signal, () => {
+      if (!isPending) setTimeout(decide, SAME_REQUEST_MS, signal);
+      isPending = true;
+    });
+  }
+  endWitness = startWitness(signals);
 }
 
 function exitLike(code, signal) {
@@ -88,4 +92,4 @@ for (const signal of IS_WINDOWS ? ['SIGINT', 'SIGBREAK', 'SIGHUP'] : RELAYED) pr
 const program = spawn(file, process.argv.slice(2), { stdio: 'inherit' });
 program.on('error', (error) => fail(`cannot run ${file} on this system (${error.code}); ${BUILD_ADVICE}`));
 program.on('exit', exitLike);
-if (!IS_WINDOWS) RELAYED.forEach((signal) => relay(signal, program));
+if (!IS_WINDOWS) REQUESTS.forEach((signals) => relay(signals, program));

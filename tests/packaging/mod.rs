@@ -2,6 +2,8 @@
 //! `packaging/test/run` installs the packages themselves.
 
 mod cluster;
+#[cfg(target_os = "linux")]
+mod publishing;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,0 +1,98 @@
+//! The scripts that decide what reaches a registry. Shell scripts stand in for `npm` and `readelf`.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use super::root;
+
+/// A registry in the folder of this script, which rejects a file while `reject` holds its name.
+const NPM: &str = r#"#!/bin/sh
+registry=$(dirname "$0")
+case $1 in
+  view) cat "$registry/$(echo "$3" | sed 's/^@//; s/[@/]/-/g').tgz.published" ;;
+  publish)
+    if [ -e "$registry/$2.published" ] || grep -qsxF "$2" "$registry/reject"; then exit 1; fi
+    echo "sha512-$(openssl dgst -sha512 -binary "$2" | openssl base64 -A)" >"$registry/$2.published"
+    tar -xzOf "$2" package/package.json >"$registry/$2.json"
+    echo "$2" ;;
+esac"#;
+
+/// A script of `packaging`, which finds the tools in `folder` first.
+fn script(name: &str, folder: &Path) -> Command {
+    let mut command = Command::new(root().join("packaging").join(name));
+    command.env("PATH", format!("{}:{}", folder.display(), std::env::var("PATH").unwrap()));
+    command.env_remove("SSBROKER_ANY_GLIBC").env("npm_config_offline", "true");
+    command
+}
+
+fn write_tool(file: &Path, text: &str) {
+    fs::write(file, text).unwrap();
+    fs::set_permissions(file, fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+fn write_package(folder: &Path, file: &str, description: &str) {
+    let manifest = serde_json::json!({ "description": description, "bin": { "ssbroker": "launcher.cjs" } });
+    fs::create_dir_all(folder.join("package")).unwrap();
+    fs::write(folder.join("package/package.json"), manifest.to_string()).unwrap();
+    assert!(
+        Command::new("tar").args(["-czf", file, "package"]).current_dir(folder).status().unwrap().success()
+    );
+}
+
+/// Whether the script has succeeded, and the files that it has published.
+fn published(output: Output) -> (bool, Vec<String>) {
+    (output.status.success(), String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect())
+}
+
+#[test]
+fn publishing_to_npm_can_be_repeated_and_publishes_the_launcher_last() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    write_tool(&folder.join("npm"), NPM);
+    let publish = || published(script("publish-npm", folder).arg(folder).arg("1.0.0").output().unwrap());
+
+    let platforms = ["linux-x64", "linux-arm64", "darwin-x64", "darwin-arm64", "win32-x64", "win32-arm64"];
+    let mut files = platforms.map(|platform| format!("./ssbroker-{platform}-1.0.0.tgz")).to_vec();
+    for file in &files {
+        write_package(folder, file, "a program");
+    }
+    assert_eq!(publish(), (false, Vec::new()), "the launcher's file is missing");
+
+    files.push("./ssbroker-1.0.0.tgz".to_owned());
+    write_package(folder, &files[6], "the launcher");
+    fs::write(folder.join("reject"), &files[5]).unwrap();
+    assert_eq!(publish(), (false, files[..5].to_vec()));
+
+    fs::remove_file(folder.join("reject")).unwrap();
+    assert_eq!(publish(), (true, files[5..].to_vec()));
+    assert_eq!(publish(), (true, Vec::new()));
+
+    let has_command = |file: &&String| {
+        fs::read_to_string(folder.join(format!("{file}.json"))).unwrap().contains("launcher.cjs")
+    };
+    assert_eq!(Vec::from_iter(files.iter().filter(has_command)), [&files[6]]);
+
+    write_package(folder, &files[0], "another program");
+    assert_eq!(publish(), (false, Vec::new()), "the registry has another file under this name");
+}
+
+#[test]
+fn a_program_that_needs_a_glibc_above_2_34_is_rejected_unless_the_builder_accepts_that() {
+    let folder = tempfile::tempdir().unwrap();
+    let check = |newest: &str, variables: &[(&str, &str)]| {
+        write_tool(
+            &folder.path().join("readelf"),
+            &format!("#!/bin/sh\necho GLIBC_2.2.5 GLIBC_{newest} GLIBC_2.9"),
+        );
+        let mut wrap = script("wrap", folder.path());
+        wrap.args(["check", "program"]).envs(variables.iter().copied()).output().unwrap()
+    };
+
+    assert!(check("2.34", &[]).status.success());
+    let rejected = check("2.35", &[]);
+    let error = String::from_utf8_lossy(&rejected.stderr);
+    assert!(!rejected.status.success() && error.contains("needs glibc 2.35"), "{error}");
+    assert!(check("2.39", &[("SSBROKER_ANY_GLIBC", "1")]).status.success());
+}
