@@ -1,6 +1,6 @@
 # For a version tag: the packages for Linux, Windows, macOS, Python, Node.js and .NET, an image, and the Kubernetes manifests that name it.
-# The release is created only if all of them were built. The oldest system that is built on decides where the Linux packages can be
-# installed, see packaging/README.md. A package registry gets its packages only if its variable is set, see contributing/releasing.md.
+# The release is created only if all of them were built. A package registry gets its packages only if its variable is set. It gets
+# the files of the release, which never change, so a failed run can be repeated. See contributing/releasing.md.
 name: release
 
 on:
@@ -16,7 +16,7 @@ env:
 
 jobs:
   names:
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     outputs:
       image: ${{ steps.image.outputs.name }}
@@ -33,20 +33,31 @@ jobs:
     strategy:
       matrix:
         include:
-          - { architecture: amd64, runner: ubuntu-22.04 }
-          - { architecture: arm64, runner: ubuntu-22.04-arm }
+          - { architecture: amd64, runner: ubuntu-24.04 }
+          - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
+    # A program that is built on the runner itself would need its newer glibc. The tests boot a system in /dev/shm.
+    container:
+      image: rust:1-bookworm
+      options: --privileged --init --tmpfs /dev/shm:exec,dev,suid,size=4g
+    defaults:
+      run:
+        shell: bash
     steps:
       - uses: actions/checkout@v4
-      - name: Rust
-        run: rustup toolchain install stable --profile minimal && rustup default stable
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
       - name: Tools
-        run: sudo apt-get update && sudo DEBIAN_FRONTEND=noninteractive apt-get install -y dpkg-dev rpm krb5-kdc krb5-admin-server krb5-user
+        run: |
+          git config --global --add safe.directory "$PWD"
+          apt-get update
+          DEBIAN_FRONTEND=noninteractive apt-get install -y cmake dpkg-dev rpm python3-venv krb5-kdc krb5-admin-server krb5-user
       - name: Packages
         run: packaging/build deb rpm tarball wheel npm
       - name: They install, and lead to a handled message
-        run: packaging/test/wrapped && sudo packaging/test/run
+        run: packaging/test/wrapped && packaging/test/run
       - name: Keep one copy of the npm launcher
         if: matrix.architecture != 'amd64'
         run: rm "target/packages/ssbroker-${GITHUB_REF_NAME#v}.tgz"
@@ -54,6 +65,7 @@ jobs:
         with:
           name: packages-${{ matrix.architecture }}
           path: target/packages/ssbroker*
+          overwrite: true
 
   windows-and-macos:
     needs: names
@@ -76,14 +88,15 @@ jobs:
         with:
           name: packages-dotnet
           path: target/packages/*.nupkg
+          overwrite: true
 
   images:
     needs: names
     strategy:
       matrix:
         include:
-          - { architecture: amd64, runner: ubuntu-22.04 }
-          - { architecture: arm64, runner: ubuntu-22.04-arm }
+          - { architecture: amd64, runner: ubuntu-24.04 }
+          - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     permissions:
@@ -109,7 +122,7 @@ jobs:
 
   publish:
     needs: [names, packages, windows-and-macos, dotnet, images]
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: write
@@ -148,7 +161,10 @@ jobs:
         run: |
           checksums=$(sha256sum -- *)
           echo "$checksums" >SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes ./*
+          # An earlier attempt may have published the release, or left a draft with some of its files.
+          is_draft=$(gh release view "$GITHUB_REF_NAME" --json isDraft --jq .isDraft || true)
+          if [ "$is_draft" = true ]; then gh release delete "$GITHUB_REF_NAME" --yes; fi
+          if [ "$is_draft" != false ]; then gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes ./*; fi
 
   pypi:
     needs: publish
@@ -157,13 +173,13 @@ jobs:
     timeout-minutes: 15
     environment: release
     permissions:
+      contents: read
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
-        with:
-          pattern: packages-*
-          merge-multiple: true
-      - run: mkdir dist && mv ./*.whl dist
+      - name: The files of the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern '*.whl' --dir dist
       - uses: pypa/gh-action-pypi-publish@release/v1
         with:
           skip-existing: true
@@ -172,27 +188,24 @@ jobs:
     needs: publish
     if: vars.PUBLISH_NPM == 'true'
     runs-on: ubuntu-latest
-    timeout-minutes: 15
+    timeout-minutes: 20
     environment: release
+    permissions:
+      contents: read
+      id-token: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v4
+      # Trusted publishing needs npm 11.5.1 or later.
+      - uses: actions/setup-node@v4
         with:
-          pattern: packages-*
-          merge-multiple: true
-      - name: Publish the platforms, and then the launcher that depends on them
+          node-version: 24
+          check-latest: true
+          registry-url: https://registry.npmjs.org
+      - name: The files of the release
         env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-        run: |
-          registry=$(npm config get registry)
-          npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
-          version=${GITHUB_REF_NAME#v} tag=latest
-          if [[ $version == *-* ]]; then tag=next; fi
-          for name in ssbroker-{linux,darwin,win32}-{x64,arm64} ssbroker; do
-            # A repeated run skips only the same file, so that the launcher never depends on a stranger's package.
-            file=./$name-$version.tgz
-            integrity=sha512-$(openssl dgst -sha512 -binary "$file" | base64 --wrap=0)
-            [ "$(npm view "$name@$version" dist.integrity 2>/dev/null)" = "$integrity" ] || npm publish "$file" --tag "$tag"
-          done
+          GH_TOKEN: ${{ github.token }}
+        run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern '*.tgz' --dir dist
+      - run: packaging/publish-npm dist "${GITHUB_REF_NAME#v}"
 
   nuget:
     needs: publish
@@ -200,14 +213,21 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     environment: release
+    permissions:
+      contents: read
+      id-token: write
     steps:
-      - uses: actions/download-artifact@v4
+      - name: The files of the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --pattern '*.nupkg' --dir dist
+      - id: login
+        uses: NuGet/login@v1
         with:
-          pattern: packages-*
-          merge-multiple: true
+          user: ${{ vars.NUGET_USER }}
       - env:
-          NUGET_API_KEY: ${{ secrets.NUGET_API_KEY }}
-        run: dotnet nuget push ./*.nupkg --source nuget.org --api-key "$NUGET_API_KEY"
+          NUGET_API_KEY: ${{ steps.login.outputs.NUGET_API_KEY }}
+        run: dotnet nuget push dist/*.nupkg --source nuget.org --api-key "$NUGET_API_KEY" --skip-duplicate
 
   crates:
     needs: publish
@@ -215,10 +235,22 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     environment: release
+    permissions:
+      contents: read
+      id-token: write
     steps:
       - uses: actions/checkout@v4
       - name: Rust
         run: rustup toolchain install stable --profile minimal && rustup default stable
-      - env:
-          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
-        run: cargo publish --locked --package ssbroker-kerberos --package ssbroker-emulator --package ssbroker
+      # This comes first, because the token is valid for only 30 minutes.
+      - name: The crates build
+        run: cargo package --locked --package ssbroker-kerberos --package ssbroker-emulator --package ssbroker
+      - id: login
+        uses: rust-lang/crates-io-auth-action@v1
+      - name: Publish those that the registry lacks
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ steps.login.outputs.token }}
+        run: |
+          for crate in ssbroker-kerberos ssbroker-emulator ssbroker; do
+            cargo info --registry crates-io "$crate@${GITHUB_REF_NAME#v}" || cargo publish --locked --no-verify --package "$crate"
+          done

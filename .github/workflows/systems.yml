@@ -71,6 +71,7 @@ jobs:
             target/dist/ssbroker
             target/dist/ssbroker.exe
             target/dist/licences-of-parts.txt
+          overwrite: true
 
   packages:
     needs: system
@@ -98,3 +99,4 @@ jobs:
         with:
           name: packages-windows-macos
           path: packages
+          overwrite: true
