@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ssbroker::client::{PoolOptions, Table};
-use ssbroker::{Delivery, ErrorKind};
+use ssbroker::{Broker, Delivery, ErrorKind};
 
 use super::shared_dialogs::Shop;
 use crate::support::Loss;
@@ -146,6 +146,55 @@ async fn only_the_handler_whose_delayed_message_is_rejected_fails() {
         assert_eq!(
             shop.texts("SELECT CAST(message_body AS varchar(50)) FROM ssbroker.dead_letters").await,
             ["bad"]
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn send_all_fails_as_a_whole_wherever_it_does_without_a_delay() {
+    let shop = Shop::start(&[]).await;
+    shop.admin.install().await.unwrap().into_result().unwrap();
+    let app =
+        shop.log_in("ALTER ROLE ssbroker_sender ADD MEMBER app; GRANT RECEIVE ON dbo.Web TO app;").await;
+    let strict = Broker::with_options(shop.admin.options().clone().with_max_body(2)).await.unwrap();
+
+    for (fault, broker, sender) in [
+        ("queue", &shop.admin, shop.admin.job_queue("mial").sender()),
+        ("contract", &shop.admin, shop.admin.sender("web", "orders").contract("missing")),
+        ("REFERENCES", &app, app.sender("web", "orders")),
+        ("RECEIVE", &app, app.sender("shipping", "orders")),
+        ("size", &strict, strict.sender("web", "orders")),
+    ] {
+        let at_once = sender.send_all(messages(300)).await.expect_err(fault);
+        let before = broker.requests_sent();
+        let delayed = sender.delay(HOUR).send_all(messages(300)).await.expect_err(fault);
+
+        assert_eq!(delayed.kind(), at_once.kind(), "{fault}");
+        assert!(broker.requests_sent() - before <= 20, "{fault}");
+        assert_eq!(shop.count(TABLE).await, 0, "{fault}");
+    }
+
+    let unaccepted = shop.admin.sender("orders", "web").delay(HOUR).send_all(messages(2)).await;
+    assert_eq!(unaccepted.unwrap_err().kind(), ErrorKind::MessageRefused);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wrong_type_or_body_fails_only_its_own_message_with_and_without_a_delay() {
+    let shop = Shop::start(&[Table::SendProcedure]).await;
+    shop.run(
+        "CREATE MESSAGE TYPE document VALIDATION = WELL_FORMED_XML; CREATE MESSAGE TYPE reply; CREATE MESSAGE TYPE other;
+         CREATE CONTRACT documents (document SENT BY INITIATOR, reply SENT BY TARGET);
+         ALTER SERVICE orders (ADD CONTRACT documents);",
+    )
+    .await;
+    let messages = [("missing", ""), ("other", ""), ("reply", ""), ("document", "<a>"), ("document", "<a/>")];
+
+    for delay in [Duration::ZERO, HOUR] {
+        let sender = shop.admin.sender("web", "orders").contract("documents").delay(delay);
+        let outcomes = sender.send_all(messages).await.unwrap();
+        assert_eq!(
+            Vec::from_iter(outcomes.iter().map(|it| it.is_sent())),
+            [false, false, false, false, true]
         );
     }
 }

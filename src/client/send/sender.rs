@@ -9,6 +9,7 @@ use super::delayed::due_after;
 use super::dialog_pool::{Destination, DialogPool};
 use super::schedule::Schedule;
 use super::staged::Staged;
+use crate::client::conversation::check_body_sizes;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::conversation::trace_carrier::TraceCarrier;
 use crate::client::error::{Error, Result};
@@ -234,7 +235,8 @@ impl Sender {
     /// pauses.
     ///
     /// # Errors
-    /// Errors that affect the whole call: an invalid name, no connection, no such service or contract,
+    /// Errors that affect the whole call, also with a [`delay`](Self::delay): an invalid name, a body that is too large,
+    /// no connection, no such service or contract, a missing permission,
     /// [`PendingUnknown`](crate::ErrorKind::PendingUnknown) when a dialog has ended or failed and this login may not see
     /// what is pending on it, `PoolExhausted` when others kept the slot for longer than
     /// [`place_timeout`](crate::client::sending::PoolOptions::place_timeout), and `CommitUnknown`. The last is never
@@ -275,22 +277,24 @@ impl Sender {
         sent
     }
 
-    /// Stores the messages that pass their checks, because a later rejection would reach no caller.
+    /// Stores the messages that pass their checks, because a later rejection would reach no caller. As without a delay,
+    /// only a wrong type or an invalid body leaves the other messages unaffected.
     async fn send_later(
         &self,
         destination: &Destination,
         messages: Vec<OutgoingMessage>,
     ) -> Result<Vec<SendOutcome>> {
+        check_body_sizes(self.pool.sessions().options().max_body, &messages)?;
+
         let (mut outcomes, mut accepted) = (Vec::new(), Vec::new());
         for (index, message) in messages.into_iter().enumerate() {
-            outcomes.push(match self.pool.precheck(destination, &message).await {
-                Ok(()) => {
+            match self.pool.rejection_of(destination, &message).await? {
+                Some(error) => outcomes.push(SendOutcome::failed(index, error)),
+                None => {
+                    outcomes.push(SendOutcome::sent(index));
                     accepted.push(message);
-                    SendOutcome::sent(index)
                 }
-                Err(error) if error.is_retryable() => return Err(error),
-                Err(error) => SendOutcome::failed(index, error),
-            });
+            }
         }
         self.pool.keep(destination, due_after(self.delay)?, &accepted).await.map(|()| outcomes)
     }

@@ -3,15 +3,16 @@
 use super::sending::bind_dialog;
 use super::template::template;
 use super::{Argument, DialogSpec, Statement};
-use crate::client::values::{ContractName, MessageTypeName};
+use crate::client::values::{ContractName, MessageTypeName, SqlValue};
 
-/// Fails with the same error as a real send of this type. Returns one row: `is_visible`.
-pub(crate) fn try_send<'a>(spec: &'a DialogSpec, message_type: &'a MessageTypeName) -> Statement<'a> {
+/// Fails with the same error as a real send of this type. Without a type it only tries to begin the dialog. Returns
+/// one row: `is_visible`.
+pub(crate) fn try_send<'a>(spec: &'a DialogSpec, message_type: Option<&'a MessageTypeName>) -> Statement<'a> {
     let text = template!("sql/try_send.sql").fill(&[("begin_dialog", &spec.begin_text())]);
     bind_dialog(Statement::new(text), spec).bind(
         "@type",
         "nvarchar(128)",
-        Argument::Text(message_type.as_str()),
+        message_type.map_or(Argument::Value(SqlValue::Null), |name| Argument::Text(name.as_str())),
     )
 }
 

@@ -5,37 +5,68 @@
 
 use crate::client::connect::Session;
 use crate::client::conversation::{self, validation};
-use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::send::dialog_pool::{Destination, DialogPool, SharedTable};
 use crate::client::statements::precheck;
 use crate::client::values::{MessageTypeName, OutgoingMessage};
 
+/// The errors of a SEND whose message type does not exist, or is not one that the initiator may send.
+const WRONG_TYPE: [u32; 4] = [
+    server_codes::OBJECT_NOT_FOUND,
+    server_codes::MESSAGE_TYPE_NOT_FOUND,
+    server_codes::TYPE_NOT_IN_CONTRACT,
+    server_codes::TYPE_SENT_BY_TARGET,
+];
+
 impl DialogPool {
     /// Checks a message that a transaction will send at its commit, and waits for the pool's rate limit.
     pub(crate) async fn precheck(&self, destination: &Destination, message: &OutgoingMessage) -> Result<()> {
+        conversation::check_body_sizes(self.shared.sessions.options().max_body, [message])?;
+        self.rejection_of(destination, message).await?.map_or(Ok(()), Err)
+    }
+
+    /// Like [`precheck`](Self::precheck), but returns the error of a wrong type or an invalid body as a value. Any other
+    /// error would affect every message to this destination.
+    pub(crate) async fn rejection_of(
+        &self,
+        destination: &Destination,
+        message: &OutgoingMessage,
+    ) -> Result<Option<Error>> {
         let shared = &self.shared;
         let route = &destination.route;
-        conversation::check_body_sizes(shared.sessions.options().max_body, [message])?;
         let message_type = &message.message_type;
         let sessions = shared.sessions.beside_transactions();
         if !shared.state().accepted_types.get(route).is_some_and(|types| types.contains(message_type)) {
-            self.check_type(&mut *sessions.get().await?, destination, message_type).await?;
+            let mut session = sessions.get().await?;
+            match self.try_send(&mut session, destination, Some(message_type)).await {
+                Err(error) if error.server_number().is_some_and(|number| WRONG_TYPE.contains(&number)) => {
+                    // BEGIN DIALOG reports a missing service or contract with error 208 too.
+                    self.try_send(&mut session, destination, None).await?;
+                    return Ok(Some(error));
+                }
+                tried => tried?,
+            }
+            self.check_target(&mut session, destination).await?;
             let accepted = &mut shared.state().accepted_types;
             let others = accepted.get(route).into_iter().flatten().filter(|other| *other != message_type);
             accepted.insert(route.clone(), others.chain([message_type]).cloned().collect());
         }
+
         if !validation::is_known_to_pass(sessions.validations(), &[message]) {
-            validation::require_valid(&mut *sessions.get().await?, &[message]).await?;
+            match validation::require_valid(&mut *sessions.get().await?, &[message]).await {
+                Err(error) if error.kind() == ErrorKind::MessageRefused => return Ok(Some(error)),
+                checked => checked?,
+            }
         }
         shared.keep_pace(1).await;
-        Ok(())
+        Ok(None)
     }
 
-    async fn check_type(
+    async fn try_send(
         &self,
         session: &mut Session,
         destination: &Destination,
-        message_type: &MessageTypeName,
+        message_type: Option<&MessageTypeName>,
     ) -> Result<()> {
         let spec = self.spec_of(destination);
         let tried = session.execute(&precheck::try_send(&spec, message_type)).await;
@@ -46,6 +77,11 @@ impl DialogPool {
         if tried?.first_row().is_some_and(|row| row.get::<i32>("is_visible").is_ok_and(|count| count == 0)) {
             self.shared.state().hides_dialogs = true;
         }
+        Ok(())
+    }
+
+    async fn check_target(&self, session: &mut Session, destination: &Destination) -> Result<()> {
+        let spec = self.spec_of(destination);
         if let Some(table) = SharedTable::of(&self.shared, destination) {
             table.create_rows(session).await?;
         }
