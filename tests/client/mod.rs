@@ -53,6 +53,7 @@ mod shared_pools;
 mod shared_replies;
 mod soaking;
 mod stage;
+mod stored_names;
 #[cfg(feature = "metrics")]
 mod telemetry;
 mod time_limits;

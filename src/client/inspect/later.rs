@@ -1,5 +1,6 @@
 //! Lists scheduled retries and unanswered requests from the library's tables.
 
+use super::stored_names;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::statements::later as texts;
@@ -58,10 +59,14 @@ pub(crate) async fn scheduled_retries(
     after: i64,
     limit: u32,
 ) -> Result<Vec<ScheduledRetry>> {
-    let queue = queue.map(QueueName::quoted);
     let mut session = sessions.get().await?;
-    let results = session.execute(&texts::retries(queue.as_deref(), after, limit)).await?;
-    results.into_rows().iter().map(retry).collect()
+    let mut rows = Vec::new();
+    for name in stored_names::filters(&mut session, queue).await? {
+        rows.extend(session.execute(&texts::retries(name.as_deref(), after, limit)).await?.into_rows());
+    }
+
+    let retries = rows.iter().map(retry).collect::<Result<Vec<_>>>()?;
+    Ok(stored_names::merge_pages(retries, |retry| retry.id, limit))
 }
 
 /// See [`Broker::remembered_requests`](crate::Broker::remembered_requests).

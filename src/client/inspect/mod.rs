@@ -13,6 +13,7 @@ pub(crate) mod queue;
 pub(super) mod service;
 #[cfg(feature = "json")]
 pub(crate) mod snapshot;
+pub(crate) mod stored_names;
 mod visible;
 
 pub use super::values::{ConversationFilter, QueueLocation};

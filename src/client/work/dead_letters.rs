@@ -11,6 +11,7 @@ use crate::client::connect::SessionPool;
 use crate::client::conversation;
 use crate::client::engine::DeadLetterCause;
 use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::inspect::stored_names;
 use crate::client::receive::{Receive, Receiver};
 use crate::client::statements::{self, DialogSpec, Scope, Selection};
 use crate::client::values::{
@@ -69,13 +70,21 @@ impl DeadLetters {
     /// Lists dead letters with an id above `after`, oldest first and without their bodies, for one queue or for all.
     /// Pass 0 for the first page, and then the last id of the previous page.
     ///
+    /// The queue can have any name that a worker accepts, or that of [`Broker::job_queue`](crate::Broker::job_queue). A
+    /// queue that was dropped, or that this login cannot see, needs its schema.
+    ///
     /// # Errors
     /// Server errors, such as a missing table (`ObjectMissing`) or permission. Cancelling is safe.
     pub async fn list(&self, queue: Option<&QueueName>, after: i64, limit: u32) -> Result<Vec<DeadLetter>> {
-        let queue = queue.map(QueueName::quoted);
         let mut session = self.sessions.get().await?;
-        let results = session.execute(&statements::list_dead_letters(queue.as_deref(), after, limit)).await?;
-        results.into_rows().into_iter().map(DeadLetter::from_row).collect()
+        let mut rows = Vec::new();
+        for name in stored_names::filters(&mut session, queue).await? {
+            let statement = statements::list_dead_letters(name.as_deref(), after, limit);
+            rows.extend(session.execute(&statement).await?.into_rows());
+        }
+
+        let letters = rows.into_iter().map(DeadLetter::from_row).collect::<Result<Vec<_>>>()?;
+        Ok(stored_names::merge_pages(letters, |letter| letter.id, limit))
     }
 
     /// One dead letter with its body.
@@ -180,11 +189,19 @@ impl DeadLetters {
     /// # Errors
     /// As [`list`](Self::list); those removed so far stay removed. Cancelling stops between two statements.
     pub async fn purge(&self, queue: Option<&QueueName>, older_than: Duration) -> Result<u64> {
-        let queue = queue.map(QueueName::quoted);
+        let names = stored_names::filters(&mut *self.sessions.get().await?, queue).await?;
+        let mut removed = 0;
+        for name in names {
+            removed += self.purge_under_name(name.as_deref(), older_than).await?;
+        }
+        Ok(removed)
+    }
+
+    async fn purge_under_name(&self, queue: Option<&str>, older_than: Duration) -> Result<u64> {
         let mut removed = 0;
         loop {
             let mut session = self.sessions.get().await?;
-            let statement = statements::purge_dead_letters(queue.as_deref(), older_than, AT_ONCE);
+            let statement = statements::purge_dead_letters(queue, older_than, AT_ONCE);
             let count = session.execute(&statement).await?.row_counts().iter().sum::<u64>();
             removed += count;
             if count < u64::from(AT_ONCE) {

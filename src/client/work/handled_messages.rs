@@ -10,6 +10,7 @@ use std::time::Duration;
 use crate::client::connect::SessionPool;
 use crate::client::engine::{Counters, DeliveryRef, count};
 use crate::client::error::{Error, Result};
+use crate::client::inspect::stored_names;
 use crate::client::values::QueueName;
 use crate::client::{statements, telemetry};
 
@@ -21,9 +22,14 @@ pub(crate) async fn forget_handled(
     older_than: Duration,
     most: u32,
 ) -> Result<u64> {
-    let queue = queue.quoted();
-    let results = sessions.get().await?.execute(&statements::forget_handled(&queue, older_than, most)).await;
-    Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum())
+    let mut session = sessions.get().await?;
+    let mut forgotten = 0;
+    for name in stored_names::of_queue(&mut session, queue).await? {
+        let left = most.saturating_sub(u32::try_from(forgotten).unwrap_or(u32::MAX));
+        let results = session.execute(&statements::forget_handled(&name, older_than, left)).await;
+        forgotten += results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>();
+    }
+    Ok(forgotten)
 }
 
 /// Whether a message with an id was handled before. Records that it is handled now.

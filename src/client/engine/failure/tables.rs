@@ -5,6 +5,7 @@ use uuid::Uuid;
 
 use super::decision::DeadLetterCause;
 use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::inspect::queue::find_in_catalog;
 use crate::client::receive::Batch;
 use crate::client::statements::{self, Failed};
 use crate::client::values::{ConversationHandle, Message, Results, Row};
@@ -60,11 +61,16 @@ impl Batch {
     ) -> Result<()> {
         let queue = self.queue().to_owned();
         let reason = reason.into();
-        let failed = Failed { message, queue, attempts, retries: 0, reason };
+        let mut failed = Failed { message, queue, attempts, retries: 0, reason };
+        let lacks_schema = self.queue_name().schema().is_none();
         self.kept(move |session| {
-            Box::pin(
-                async move { session.execute(&statements::park(&failed, cause.as_str())).await.map(drop) },
-            )
+            Box::pin(async move {
+                // Workers and commands find a dead letter by the catalog's name of its queue.
+                if lacks_schema && let Some(found) = find_in_catalog(session, &failed.queue).await? {
+                    failed.queue = found.quoted();
+                }
+                session.execute(&statements::park(&failed, cause.as_str())).await.map(drop)
+            })
         })
         .await
     }
