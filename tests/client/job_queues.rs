@@ -4,6 +4,7 @@ use ssbroker::{Delivery, ErrorKind};
 
 use super::shared_dialogs::{STORE, Shop};
 use super::work::drain;
+use crate::support::Log;
 
 const SERVICES: &str =
     "SELECT CONCAT(s.name COLLATE DATABASE_DEFAULT, N' ', OBJECT_SCHEMA_NAME(s.service_queue_id), N'.',
@@ -121,4 +122,44 @@ async fn create_accepts_and_keeps_the_changes_of_a_user_unless_jobs_would_be_rej
     let error = mail.create().await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ObjectDiffers);
     assert!(!error.to_string().contains("urgent"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_manuals_grants_let_a_sender_start_and_add_a_job() {
+    let (shop, log) = (Shop::start(&[]).await, Log::capture());
+    shop.admin.install().await.unwrap().into_result().unwrap();
+    shop.admin.job_queue("mail").create().await.unwrap();
+    let page = include_str!("../../docs/operations/permissions.md");
+    let grants: String = page.lines().filter(|line| line.ends_with(" shop;")).collect();
+    let app = shop.log_in(&grants.replace(" shop;", " app;")).await;
+
+    app.install().await.unwrap().into_result().unwrap();
+    app.job_queue("mail").create().await.unwrap();
+    assert_eq!(log.lines_with("assumed to exist").len(), 1);
+    app.job_queue("mail").sender().send("DEFAULT", "ann").await.unwrap();
+    assert_eq!(shop.queued("dbo.mail_queue").await, ["ann"]);
+
+    assert_eq!(app.job_queue("mial").create().await.unwrap_err().kind(), ErrorKind::PermissionDenied);
+    // Senders call `create` too, so it says nothing about the reader.
+    assert_eq!(shop.count("ssbroker_internal.targets").await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_consumer_starts_on_an_existing_queue_unless_it_sees_that_an_object_is_missing() {
+    let shop = Shop::start(&[]).await;
+    shop.admin.install().await.unwrap().into_result().unwrap();
+    shop.admin.job_queue("mail").create().await.unwrap();
+    let app = shop
+        .log_in("ALTER ROLE ssbroker_consumer ADD MEMBER app; GRANT RECEIVE ON dbo.mail_queue TO app;")
+        .await;
+
+    for grant in
+        ["", "ALTER AUTHORIZATION ON SERVICE::[//mail/service] TO app;", "GRANT VIEW DEFINITION TO app;"]
+    {
+        shop.run(&format!("SELECT 1; {grant}")).await;
+        app.job_queue("mail").create().await.expect(grant);
+    }
+
+    shop.run("DROP SERVICE [//mail/client];").await;
+    assert_eq!(app.job_queue("mail").create().await.unwrap_err().kind(), ErrorKind::PermissionDenied);
 }

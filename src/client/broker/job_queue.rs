@@ -47,6 +47,15 @@ impl JobQueue {
     /// Existing objects are never altered. They may have further contracts and other settings. A disabled queue causes
     /// only a warning in the log, because its messages wait until it is enabled.
     ///
+    /// The login of a sender or a consumer cannot create these objects, and sees only some of them. If it sees one of
+    /// the two queues, the call succeeds, and a warning in the log names what it could not check.
+    ///
+    /// Unlike `ssbroker init`, this does not record that the queue's reader keeps dialogs open. The first worker does
+    /// that, so each job that is added before it starts has a dialog of its own. For such a job,
+    /// [`end_with_error`](crate::Delivery::end_with_error) commits the handler's statements, and the sender gets the
+    /// error. Later jobs share dialogs: their statements are rolled back, and the sender gets no error. In both cases
+    /// the job becomes a dead letter.
+    ///
     /// # Errors
     /// As [`Broker::ensure_objects`]. [`ObjectDiffers`](crate::ErrorKind::ObjectDiffers) if the broker is disabled, a
     /// service has another queue, or the target service does not accept the contract `DEFAULT`. It is also returned if

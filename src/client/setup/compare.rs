@@ -22,6 +22,12 @@ pub(super) fn compare(topology: &Topology, catalog: &Catalog) -> Verification {
     comparison.verification
 }
 
+/// Whether the catalog shows at least one of the declared queues.
+pub(super) fn has_any_queue(topology: &Topology, catalog: &Catalog) -> bool {
+    let comparison = Comparison { topology, catalog, verification: Verification::default() };
+    topology.queues.iter().any(|(name, _)| comparison.find_queue(name).is_some())
+}
+
 struct Comparison<'a> {
     topology: &'a Topology,
     catalog: &'a Catalog,
@@ -158,7 +164,11 @@ impl Comparison<'_> {
     fn service_contracts(&mut self, service: &ServiceDeclaration, found: &ServiceFound) {
         let declared: BTreeSet<&str> = service.contracts.iter().map(|name| name.as_str()).collect();
         let found: BTreeSet<&str> = found.contracts.iter().map(String::as_str).collect();
-        let lacking: Vec<&str> = declared.difference(&found).copied().collect();
+        let mut lacking: Vec<&str> = declared.difference(&found).copied().collect();
+        if self.topology.allows_changes {
+            // A service may accept a contract that is hidden from this login.
+            lacking.retain(|contract| self.catalog.contracts.contains_key(*contract));
+        }
         let surplus: Vec<&str> = if self.topology.allows_changes {
             Vec::new()
         } else {

@@ -2,7 +2,7 @@
 //! application lock.
 
 use super::catalog::Catalog;
-use super::compare::compare;
+use super::compare::{compare, has_any_queue};
 use super::declaration::Topology;
 use super::verification::{Finding, Verification};
 use crate::client::connect::Session;
@@ -18,13 +18,39 @@ pub(crate) async fn ensure_objects(session: &mut Session, topology: &Topology) -
 
 /// Compares the database with a declaration.
 pub(crate) async fn verify_objects(session: &mut Session, topology: &Topology) -> Result<Verification> {
+    Ok(compare(topology, &read_catalog(session).await?))
+}
+
+async fn read_catalog(session: &mut Session) -> Result<Catalog> {
     let results =
         session.batch(setup_objects::CATALOG).await.map_err(|error| error.during("reading the catalog"))?;
-    Ok(compare(topology, &Catalog::read(results)?))
+    Catalog::read(results)
+}
+
+/// Whether this login can neither create a queue nor tell a missing object from a hidden one.
+async fn is_restricted(session: &mut Session) -> Result<bool> {
+    Ok(session.batch(setup_objects::IS_RESTRICTED).await?.first_row().is_some())
 }
 
 async fn create_objects(session: &mut Session, topology: &Topology) -> Result<Verification> {
-    let before = verify_objects(session, topology).await?;
+    let catalog = read_catalog(session).await?;
+    let mut before = compare(topology, &catalog);
+
+    // A sender sees only one queue of a queue of jobs, and a consumer only the other.
+    if topology.allows_changes
+        && !before.missing.is_empty()
+        && has_any_queue(topology, &catalog)
+        && is_restricted(session).await?
+    {
+        let hidden: Vec<_> = before.missing.drain(..).map(|finding| finding.object).collect();
+        before.warnings.push(format!(
+            "this login can neither see nor create {}, so they are assumed to exist; to have them checked, grant it \
+             VIEW DEFINITION on the database",
+            hidden.join(", ")
+        ));
+        return Ok(before.logged());
+    }
+
     for Finding { object, statement, .. } in before.missing() {
         session.batch(statement).await.map_err(|error| error.during(format_args!("creating {object}")))?;
     }

@@ -36,6 +36,11 @@ pub(crate) const CATALOG: &str = "SELECT SCHEMA_NAME() AS default_schema, CASE W
     n.parent_class = 1; SELECT name, remote_service_name AS service_name, broker_instance, address FROM \
     sys.routes;";
 
+/// Returns a row if this login may neither create a queue nor see every object of the database.
+pub(crate) const IS_RESTRICTED: &str = "SELECT 1 AS is_restricted \
+    WHERE HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'CREATE QUEUE') = 0 \
+    AND HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0;";
+
 /// Takes the application lock of set-up for the open transaction. One row: `outcome`, 0 or more if it was
 /// taken, -1 after the time-out, -3 as a deadlock victim.
 pub(crate) fn lock() -> String {
