@@ -35,6 +35,9 @@ const DETACHED_PER_CONNECTION: usize = 10;
 const CHECK_AFTER_IDLE: Duration = Duration::from_secs(5);
 /// The timeout of that health check.
 pub(super) const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long most pools keep an idle connection, and the longest time between their checks for such connections.
+const MAX_IDLE: Duration = Duration::from_secs(600);
+const MAX_IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The pool. Clones share it.
 #[derive(Clone, Debug)]
@@ -50,6 +53,8 @@ struct PoolState {
     manager: SessionManager,
     /// Whether this is the broker's main pool, which keeps idle connections ready and which the metrics show.
     is_main: bool,
+    /// An idle connection closes after this time.
+    max_idle: Duration,
     siblings: Mutex<[Option<SessionPool>; 2]>,
     for_jobs: Mutex<Weak<JobSessions>>,
 }
@@ -78,15 +83,24 @@ impl SessionPool {
             known_conversations: KnownConversations::default(),
             closed: CancellationToken::new(),
         };
-        Self::with_manager(manager, true)
+        Self::with_manager(manager, true, MAX_IDLE)
     }
 
-    fn with_manager(manager: SessionManager, is_main: bool) -> Self {
+    fn with_manager(manager: SessionManager, is_main: bool, max_idle: Duration) -> Self {
         let size = manager.options.max_pool_size as usize;
         let permits = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
         let (turns, detached) = (permits(size), permits(size.saturating_mul(DETACHED_PER_CONNECTION)));
         let (connections, siblings, for_jobs) = Default::default();
-        Self(Arc::new(PoolState { connections, turns, detached, manager, is_main, siblings, for_jobs }))
+        Self(Arc::new(PoolState {
+            connections,
+            turns,
+            detached,
+            manager,
+            is_main,
+            max_idle,
+            siblings,
+            for_jobs,
+        }))
     }
 
     /// A separate pool for open transactions, whose owners may also need connections from this pool.
@@ -108,15 +122,15 @@ impl SessionPool {
         shared
     }
 
-    /// Another pool of this size, which is empty at first.
-    pub(crate) fn separate(&self, size: u32) -> Self {
+    /// Another pool of this size, which is empty at first. It closes a connection that has been idle for `max_idle`.
+    pub(crate) fn separate(&self, size: u32, max_idle: Duration) -> Self {
         let options = Arc::new(self.options().clone().with_own_pool_size(size));
-        Self::with_manager(SessionManager { options, ..self.0.manager.clone() }, false)
+        Self::with_manager(SessionManager { options, ..self.0.manager.clone() }, false, max_idle)
     }
 
     fn sibling(&self, index: usize) -> Self {
         lock(&self.0.siblings)[index]
-            .get_or_insert_with(|| self.separate(self.options().max_pool_size))
+            .get_or_insert_with(|| self.separate(self.options().max_pool_size, MAX_IDLE))
             .clone()
     }
 
@@ -130,6 +144,8 @@ impl SessionPool {
                 .min_idle(Some(options.min_pool_size).filter(|_| self.0.is_main))
                 .connection_timeout(options.acquire_timeout)
                 .max_lifetime(options.connection_lifetime)
+                .idle_timeout(self.0.max_idle)
+                .reaper_rate((self.0.max_idle / 12).min(MAX_IDLE_CHECK_INTERVAL))
                 .retry_connection(false)
                 .queue_strategy(bb8::QueueStrategy::Lifo)
                 .build_unchecked(self.0.manager.clone()),

@@ -96,3 +96,23 @@ async fn a_draining_worker_checks_a_waiting_job_about_once_a_second() {
         assert!(broker.requests_sent() < 100, "{} requests in 20 s", broker.requests_sent());
     }
 }
+
+/// bb8 measures idle time on the system's clock, so this takes over a minute.
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_connections_of_a_burst_close_after_a_minute() {
+    const SESSIONS: &str = "sys.dm_exec_sessions WHERE program_name = N'burst'";
+    let shop = shop().await;
+    shop.send_jobs("good", 30).await;
+    let handler = with_state(Calls::default(), hold_connection);
+    let _worker = spawn(shop.replica_with("Application Name=burst").await.worker(QUEUE, handler).jobs(30));
+    shop.expect(DONE, 30, seconds(60)).await;
+    let busy = shop.count(SESSIONS).await;
+
+    let closed = async {
+        while shop.count(SESSIONS).await > busy - 30 {
+            sleep(seconds(1)).await;
+        }
+    };
+    tokio::time::timeout(seconds(180), closed).await.expect("the connections close");
+}

@@ -21,6 +21,8 @@ use crate::client::values::Backoff;
 
 /// How long an empty transaction waits for the next job.
 const KEEP_EMPTY: Duration = Duration::from_millis(200);
+/// How long a connection without a transaction stays open. One burst of jobs can open a hundred.
+const MAX_IDLE: Duration = Duration::from_secs(60);
 /// The most connections of a consumer's jobs, unless the user has set `Max Pool Size`.
 const MAX_CONNECTIONS: usize = 100;
 /// A job that has waited this long for a connection causes a warning.
@@ -46,7 +48,7 @@ impl Connections {
         let at_once = engine.settings.max_readers.clamp(1, MAX_CONNECTIONS) as u32;
         let size = sessions.options().chosen_pool_size.unwrap_or(at_once);
         Self {
-            sessions: sessions.separate(size),
+            sessions: sessions.separate(size, MAX_IDLE),
             permits: Arc::new(Semaphore::new((size as usize).min(Semaphore::MAX_PERMITS))),
             empty: Mutex::default(),
             has_empty: Notify::new(),
