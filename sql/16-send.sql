@@ -218,7 +218,7 @@ BEGIN
     COMMIT;
 END;
 GO
--- The library and the command line call the next eight procedures. A consumer calls this one at its start: it keeps shared dialogs
+-- The library and the command line call the next nine procedures. A consumer calls this one at its start: it keeps shared dialogs
 -- open, so the services of its queue are no longer unknown.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[record_reader] @queue nvarchar(600) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
@@ -329,21 +329,95 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[keeps_rejected] @handle uniqueide
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier;
-    SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK)
+    DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier, @far_broker uniqueidentifier;
+    SELECT @conversation = conversation_id, @far_broker = TRY_CAST(far_broker_instance AS uniqueidentifier),
+        @initiator = CASE WHEN is_initiator = 1 THEN conversation_handle END
+    FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_handle = @handle AND state IN ('SO', 'SI', 'CO');
     SET @keeps = 1;
     IF @conversation IS NULL RETURN;
-    SELECT @initiator = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
+
+    -- A dialog from another broker is not the pump's, which saves two scans.
+    IF @initiator IS NULL
+        AND @far_broker <> (SELECT service_broker_guid FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID())
+    BEGIN
+        SET @keeps = 0;
+        RETURN;
+    END;
+
+    IF @initiator IS NULL
+        SELECT @initiator = conversation_handle
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_id = @conversation AND is_initiator = 1;
     -- The initiator's side vanishes if it ends WITH CLEANUP. The table is scanned only without it.
     IF @initiator IS NULL
-        SELECT @initiator = conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_id = @conversation;
-    SELECT @keeps = COUNT(*) FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator;
+        SELECT @initiator = conversation_handle
+        FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+        WHERE conversation_id = @conversation;
+    SELECT @keeps = COUNT(*)
+    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+    WHERE conversation_handle = @initiator;
 END;
 GO
 IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
     AND major_id = OBJECT_ID(N'ssbroker_internal.keeps_rejected') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[keeps_rejected] TO [public];
+GO
+-- The endpoints of the first 256 of @count handles. TOP inside APPLY keeps each lookup a seek. The server would expect a table
+-- variable to have one row, and could then scan the other side of a join for each row.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[endpoints_of] (@handles varbinary(max), @count int) RETURNS TABLE AS
+RETURN
+    SELECT own.conversation_handle, own.conversation_id, own.conversation_group_id, own.is_initiator
+    FROM (
+        SELECT n
+        FROM (VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9), (10), (11), (12), (13), (14), (15)) AS digits (n)
+        WHERE 16 * n < @count
+    ) AS high
+    JOIN (VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9), (10), (11), (12), (13), (14), (15)) AS low (n)
+        ON 16 * high.n + low.n < @count
+    CROSS APPLY (
+        SELECT TOP (1) e.conversation_handle, e.conversation_id, e.conversation_group_id, e.is_initiator
+        FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+        WHERE e.conversation_handle = CAST(SUBSTRING(@handles, 16 * (16 * high.n + low.n) + 1, 16) AS uniqueidentifier)
+    ) AS own;
+GO
+-- Like ssbroker.is_shared_dialog for the first 256 of @count handles, with one search of the endpoints for all of them. @handles has
+-- 16 bytes for each. It returns a row only for a dialog whose initiator it has found.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_sharing] @handles varbinary(max), @count int
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @found TABLE (handle uniqueidentifier, initiator uniqueidentifier, initiator_group nchar(36));
+    DECLARE @owner nchar(8), @are_initiators bit, @far_broker nvarchar(128);
+    SELECT @owner = LEFT(CONVERT(nchar(36), service_broker_guid), 8)
+    FROM sys.databases WITH (NOLOCK)
+    WHERE database_id = DB_ID();
+
+    -- The dialogs of a batch are usually alike, so the first one shows where to look.
+    SELECT @are_initiators = is_initiator, @far_broker = UPPER(far_broker_instance)
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = CAST(SUBSTRING(@handles, 1, 16) AS uniqueidentifier);
+
+    IF @are_initiators = 1
+        INSERT INTO @found
+        SELECT conversation_handle, conversation_handle, conversation_group_id
+        FROM [ssbroker_internal].[endpoints_of](@handles, @count)
+        WHERE is_initiator = 1;
+    -- The join has no hint, so that the server can choose between seeks and one scan.
+    ELSE IF LEFT(@far_broker, 8) = @owner
+        INSERT INTO @found
+        SELECT own.conversation_handle, i.conversation_handle, i.conversation_group_id
+        FROM [ssbroker_internal].[endpoints_of](@handles, @count) AS own
+        JOIN sys.conversation_endpoints AS i WITH (NOLOCK) ON i.conversation_id = own.conversation_id
+        WHERE i.is_initiator = 1;
+
+    SELECT DISTINCT f.handle,
+        CASE WHEN d.conversation_handle IS NOT NULL THEN 1
+            WHEN f.initiator_group LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%' THEN 1
+            ELSE 0 END AS is_shared
+    FROM @found AS f
+    LEFT JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) ON d.conversation_handle = f.initiator;
+END;
 GO
 -- Calls learn_from_end for a dialog of the library. Another replica may have ended a dialog that has vanished, so that counts only
 -- if the queue of @from has an activation procedure.
@@ -371,11 +445,19 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[announce_end] @handle uniqueidentifier WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @is_shared bit, @conversation uniqueidentifier, @group nchar(36);
+    DECLARE @is_shared bit, @is_initiator bit, @conversation uniqueidentifier, @group nchar(36);
+    SELECT @conversation = conversation_id, @is_initiator = is_initiator,
+        @group = CASE WHEN is_initiator = 1 THEN conversation_group_id END
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
+    IF @is_initiator = 0
+        SELECT @handle = conversation_handle, @is_initiator = is_initiator, @group = conversation_group_id
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_id = @conversation AND is_initiator = 1;
+    IF ISNULL(@is_initiator, 0) = 0 RETURN;
+
+    -- With the initiator's handle, this searches nothing.
     EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
-    SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
-    SELECT @handle = conversation_handle, @group = conversation_group_id
-    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
     -- That mark in the group is for the dialog of `ssbroker send --lines`.
     IF @is_shared = 1 OR @group LIKE N'55B0C0DF-%' EXEC [ssbroker_internal].[explain_end] @handle;
 END;

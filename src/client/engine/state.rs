@@ -44,6 +44,8 @@ pub(super) struct State {
     pub(super) last_good_start: Option<Instant>,
     /// Whether a long worker has stored messages since its dispatcher last checked.
     pub(super) has_new_rows: bool,
+    /// Whether a job has asked to end its conversation since the last take. The next jobs will probably do so too.
+    pub(super) has_job_requested_end: bool,
 }
 
 /// What a long worker may do next.

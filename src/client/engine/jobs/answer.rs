@@ -7,12 +7,14 @@ use uuid::Uuid;
 use super::board::{Answer, LeasedRow};
 use super::held::Missed;
 use crate::client::error::Result;
+use crate::client::runtime::HashMap;
 use crate::client::statements::jobs::{JobSchema, missed_changes};
-use crate::client::values::{Message, Results, Row};
+use crate::client::values::{ConversationHandle, Message, Results, Row};
 
 /// `lease` is the one under which the request has taken rows.
 pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
     let mut answer = Answer::default();
+    let mut sharing = HashMap::default();
     for row in results.into_rows() {
         match row.columns().first().map(String::as_str) {
             Some("missed") => {
@@ -30,8 +32,12 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 failing_for: span(&row, "failing_for")?.unwrap_or_default(),
                 waits: flag(&row, "waits")?,
                 bytes: usize::try_from(row.get::<i64>("bytes")?).unwrap_or(usize::MAX),
+                is_shared: None,
                 message: Message::from_row(row)?,
             }),
+            Some("checked_handle") => {
+                sharing.insert(row.get::<ConversationHandle>("checked_handle")?, flag(&row, "is_shared")?);
+            }
             _ => {
                 answer.has_rows = flag(&row, "has_rows")?;
                 answer.wait = span(&row, "wait")?;
@@ -42,6 +48,10 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 answer.schema = read_schema(&row)?;
             }
         }
+    }
+
+    for row in &mut answer.rows {
+        row.is_shared = sharing.get(&row.message.conversation).copied();
     }
     Ok(answer)
 }

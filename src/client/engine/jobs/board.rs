@@ -48,6 +48,8 @@ pub(crate) struct LeasedRow {
     pub(super) waits: bool,
     /// The length of its body. The message has no body if that did not fit into the response.
     pub(super) bytes: usize,
+    /// Whether other senders share its dialog, if the take has found that out.
+    pub(super) is_shared: Option<bool>,
 }
 
 /// The settings that apply to all leases of a consumer.

@@ -48,6 +48,7 @@ pub(super) fn row() -> LeasedRow {
         failing_for: Duration::ZERO,
         waits: false,
         bytes: 0,
+        is_shared: None,
     }
 }
 

@@ -88,6 +88,7 @@ impl Commit<'_> {
             completion.end(
                 (&engine.settings.queue, message.conversation),
                 &rule,
+                row.is_shared,
                 is_error && dead_letter.is_none(),
             );
         }
@@ -217,6 +218,9 @@ fn note_results(
     }
     engine.note_undelivered(&undelivered);
     let Some(wanted) = wanted else { return Ok(()) };
+    if matches!(wanted.rule, EndRule::Requested | EndRule::WithError { .. }) {
+        engine.state().has_job_requested_end = true;
+    }
     if report.is_some_and(|report| report.is_shared) {
         engine.note_shared(conversation);
         return Ok(());

@@ -209,7 +209,8 @@ impl Exchanges {
                 self.avoids_requesters = groups.is_some();
             }
             let claim = if terms.are_jobs {
-                Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups }
+                let checks_sharing = std::mem::take(&mut self.engine.state().has_job_requested_end);
+                Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups, checks_sharing }
             } else {
                 Claim::InOrder(order)
             };

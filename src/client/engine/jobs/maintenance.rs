@@ -38,7 +38,7 @@ pub(super) async fn run(engine: &Engine, leases: &Leases, sessions: &SessionPool
         }
         // The search reads all endpoints, so a busy consumer skips it.
         if engine.is_sweep_due(now) && leases.board().is_exhausted(now) {
-            engine.log_failure(engine.sweep(sessions).await);
+            engine.log_failure(engine.sweep_if_rested(sessions).await);
         }
         engine.end_due_conversations(sessions).await;
         let next = engine.next_maintenance(&engine.state(), true, now).unwrap_or(now);

@@ -40,6 +40,7 @@ impl JobReader {
             stored_for: Duration::ZERO,
             failing_for: Duration::ZERO,
             waits: false,
+            is_shared: None,
         };
         Ok(Some(Job::new(leases, terms, row)))
     }

@@ -20,6 +20,10 @@ use crate::client::values::{ConversationHandle, Row};
 
 /// How often an idle consumer searches for finished conversations.
 const SWEEP: Duration = Duration::from_secs(60);
+/// That search scans all endpoints, for each queue and each replica. So the next one waits this many times as long as
+/// the last one took, up to the limit.
+const SWEEP_REST: u32 = 1_000;
+const MAX_SWEEP_REST: Duration = Duration::from_secs(30 * 60);
 /// The most conversations that are checked in one go.
 const ENDINGS_AT_ONCE: usize = 200;
 /// After this time a reader starts no further checks before its next batch.
@@ -32,6 +36,8 @@ const CONNECTION_WAIT: Duration = Duration::from_secs(2);
 pub(in super::super) struct Schedule {
     tables: Option<Instant>,
     sweep: Option<Instant>,
+    /// Until then a due sweep does not search, because the last search was slow.
+    sweep_rests_until: Option<Instant>,
     /// Whether the tables have been checked since the last reader was opened.
     has_checked_tables: bool,
 }
@@ -128,7 +134,7 @@ impl Engine {
     }
 
     /// Finds the conversations that an earlier run or another consumer had to leave open.
-    pub(in super::super) async fn sweep(&self, sessions: &SessionPool) -> Result<()> {
+    async fn sweep(&self, sessions: &SessionPool) -> Result<()> {
         let settings = &self.settings;
         let found = match settings.source {
             Source::Conversation(handle) => vec![handle],
@@ -136,7 +142,15 @@ impl Engine {
                 let limits = (MAX_ENDINGS, settings.runs_jobs());
                 let statement =
                     consuming::finished_conversations(&settings.queue, settings.own_group(), limits);
-                let rows = pooled_session(sessions).await?.execute(&statement).await?.into_rows();
+                let mut session = pooled_session(sessions).await?;
+                let begun = Instant::now();
+                let rows = session.execute(&statement).await?.into_rows();
+
+                // After a full result there is more to end, and ending it makes the search quicker.
+                if rows.len() < MAX_ENDINGS {
+                    let rest = begun.elapsed().saturating_mul(SWEEP_REST).min(MAX_SWEEP_REST);
+                    self.state().schedule.sweep_rests_until = Some(begun + rest);
+                }
                 rows.iter().map(|row| row.get("conversation_handle")).collect::<Result<_>>()?
             }
         };
@@ -144,6 +158,19 @@ impl Engine {
         let now = Instant::now();
         for conversation in found {
             endings.add(conversation, WantedEnd::by(EndRule::IfFinished), now);
+        }
+        Ok(())
+    }
+
+    /// The periodic form of [`sweep`](Self::sweep). While the search rests, it only resumes the watch of the queue.
+    pub(in super::super) async fn sweep_if_rested(&self, sessions: &SessionPool) -> Result<()> {
+        let is_rested = self.state().schedule.sweep_rests_until.is_none_or(|until| until <= Instant::now());
+        if is_rested {
+            return self.sweep(sessions).await;
+        }
+
+        if let Some(statement) = consuming::resume_watch(&self.settings.queue) {
+            pooled_session(sessions).await?.execute(&statement).await?;
         }
         Ok(())
     }
@@ -253,7 +280,7 @@ impl Reader {
             self.engine.log_failure(checked.map(drop));
         }
         if self.state.is_idle() && self.engine.is_sweep_due(now) {
-            self.engine.log_failure(self.engine.sweep(&self.sessions).await);
+            self.engine.log_failure(self.engine.sweep_if_rested(&self.sessions).await);
         }
         self.engine.log_failure(self.end_for_a_while(now).await);
     }

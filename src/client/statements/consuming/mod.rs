@@ -81,6 +81,12 @@ pub(crate) fn has_carried_one_request(handle: ConversationHandle) -> Statement<'
     .bind_handle("@handle", handle)
 }
 
+/// The call that resumes watches, if the queue belongs to one. [`finished_conversations`] includes it.
+pub(crate) fn resume_watch(queue: &QueueName) -> Option<Statement<'static>> {
+    let call = super::watches::resume_for(queue);
+    (!call.is_empty()).then(|| Statement::look(call))
+}
+
 /// The conversations of a queue that the peer has ended or that have failed, optionally within one group.
 /// With `skips_jobs` it leaves out those that have a job. Returns up to `most` rows: `conversation_handle`.
 pub(crate) fn finished_conversations(

@@ -5,7 +5,8 @@ mod shared_dialogs;
 use super::template::{Template, template};
 use super::{Argument, COMMIT, Statement, quoted_text, rollback_to};
 use crate::client::values::{ConversationHandle, ErrorBody, QueueName, SqlValue};
-use shared_dialogs::{CHECK_ALL_SHARED, check_shared};
+pub(super) use shared_dialogs::REPORT_SHARING;
+use shared_dialogs::{FIND_FAR_DATABASE, SPARE_SHARED, check_each_shared, check_shared};
 
 /// Why a conversation is to be ended. Under every rule it stays open while messages would be deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +39,8 @@ pub(crate) struct EndOptions {
     /// not affected. No check could protect them, because the server also discards a SEND that commits just after the
     /// END.
     pub(crate) spares_shared: bool,
+    /// Whether the dialog is shared, if an earlier request has found that out. A dialog never becomes shared later.
+    pub(crate) is_shared: Option<bool>,
     /// A conversation with a message in this table of the library counts as unread.
     pub(crate) waiting_table: Option<&'static str>,
 }
@@ -82,13 +85,17 @@ pub(crate) fn end_guarded<'a>(
     queue: &QueueName,
     handle: ConversationHandle,
     rule: &'a EndRule,
-    EndOptions { pending_are_kept, spares_shared, waiting_table }: EndOptions,
+    EndOptions { pending_are_kept, spares_shared, is_shared, waiting_table }: EndOptions,
 ) -> Statement<'a> {
     let queue = queue.quoted();
     let read_state = if *rule == EndRule::IfFinished { template!("sql/read_state.sql").text() } else { "" };
     let keeps_pending = pending_are_kept || matches!(rule, EndRule::BeforeError { .. });
     let find_pending = if keeps_pending { "SET @pending = 0;".to_owned() } else { find_pending(rule) };
-    let (declare, check_shared) = if spares_shared { check_shared(rule) } else { Default::default() };
+    let (declare, check_shared) = match (spares_shared, is_shared, rule) {
+        (false, ..) | (true, Some(false), _) => Default::default(),
+        (true, Some(true), EndRule::Requested) => ("", SPARE_SHARED.text().to_owned()),
+        _ => check_shared(rule),
+    };
     let text = template!("sql/end_guarded.sql").fill(&[
         ("declare_shared", declare),
         ("assumed_state", rule.assumed_state()),
@@ -122,9 +129,9 @@ pub(crate) fn end_each_guarded(
     rule: &EndRule,
     waiting_table: Option<&'static str>,
 ) -> Statement<'static> {
-    let (declare, check_shared) = check_shared(rule);
+    let (declare, check_all_shared, check_shared) = check_each_shared(rule, handles.len());
     let text = template!("sql/end_each_guarded.sql").fill(&[
-        ("check_all_shared", if check_shared.is_empty() { "" } else { CHECK_ALL_SHARED.text() }),
+        ("check_all_shared", check_all_shared),
         ("declare_shared", declare),
         ("assumed_state", rule.assumed_state()),
         ("check_shared", &check_shared),
@@ -147,6 +154,7 @@ pub(crate) fn keeps_rejected(handle: ConversationHandle) -> Statement<'static> {
     let text = template!(
         "sql/keeps_rejected.sql",
         read_separate = READ_SEPARATE,
+        find_far_database = FIND_FAR_DATABASE,
         read_far_separate = quoted_text(READ_SEPARATE.text()),
     );
     Statement::new(text.text()).bind_handle("@handle", handle)

@@ -64,15 +64,20 @@ impl Completion {
     }
 
     /// Returns the row of [`end_guarded`], or none if the guard fails. The conversation stays open while it has other
-    /// jobs. With `fails_if_shared`, a shared dialog fails the job.
+    /// jobs. With `fails_if_shared`, a shared dialog fails the job. `is_shared` is what the take has found out.
     pub(crate) fn end(
         &mut self,
         (queue, conversation): (&QueueName, ConversationHandle),
         rule: &EndRule,
+        is_shared: Option<bool>,
         fails_if_shared: bool,
     ) {
-        let options =
-            EndOptions { spares_shared: true, waiting_table: Some("work_items"), ..EndOptions::default() };
+        let options = EndOptions {
+            spares_shared: true,
+            is_shared,
+            waiting_table: Some("work_items"),
+            ..EndOptions::default()
+        };
         let mut end = end_guarded(queue, conversation, rule, options).into_owned();
         if fails_if_shared {
             let check =

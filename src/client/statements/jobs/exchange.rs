@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
+use super::super::guard::REPORT_SHARING;
 use super::super::receiving::{HEADER_COLUMNS, RECEIVED_TABLE};
 use super::super::template::template;
-use super::super::{Argument, Statement, packed, rollback_to};
+use super::super::{Argument, Statement, packed, quoted_text, rollback_to};
 use super::control::record_finished;
 use super::{HOLDER, JobSchema, LeaseKey, bit, insert_leased, last_types, millis, waits_for_conversation};
 use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName, SqlValue};
@@ -87,6 +88,8 @@ pub(crate) enum Claim {
         has_messages: bool,
         /// The only groups to receive from. With `None` it receives nothing if it meets the replies to a requester.
         groups: Option<Vec<ConversationGroup>>,
+        /// Whether to check which dialogs of the taken jobs are shared.
+        checks_sharing: bool,
     },
 }
 
@@ -109,6 +112,7 @@ pub(crate) struct Take {
 /// - `id`: a leased row with its message, its counts and its `last_reason`. `stored_for` and `failing_for` are in
 ///   milliseconds, and `waits` is 1 for a row that ends a conversation which has other rows. `bytes` is the length of
 ///   the body, which is NULL if it did not fit into the response.
+/// - `checked_handle`: a conversation of the leased rows, and whether it `is_shared`. These follow the leased rows.
 /// - `has_rows`, `has_messages` and `meets_requester`, each 0 or 1, and `wait`, the milliseconds until the next row is
 ///   due. `limit_wait` is the milliseconds until the queue's limits may allow another job, or NULL if it has none.
 ///   `job_schema` is NULL if it was not checked. This row is there only after a take.
@@ -130,8 +134,8 @@ pub(crate) fn exchange(
     let (claim, report) = match take.map(|take| &take.claim) {
         None => Default::default(),
         Some(Claim::InOrder(order)) => (take_items(*order), report_items()),
-        Some(Claim::Jobs { groups, .. }) => {
-            (take_jobs(queue, rows, groups.is_some(), !is_short), report_jobs(rows))
+        Some(Claim::Jobs { groups, checks_sharing, .. }) => {
+            (take_jobs(queue, rows, groups.is_some(), !is_short), report_jobs(rows, *checks_sharing))
         }
     };
     let settings = read_settings(rows, take.is_some());
@@ -169,7 +173,8 @@ fn bind_take(statement: Statement<'static>, take: &Take) -> Statement<'static> {
         .bind_uuid("@lease", take.lease)
         .bind_int("@wanted", int(take.count))
         .bind_int("@max_bytes", int(MAX_TAKEN_BYTES));
-    let Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups } = &take.claim else {
+    let Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups, .. } = &take.claim
+    else {
         return statement;
     };
     let groups = groups.as_deref().unwrap_or_default();
@@ -314,7 +319,7 @@ fn report_items() -> String {
     format!("{} {}", leased_rows(columns, leased), template!("sql/next_item.sql").text())
 }
 
-fn report_jobs(rows: Rows) -> String {
+fn report_jobs(rows: Rows, checks_sharing: bool) -> String {
     let columns = format!(
         "w.lost_leases, {} AS postponements, DATEDIFF_BIG(millisecond, w.first_failed, @now) AS failing_for, {} AS waits",
         if rows.has(JobSchema::Columns) { "ISNULL(w.postponements, 0)" } else { "CAST(NULL AS int)" },
@@ -324,8 +329,15 @@ fn report_jobs(rows: Rows) -> String {
     let leased = "[ssbroker].[work_items] AS w WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK) \
                   WHERE w.queue_name = @queue AND w.due = @until AND w.lease = @lease";
 
+    let mut report = leased_rows(&columns, leased);
+    if checks_sharing {
+        let check =
+            template!("sql/check_taken_dialogs.sql", report_sharing = quoted_text(REPORT_SHARING.text()));
+        report.extend(["\n", &check.fill(&[("leased_rows", leased)])]);
+    }
+
     let next = template!("sql/next_job.sql").fill(&[("job_schema", check_schema(rows))]);
-    format!("{} {next}", leased_rows(&columns, leased))
+    format!("{report} {next}")
 }
 
 /// Lets a running consumer notice an upgrade.

@@ -56,7 +56,7 @@ fn receiving() -> Vec<Example> {
         ("commit_and_receive", Statement::new(commit_and_receive(&spec))),
         (
             "end_conversations",
-            guard::end_each_guarded(&queue(), &[handle], &EndRule::Requested, options.waiting_table),
+            guard::end_each_guarded(&queue(), &[handle; 2], &EndRule::Requested, options.waiting_table),
         ),
         ("end_with_error", guard::end_guarded(&queue(), handle, &with_error, options).into_owned()),
     ]
@@ -70,6 +70,7 @@ fn of_jobs() -> Vec<Example> {
         takes_suspect: true,
         has_messages: true,
         groups: None,
+        checks_sharing: false,
     };
     let take = Take { lease: key.1, count: 2, claim, horizon: SPAN, process: 1 };
     let terms = (SPAN, Rows::Jobs(JobSchema::History));

@@ -213,7 +213,8 @@ fn only_a_take_declares_a_table_variable() {
     let exchanges = every_text().into_iter().filter(|text| text.contains("ssb_before_changes"));
     let tables: Vec<_> =
         exchanges.map(|text| (text.contains("@wanted"), text.matches(" TABLE (").count())).collect();
-    assert_eq!(tables, [(false, 0), (true, 1), (true, 1), (true, 1), (true, 1)]);
+    // The last take checks which dialogs are shared, in inner requests that run only for several jobs.
+    assert_eq!(tables, [(false, 0), (true, 1), (true, 1), (true, 1), (true, 3)]);
 }
 
 /// Assumed: with READ_COMMITTED_SNAPSHOT, READPAST alone returns rows that another session has

@@ -73,7 +73,7 @@ pub(super) fn every_text() -> Vec<String> {
         undelivered(handle),
         Statement::look(RECEIVABLE_QUEUES),
         has_message(&QueueName::new("dbo.q").unwrap(), handle),
-        precheck::try_send(&full, &with_body.message_type),
+        precheck::try_send(&full, Some(&with_body.message_type)),
         precheck::local_target(&full),
         precheck::validation_of(&with_body.message_type),
         precheck::validated_types(None),
@@ -428,12 +428,13 @@ fn guard_texts() -> Vec<String> {
         let options = guard::EndOptions {
             pending_are_kept: on,
             spares_shared: !on,
+            is_shared: None,
             waiting_table: on.then_some("work_items"),
         };
         guard::end_guarded(&queue, handle, rule, options).text().to_owned()
     };
     let each = [None, Some("retries")].map(|table| {
-        guard::end_each_guarded(&queue, &[handle], &guard::EndRule::Requested, table).text().to_owned()
+        guard::end_each_guarded(&queue, &[handle; 2], &guard::EndRule::Requested, table).text().to_owned()
     });
     rules.iter().flat_map(|rule| [text(rule, false), text(rule, true)]).chain(each).collect()
 }
@@ -492,6 +493,7 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
         takes_suspect: true,
         has_messages: true,
         groups,
+        checks_sharing: !has_rows,
     };
     let claims = [
         of_jobs(true, None),
@@ -505,7 +507,7 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
     completion.dead_letter("refused", "a reason", 1);
     completion.send(received, &[(received.conversation, &message(b"x"))]);
     let rule = guard::EndRule::WithError { code: 1, description: "text".to_owned() };
-    completion.end((&queue, received.conversation), &rule, true);
+    completion.end((&queue, received.conversation), &rule, None, true);
     let mut recorded = Completion::new(key);
     recorded.record(&queue);
     let report = || jobs::note_consumer(&queue, JobSchema::History, 1);

@@ -5,6 +5,7 @@ $(declare_initiator)
 DECLARE
     @is_shared bit,
     @is_known bit,
+    @is_found int,
     @conversation uniqueidentifier,
     @own_state char(2),
     @far_broker nvarchar(128),

@@ -7,9 +7,8 @@ SET NOCOUNT ON;
 DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
     @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
 $(declare_shared)
-DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @is_none_shared bit = 0,
-    @are_all_ended bit = 1;
--- check_all_shared.sql, or nothing without check_shared.sql
+DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @are_all_ended bit = 1;
+-- check_all_shared.sql, or nothing without check_next_shared.sql
 $(check_all_shared)
 
 -- An empty transmission queue, which is the usual case, saves a count for each conversation.
@@ -26,11 +25,8 @@ BEGIN
         @sent = NULL,
         @pending = @all_pending,
         @found = NULL;
-    IF @is_none_shared = 0
-    BEGIN
-        SET @may_be_shared = 0;
-        $(check_shared)
-    END;
+    -- check_next_shared.sql, check_shared.sql for a single conversation, or nothing
+    $(check_shared)
     $(check_waiting)
     IF @outcome = 'active'
     BEGIN

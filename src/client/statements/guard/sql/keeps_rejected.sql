@@ -19,9 +19,7 @@ BEGIN
 END;
 
 -- The pump of another database is checked as in check_shared.sql, without calling any of its procedures.
-SELECT @far_procedure = QUOTENAME(name) + N'.sys.sp_executesql'
-FROM sys.databases WITH (NOLOCK)
-WHERE CONVERT(nchar(36), service_broker_guid) = @far_broker AND database_id <> DB_ID() AND HAS_DBACCESS(name) = 1;
+$(find_far_database)
 IF @far_procedure IS NOT NULL
 BEGIN TRY
     -- read_separate.sql, as a string literal

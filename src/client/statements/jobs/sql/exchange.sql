@@ -35,5 +35,5 @@ COMMIT TRANSACTION;
 
 IF DATALENGTH(@missed) > 0
     SELECT @missed AS missed;
--- After a take: leased_rows.sql, and then next_job.sql or next_item.sql
+-- After a take: leased_rows.sql, check_taken_dialogs.sql or nothing, and then next_job.sql or next_item.sql
 $(report)

@@ -8,11 +8,14 @@ DECLARE @owner nchar(8) = (
 );
 DECLARE
     @initiator uniqueidentifier,
+    @initiator_group uniqueidentifier,
+    @stored uniqueidentifier,
     @reads_pump int = CASE WHEN OBJECT_ID(N'ssbroker_internal.dialogs', N'U') IS NOT NULL
     THEN HAS_PERMS_BY_NAME(N'ssbroker_internal.dialogs', N'OBJECT', N'SELECT') END;
 DECLARE
     @is_shared bit,
     @is_known bit,
+    @is_found int,
     @conversation uniqueidentifier,
     @own_state char(2),
     @far_broker nvarchar(128),
@@ -20,65 +23,103 @@ DECLARE
     @asks_procedure int = CASE WHEN ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
     THEN HAS_PERMS_BY_NAME(N'ssbroker.is_shared_dialog', N'OBJECT', N'EXECUTE') END;
 SET @state = 'CO';
-SELECT @is_shared = 0, @conversation = NULL, @initiator = NULL, @own_state = NULL, @far_broker = NULL,
-    @far_procedure = NULL, @is_known = 0;
-SELECT @conversation = conversation_id, @own_state = state, @far_broker = UPPER(far_broker_instance)
+SELECT @is_shared = 0, @may_be_shared = 0, @conversation = NULL, @initiator = NULL, @initiator_group = NULL,
+    @own_state = NULL, @far_broker = NULL, @far_procedure = NULL, @is_known = 0, @is_found = 0;
+SELECT @conversation = conversation_id, @own_state = state, @far_broker = UPPER(far_broker_instance),
+    @initiator = CASE WHEN is_initiator = 1 THEN conversation_handle END,
+    @initiator_group = CASE WHEN is_initiator = 1 THEN conversation_group_id END
     FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_handle = @handle;
-SELECT
-    @initiator = conversation_handle,
-    @is_shared = CASE WHEN CONVERT(nchar(36), conversation_group_id) LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%'
-    THEN 1 ELSE 0 END
-    FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE conversation_id = @conversation AND is_initiator = 1;
-IF @is_shared = 0 AND @reads_pump = 1
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
-    SET @is_shared = 1;
-IF @initiator IS NOT NULL AND (@reads_pump = 1 OR SCHEMA_ID(N'ssbroker_internal') IS NULL)
-    SET @is_known = 1;
-IF @is_shared = 0 AND @asks_procedure = 1
-    EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
-IF LEFT(@far_broker, 8) = @owner AND (@asks_procedure = 1 OR IS_MEMBER(N'db_owner') = 1)
-    SET @is_known = 1;
-IF @is_shared = 0 AND @initiator IS NULL AND @far_broker IS NOT NULL
+IF 1 = 1
 BEGIN
-    SELECT @far_procedure = QUOTENAME(name) + N'.sys.sp_executesql'
-        FROM sys.databases WITH (NOLOCK)
-        WHERE CONVERT(nchar(36), service_broker_guid) = @far_broker AND database_id <> DB_ID() AND HAS_DBACCESS(name) = 1;
-    IF @far_procedure IS NOT NULL
-    BEGIN TRY
-        EXEC @far_procedure N'DECLARE @owner nchar(8) = (
-            SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8)
-                FROM sys.databases WITH (NOLOCK)
-                WHERE database_id = DB_ID()
-        );
-        DECLARE
-            @initiator uniqueidentifier,
-            @reads_pump int = CASE WHEN OBJECT_ID(N''ssbroker_internal.dialogs'', N''U'') IS NOT NULL
-            THEN HAS_PERMS_BY_NAME(N''ssbroker_internal.dialogs'', N''OBJECT'', N''SELECT'') END;
-        SELECT
-            @initiator = conversation_handle,
-            @is_shared = CASE WHEN CONVERT(nchar(36), conversation_group_id) LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%''
-            THEN 1 ELSE 0 END
+    IF @asks_procedure = 1
+        EXEC @is_found = [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
+    IF @is_found = 1
+        SET @is_known = 1;
+    ELSE IF @is_shared = 0 AND @conversation IS NOT NULL
+        AND 0 = CASE WHEN @initiator IS NULL AND LEN(@far_broker) = 36 AND LEFT(@far_broker, 8) <> @owner
+        THEN 1 ELSE 0 END
+    BEGIN
+        IF @initiator IS NULL AND @reads_pump = 1
+        BEGIN
+            SET @stored = (
+                SELECT TOP (1) conversation_handle
+                    FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+                    WHERE conversation_id = @conversation
+            );
+            IF @stored IS NOT NULL
+                SELECT @initiator = conversation_handle, @is_shared = 1
+                FROM sys.conversation_endpoints WITH (NOLOCK)
+                WHERE conversation_handle = @stored;
+        END;
+        IF @initiator IS NULL
+            SELECT @initiator = conversation_handle, @initiator_group = conversation_group_id
             FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE conversation_id = @conversation AND is_initiator = 1;
+        IF CONVERT(nchar(36), @initiator_group) LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%'
+            SET @is_shared = 1;
         IF @is_shared = 0 AND @reads_pump = 1
             IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
             SET @is_shared = 1;
-        IF @initiator IS NOT NULL AND (@reads_pump = 1 OR SCHEMA_ID(N''ssbroker_internal'') IS NULL)
-            SET @is_known = 1;',
-            N'@conversation uniqueidentifier, @is_shared bit OUTPUT, @is_known bit OUTPUT',
-            @conversation, @is_shared OUTPUT, @is_known OUTPUT;
-    END TRY
-    BEGIN CATCH
-        IF XACT_STATE() <> 1
-            THROW;
-    END CATCH;
+        IF @initiator IS NOT NULL AND (@reads_pump = 1 OR SCHEMA_ID(N'ssbroker_internal') IS NULL)
+            SET @is_known = 1;
+    END;
+    IF LEFT(@far_broker, 8) = @owner AND (@asks_procedure = 1 OR IS_MEMBER(N'db_owner') = 1)
+        SET @is_known = 1;
+    IF @is_shared = 0 AND @is_found <> 1 AND @initiator IS NULL AND @far_broker IS NOT NULL
+    BEGIN
+        SELECT @far_procedure = QUOTENAME(name) + N'.sys.sp_executesql'
+            FROM sys.databases WITH (NOLOCK)
+            WHERE CONVERT(nchar(36), service_broker_guid) = @far_broker AND database_id <> DB_ID() AND HAS_DBACCESS(name) = 1;
+        IF @far_procedure IS NOT NULL
+        BEGIN TRY
+            EXEC @far_procedure N'DECLARE @owner nchar(8) = (
+                SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8)
+                    FROM sys.databases WITH (NOLOCK)
+                    WHERE database_id = DB_ID()
+            );
+            DECLARE
+                @initiator uniqueidentifier,
+                @initiator_group uniqueidentifier,
+                @stored uniqueidentifier,
+                @reads_pump int = CASE WHEN OBJECT_ID(N''ssbroker_internal.dialogs'', N''U'') IS NOT NULL
+                THEN HAS_PERMS_BY_NAME(N''ssbroker_internal.dialogs'', N''OBJECT'', N''SELECT'') END;
+            IF @initiator IS NULL AND @reads_pump = 1
+            BEGIN
+                SET @stored = (
+                    SELECT TOP (1) conversation_handle
+                        FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+                        WHERE conversation_id = @conversation
+                );
+                IF @stored IS NOT NULL
+                    SELECT @initiator = conversation_handle, @is_shared = 1
+                    FROM sys.conversation_endpoints WITH (NOLOCK)
+                    WHERE conversation_handle = @stored;
+            END;
+            IF @initiator IS NULL
+                SELECT @initiator = conversation_handle, @initiator_group = conversation_group_id
+                FROM sys.conversation_endpoints WITH (NOLOCK)
+                WHERE conversation_id = @conversation AND is_initiator = 1;
+            IF CONVERT(nchar(36), @initiator_group) LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%''
+                SET @is_shared = 1;
+            IF @is_shared = 0 AND @reads_pump = 1
+                IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
+                SET @is_shared = 1;
+            IF @initiator IS NOT NULL AND (@reads_pump = 1 OR SCHEMA_ID(N''ssbroker_internal'') IS NULL)
+                SET @is_known = 1;',
+                N'@conversation uniqueidentifier, @is_shared bit OUTPUT, @is_known bit OUTPUT',
+                @conversation, @is_shared OUTPUT, @is_known OUTPUT;
+        END TRY
+        BEGIN CATCH
+            IF XACT_STATE() <> 1
+                THROW;
+        END CATCH;
+    END;
+    IF @is_shared = 1
+        SET @outcome = 'shared';
+    ELSE IF @is_known = 0 AND ISNULL(@own_state, 'CO') NOT IN ('DI', 'ER')
+        SET @may_be_shared = 1;
 END;
-SET @may_be_shared = CASE WHEN @is_shared = 0 AND @is_known = 0 AND ISNULL(@own_state, 'CO') NOT IN ('DI', 'ER')
-    THEN 1 ELSE 0 END;
-IF @is_shared = 1
-    SET @outcome = 'shared';
 IF @outcome = 'active'
     AND EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @handle)
     SET @outcome = 'unread';
