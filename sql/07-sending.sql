@@ -3,7 +3,8 @@
 --
 -- Run it in the database of the sending service, as a member of db_owner. A sender then needs INSERT on ssbroker.unsent,
 -- SELECT, INSERT and DELETE on ssbroker.sent_messages, and EXECUTE on count_pending and pending_messages if it is no member of
--- db_owner. A consumer outside db_owner needs EXECUTE on is_shared_dialog.
+-- db_owner. pending_messages also needs RECEIVE on the queue of the conversation. A consumer outside db_owner needs EXECUTE on
+-- is_shared_dialog.
 -- Plain sending does without all of it.
 --
 -- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
@@ -71,6 +72,9 @@ GO
 -- show that view for one conversation to every user with EXECUTE, and fail rather than report that nothing is pending. They run
 -- as a user without a login, because EXECUTE AS 'dbo' fails after a restore by another login. Procedures of earlier versions
 -- are altered, which keeps the permissions granted on them.
+--
+-- A body also needs RECEIVE on the queue of its conversation. A caller ends a dialog that has nothing pending, so a denial is an
+-- error. Only a conversation that has neither an endpoint nor a message gives every caller an empty result.
 IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = N'ssbroker_pump' AND (type <> 'S' OR authentication_type <> 0))
     THROW 50000, N'The name ssbroker_pump belongs to a role, or to a user who can log in. Rename it first.', 1;
 IF USER_ID(N'ssbroker_pump') IS NULL CREATE USER [ssbroker_pump] WITHOUT LOGIN;
@@ -81,9 +85,27 @@ DECLARE @verb nvarchar(6), @check nvarchar(300) = N'
 SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.pending_messages', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifier, @after bigint
     WITH EXECUTE AS ''ssbroker_pump'' AS' + @check + N'
+    DECLARE @service int, @queue nvarchar(600), @may_read int;
+    SET @service = (
+        SELECT TOP (1) service_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle
+    );
+    SET @queue = (
+        SELECT QUOTENAME(OBJECT_SCHEMA_NAME(service_queue_id)) + N''.'' + QUOTENAME(OBJECT_NAME(service_queue_id))
+        FROM sys.services WITH (NOLOCK)
+        WHERE service_id = @service
+    );
+
+    EXECUTE AS CALLER;
+    SET @may_read = CASE WHEN IS_MEMBER(N''db_owner'') = 1 THEN 1
+        ELSE ISNULL(HAS_PERMS_BY_NAME(@queue, N''OBJECT'', N''RECEIVE''), 0) END;
+    REVERT;
+    IF @may_read = 0 AND (@service IS NOT NULL
+            OR EXISTS (SELECT 1 FROM sys.transmission_queue WHERE conversation_handle = @handle))
+        THROW 50000, N''ssbroker.pending_messages needs RECEIVE on the queue of the conversation.'', 1;
+
     SELECT TOP (100) message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
     WHERE conversation_handle = @handle AND message_sequence_number > @after AND is_conversation_error = 0
-        AND is_end_of_dialog = 0
+        AND is_end_of_dialog = 0 AND @may_read = 1
     ORDER BY message_sequence_number;');
 SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
@@ -92,17 +114,48 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, 
 GO
 -- Tells a consumer whether many senders share the dialog of a conversation, so that no handler ends it: that of a pool's slot, whose
 -- group has the mark of a pool and the id of this broker, or one of the pump. It shows nothing else of the initiator.
+--
+-- It returns 1 if it has found the initiator, so that the caller need not search again. A search by the conversation's id is assumed
+-- to scan all endpoints, so known handles come first, and a dialog from another broker needs none.
 DECLARE @verb nvarchar(6) = CASE WHEN OBJECT_ID(N'ssbroker.is_shared_dialog', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[is_shared_dialog] @handle uniqueidentifier, @is_shared bit OUTPUT
     WITH EXECUTE AS ''ssbroker_pump'' AS
-    DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier, @group nchar(36), @owner nchar(8);
-    SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
-    SELECT @initiator = conversation_handle, @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE conversation_id = @conversation AND is_initiator = 1;
-    SELECT @owner = LEFT(CONVERT(nchar(36), service_broker_guid), 8) FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID();
-    SET @is_shared = CASE WHEN @group LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%'' THEN 1 ELSE 0 END;
-    IF OBJECT_ID(N''ssbroker_internal.dialogs'', N''U'') IS NOT NULL
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator) SET @is_shared = 1;');
+    DECLARE @conversation uniqueidentifier, @far_broker nvarchar(128), @initiator uniqueidentifier, @group nchar(36),
+        @stored uniqueidentifier, @owner nchar(8), @has_pump bit = 0;
+    SELECT @conversation = conversation_id, @far_broker = UPPER(far_broker_instance),
+        @initiator = CASE WHEN is_initiator = 1 THEN conversation_handle END,
+        @group = CASE WHEN is_initiator = 1 THEN conversation_group_id END
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
+    SELECT @owner = LEFT(CONVERT(nchar(36), service_broker_guid), 8)
+    FROM sys.databases WITH (NOLOCK)
+    WHERE database_id = DB_ID();
+    SET @is_shared = 0;
+    IF @conversation IS NULL OR (@initiator IS NULL AND LEN(@far_broker) = 36 AND LEFT(@far_broker, 8) <> @owner)
+        RETURN 0;
+
+    IF OBJECT_ID(N''ssbroker_internal.dialogs'', N''U'') IS NOT NULL SET @has_pump = 1;
+    IF @initiator IS NULL AND @has_pump = 1
+    BEGIN
+        SELECT @stored = conversation_handle
+        FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+        WHERE conversation_id = @conversation;
+        IF @stored IS NOT NULL
+            SELECT @initiator = conversation_handle
+            FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_handle = @stored;
+    END;
+    IF @initiator IS NULL
+        SELECT @initiator = conversation_handle, @group = conversation_group_id
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_id = @conversation AND is_initiator = 1;
+    IF @initiator IS NULL RETURN 0;
+
+    IF @group LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%'' SET @is_shared = 1;
+    IF @has_pump = 1
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
+            SET @is_shared = 1;
+    RETURN 1;');
 GO
 SET NOEXEC OFF;
 SET LOCK_TIMEOUT -1;

@@ -861,12 +861,31 @@ BEGIN
     -- This has level 0, because there is nothing to send again until one of these rows changes.
     INSERT INTO @problems SELECT name, 'missed', 0, N'row-level security hides rows from it'
     FROM @filtered WHERE is_hiding = 1 AND needs_all_rows = 1;
+
+    -- An error can quote a value of the table, so its text is only for a caller who may read the events.
+    DECLARE @readable TABLE (watch_name nvarchar(100) NOT NULL, queue nvarchar(600) NOT NULL);
+    DECLARE @is_owner int;
+    INSERT INTO @readable
+    SELECT q.watch_name, N'[ssbroker_watch].' + QUOTENAME(q.name)
+    FROM [ssbroker_internal].[watch_queues] AS q
+    JOIN [ssbroker_internal].[watches] AS w WITH (NOLOCK) ON w.name = q.watch_name
+    WHERE w.name = ISNULL(@only, w.name) AND w.last_error IS NOT NULL;
+    EXECUTE AS CALLER;
+    SET @is_owner = IS_MEMBER(N'db_owner');
+    DELETE FROM @readable
+    WHERE ISNULL(HAS_PERMS_BY_NAME(queue, N'OBJECT', N'RECEIVE'), 0) = 0
+        AND ISNULL(HAS_PERMS_BY_NAME(queue, N'OBJECT', N'SELECT'), 0) = 0;
+    REVERT;
+
     SELECT w.name, ISNULL(OBJECT_SCHEMA_NAME(x.table_id), w.schema_name) AS [schema], ISNULL(OBJECT_NAME(x.table_id), w.table_name) AS [table],
         w.capture, CAST(ISNULL(x.table_id, 0) AS bit) AS has_table, OBJECT_ID(N'ssbroker_watch.' + QUOTENAME(w.name), N'SQ') AS queue,
         x.is_trigger_disabled, w.tracked_version,
         (SELECT min_valid_version FROM sys.change_tracking_tables WHERE object_id = ISNULL(x.bound_id, x.table_id)) AS min_valid_version,
         DATEDIFF(second, w.reloaded, SYSUTCDATETIME()) AS reloaded_seconds,
-        CASE WHEN w.backfill_step IS NOT NULL THEN w.backfilled_rows END AS backfilled, w.last_error AS error,
+        CASE WHEN w.backfill_step IS NOT NULL THEN w.backfilled_rows END AS backfilled,
+        CASE WHEN w.last_error IS NULL OR @is_owner = 1 THEN w.last_error
+            WHEN w.name IN (SELECT watch_name FROM @readable) THEN w.last_error
+            ELSE N'Seeing the error needs RECEIVE or SELECT on a queue of the watch.' END AS error,
         DATEDIFF(second, w.failing_since, SYSUTCDATETIME()) AS failing_seconds,
         (SELECT MIN(reason) FROM @problems WHERE watch_name = w.name AND kind = 'column') AS changed_column,
         (SELECT MIN(reason) FROM @problems WHERE watch_name = w.name AND kind = 'new column') AS new_column,

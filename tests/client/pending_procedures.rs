@@ -37,7 +37,8 @@ impl Deployed {
     }
 
     async fn grant(&self) {
-        let sql = "GRANT EXECUTE ON ssbroker.count_pending TO shop; GRANT EXECUTE ON ssbroker.pending_messages TO shop";
+        let sql = "GRANT EXECUTE ON ssbroker.count_pending TO shop; GRANT EXECUTE ON ssbroker.pending_messages TO shop;
+            GRANT RECEIVE ON dbo.Replies TO shop";
         self.owner.batch(sql).await.unwrap();
     }
 
@@ -90,4 +91,29 @@ async fn a_procedure_that_cannot_see_the_transmission_queue_fails() {
         let error = deployed.owner.batch(&format!("EXEC ssbroker.{call}")).await.unwrap_err();
         assert!(error.server().unwrap().message.contains("cannot see sys.transmission_queue"), "{error:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pending_body_needs_receive_on_the_queue_of_its_conversation() {
+    let deployed = Deployed::start().await;
+    run_script(&deployed.owner, SCRIPT).await;
+    deployed.grant().await;
+    let other_team = "CREATE QUEUE dbo.Bills; CREATE SERVICE bills ON QUEUE dbo.Bills;
+        DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE bills TO SERVICE 'far' WITH ENCRYPTION = OFF;
+        SELECT @h;";
+    let begun = deployed.owner.batch(other_team).await.unwrap();
+    let handle = [begun.first_row().unwrap().value(0).unwrap().clone()];
+    let read = "EXEC ssbroker.pending_messages @P1, -1";
+
+    // Its sender may end the dialog while the message is still pending.
+    for step in ["", "SEND ON CONVERSATION @h (0x03);", "END CONVERSATION @h;"] {
+        deployed.owner.execute(&format!("DECLARE @h uniqueidentifier = @P1; {step}"), &handle).await.unwrap();
+        let error = deployed.application.execute(read, &handle).await.unwrap_err();
+        assert!(error.server().unwrap().message.contains("needs RECEIVE"), "{step}: {error:?}");
+    }
+    assert_eq!(deployed.owner.execute(read, &handle).await.unwrap().into_rows().len(), 1);
+
+    // Another replica may have ended a dialog just before its repair.
+    let gone = "DECLARE @h uniqueidentifier = NEWID(); EXEC ssbroker.pending_messages @h, -1";
+    assert!(deployed.application.execute(gone, &[]).await.unwrap().into_rows().is_empty());
 }
