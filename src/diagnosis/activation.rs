@@ -31,11 +31,9 @@ fn denied_user<'a>(facts: &Facts<'a>, queue: &Queue) -> Option<(i32, Option<&'a 
 }
 
 /// Makes the queue monitor start the procedure again.
-fn restart(queue: &Queue) -> String {
-    format!(
-        "ALTER QUEUE {0} WITH ACTIVATION (STATUS = OFF); ALTER QUEUE {0} WITH ACTIVATION (STATUS = ON);",
-        queue.quoted()
-    )
+fn restart(facts: &Facts<'_>, queue: &Queue) -> String {
+    let settings = ["ACTIVATION (STATUS = OFF)", "ACTIVATION (STATUS = ON)"];
+    settings.map(|settings| facts.alter_queue_statement(queue, settings)).join(" ")
 }
 
 pub(super) fn procedure_missing(facts: &Facts<'_>, found: &mut Sightings) {
@@ -44,7 +42,7 @@ pub(super) fn procedure_missing(facts: &Facts<'_>, found: &mut Sightings) {
             facts.queue(queue),
             format!("the activation procedure {procedure} does not exist"),
             format!("OBJECT_ID({}) is NULL", fix::literal(procedure)),
-            fix::after_note("Create the procedure again first.", &facts.sql(&restart(queue))),
+            fix::after_note("Create the procedure again first.", &facts.sql(&restart(facts, queue))),
         );
     }
 }
@@ -93,8 +91,11 @@ pub(super) fn not_allowed(facts: &Facts<'_>, found: &mut Sightings) {
             continue;
         }
         let user = facts.user(user);
-        let grant =
-            facts.sql(&format!("GRANT EXECUTE ON {procedure} TO {}; {}", quote(&user), restart(queue)));
+        let grant = facts.sql(&format!(
+            "GRANT EXECUTE ON {procedure} TO {}; {}",
+            quote(&user),
+            restart(facts, queue)
+        ));
         let (evidence, cure) = match denial {
             None => ("no EXECUTE in sys.database_permissions for that user or its roles".to_owned(), grant),
             Some(denial) => {
@@ -149,7 +150,7 @@ pub(super) fn fails(facts: &Facts<'_>, found: &mut Sightings) {
         {
             continue;
         }
-        let restart = facts.sql(&restart(queue));
+        let restart = facts.sql(&restart(facts, queue));
         found.add(
             facts.queue(queue),
             format!(

@@ -206,7 +206,15 @@ impl<'a> Facts<'a> {
 
     /// Changes a queue: `ALTER QUEUE .. WITH settings`.
     pub(super) fn alter_queue(&self, queue: &Queue, settings: &str) -> String {
-        self.sql(&format!("ALTER QUEUE {} WITH {settings};", queue.quoted()))
+        self.sql(&self.alter_queue_statement(queue, settings))
+    }
+
+    /// That statement without USE. ALTER QUEUE may enable poison handling unless it states that setting, and five
+    /// rollbacks would then stop the pump.
+    pub(super) fn alter_queue_statement(&self, queue: &Queue, settings: &str) -> String {
+        let is_of_pump = self.seen.pump_queue() == Some(queue);
+        let poison = if is_of_pump { ", POISON_MESSAGE_HANDLING (STATUS = OFF)" } else { "" };
+        format!("ALTER QUEUE {} WITH {settings}{poison};", queue.quoted())
     }
 
     pub(super) fn queues(&self) -> impl Iterator<Item = &'a Queue> {

@@ -25,8 +25,9 @@ pub(super) fn lacks_role(facts: &Facts<'_>) -> bool {
 /// Why the pump does not run, the evidence, and the fix.
 fn stoppage(facts: &Facts<'_>) -> Option<(&'static str, &'static str, String)> {
     let pump = facts.seen.pumps.first()?;
-    let alter =
-        |settings: &str| facts.sql(&format!("ALTER QUEUE [ssbroker_internal].[pump_queue] WITH {settings};"));
+    let alter = |settings: &str| {
+        facts.sql(&format!("ALTER QUEUE [ssbroker_internal].[pump_queue] WITH {settings}, POISON_MESSAGE_HANDLING (STATUS = OFF);"))
+    };
     // Before version 7, the pump took hidden objects for dropped ones.
     let is_hidden = pump.obstacle == Some(Obstacle::Objects) && denied_principal(facts).is_some();
     let obstacle = if is_hidden { Some(Obstacle::Hidden) } else { pump.obstacle };

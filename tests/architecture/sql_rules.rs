@@ -118,3 +118,21 @@ fn no_select_appends_rows_to_a_variable() {
         })
     });
 }
+
+/// ALTER QUEUE may enable poison handling unless it states that setting, and five rollbacks would then stop the pump.
+#[test]
+fn every_alter_of_the_pumps_queue_states_its_poison_setting() {
+    let pages = files_ending_in(&root().join("docs"), "md");
+    let pages = pages.iter().map(|page| (relative(page), fs::read_to_string(page).unwrap()));
+
+    let mut uses = 0;
+    for (path, text) in sources().into_iter().chain(pages) {
+        for statement in text.split("ALTER QUEUE").skip(1).filter_map(|rest| rest.split([';', '`']).next()) {
+            if statement.split_whitespace().next().is_some_and(|queue| queue.contains("pump_queue")) {
+                uses += 1;
+                assert!(statement.contains("POISON_MESSAGE_HANDLING (STATUS = OFF)"), "{path}:{statement}");
+            }
+        }
+    }
+    assert!(uses >= 3, "only {uses} statements were found");
+}

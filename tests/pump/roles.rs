@@ -274,3 +274,49 @@ async fn a_table_that_the_library_creates_later_is_granted_to_the_roles() {
     );
     assert_eq!(stage.count("sys.security_policies").await, 8);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_a_watch_is_only_for_those_who_may_read_its_events() {
+    let stage = watched().await;
+    stage
+        .sql(
+            "CREATE USER reader WITHOUT LOGIN; ALTER ROLE ssbroker_consumer ADD MEMBER reader;
+             GRANT RECEIVE ON ssbroker_watch.Orders TO reader;
+             CREATE USER monitor WITHOUT LOGIN; ALTER ROLE ssbroker_monitor ADD MEMBER monitor;",
+        )
+        .await;
+
+    for (user, expected) in [("dbo", [true, true]), ("reader", [true, false]), ("monitor", [false, false])] {
+        let rows = stage
+            .sql(&format!(
+                "BEGIN TRANSACTION; UPDATE ssbroker_internal.watches SET last_error = N'cannot convert Ann';
+                 EXECUTE AS USER = N'{user}'; EXEC ssbroker.watch_states; REVERT; ROLLBACK;"
+            ))
+            .await;
+        let is_quoted = [0, 1].map(|watch| rows[watch].get::<String>("error").unwrap().contains("Ann"));
+        assert_eq!(is_quoted, expected, "{user}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_fix_for_the_pumps_queue_keeps_poison_handling_off() {
+    let stage = Stage::start().await;
+    let mut fixes = 0;
+    for damage in ["STATUS = OFF", "STATUS = ON, RETENTION = ON, ACTIVATION (STATUS = OFF)"] {
+        stage.sql(&format!("ALTER QUEUE ssbroker_internal.pump_queue WITH {damage};")).await;
+        stage.sql(&send("waits", ", @key = N'1'")).await;
+
+        let report: serde_json::Value =
+            serde_json::from_slice(&stage.run_with(&["doctor", "--json"], "").await.stdout).unwrap();
+        for finding in report["findings"].as_array().unwrap() {
+            let cure = finding["cure"].as_str().unwrap();
+            for statement in
+                cure.split(';').filter(|it| it.contains("ALTER QUEUE [ssbroker_internal].[pump_queue]"))
+            {
+                fixes += 1;
+                assert!(statement.ends_with("POISON_MESSAGE_HANDLING (STATUS = OFF)"), "{finding}");
+            }
+        }
+    }
+    assert!(fixes >= 3, "{fixes}");
+}

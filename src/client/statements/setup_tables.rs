@@ -34,7 +34,7 @@ pub(crate) const SKIP_UNLESS_OWNER: &str = "IF ISNULL(IS_MEMBER(N'db_owner'), 0)
 
 /// The server may have stopped activating a pump that could not run (M111), and a dropped service takes the timer along.
 pub(crate) const RESTART_PUMP: &str =
-    "ALTER QUEUE [ssbroker_internal].[pump_queue] WITH ACTIVATION (STATUS = ON);
+    "ALTER QUEUE [ssbroker_internal].[pump_queue] WITH ACTIVATION (STATUS = ON), POISON_MESSAGE_HANDLING (STATUS = OFF);
 EXEC [ssbroker].[wake_pump];";
 
 /// Other statements queue up behind a change that waits, so it waits as briefly as the scripts do.
