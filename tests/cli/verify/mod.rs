@@ -109,6 +109,9 @@ async fn a_full_run_passes_lists_what_it_never_tries_and_satisfies_microsofts_pa
         "{answers:#?}"
     );
 
+    let searches = answers["time of a search of the conversation endpoints"].as_str().unwrap();
+    assert!(searches.starts_with("among 20, ") && searches.contains("; among 20000, "), "{searches}");
+
     let saved = std::fs::read_to_string(saved).unwrap();
     assert!(saved.contains("# version\t") && saved.contains("# worker\tpassed\n"), "{saved}");
     assert!(!saved.contains(PASSWORD) && !saved.contains("127.0.0.1"), "{saved}");
@@ -427,6 +430,7 @@ async fn an_answer_that_contradicts_the_product_makes_its_area_unsafe() {
     let faults = [
         ("READPAST beside an uncommitted row", "SELECT id FROM dbo.t_"),
         ("row locks after a rollback to a savepoint", "earlier row locked"),
+        ("send_sequence after a rollback to a savepoint", "WHEN @during = @before + 1"),
         ("RECEIVE of a locked group by its id, with TIMEOUT 0", "WHERE conversation_group_id = @g"),
         ("sys.partitions.rows after a rollback", "WHEN SUM(rows) = @rows"),
         ("timer of a restricted sender", "TIMEOUT = 600"),

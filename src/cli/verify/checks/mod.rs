@@ -21,6 +21,7 @@ mod resets;
 mod roles;
 mod schedules;
 mod sending;
+mod shared_dialogs;
 mod topologies;
 pub(super) mod watches;
 mod writers;
@@ -159,6 +160,9 @@ fn of_programs() -> Vec<Check> {
         shared("receiver", Receiving, |it| Box::pin(consumers::receiver(it))),
         shared("retries", Receiving, |it| Box::pin(consumers::retries(it))),
         shared("end-by-handler", Receiving, |it| Box::pin(consumers::endings(it))),
+        of_areas("end-in-backlog", &[Receiving, Roles], &Setup::SHARED, |it| {
+            Box::pin(shared_dialogs::stay_open(it))
+        }),
         shared("long-worker", Receiving, |it| Box::pin(consumers::long_worker(it))),
         shared("jobs-switching", Receiving, |it| Box::pin(consumers::switching(it))),
         shared("jobs-beside-requester", Receiving, |it| Box::pin(requests::beside_jobs(it))),

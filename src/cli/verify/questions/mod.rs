@@ -3,6 +3,7 @@
 
 mod broker;
 mod cost;
+mod endpoints;
 mod locks;
 mod plans;
 mod pump;
@@ -71,10 +72,13 @@ macro_rules! questions {
 }
 
 pub(super) fn all() -> Vec<Question> {
-    let measurements = questions! { &Setup::SHARED;
+    let mut measurements = questions! { &Setup::SHARED;
         "time that a trigger watch adds to a write" => cost::write;
         "delay from the commit to the consumer of a trigger watch" => cost::delay;
     };
+    measurements.extend(questions! { &Setup::EMPTY;
+        "time of a search of the conversation endpoints" => endpoints::searches;
+    });
 
     let mut all = in_shared_database();
     all.extend(in_own_databases());
@@ -97,13 +101,17 @@ fn in_shared_database() -> Vec<Question> {
         "committed message behind an open SEND" => pump::message_behind_open_send;
         "row counts of an update whose trigger starts with EXEC" => pump::exec_in_a_trigger;
         "queue after six roll backs to a savepoint before RECEIVE" => locks::after_savepoints,
-            needs("on", &[Receiving]);
+            needs("on", &[Receiving, Procedure, Trigger, Tracking]);
         "group after a roll back to a savepoint before RECEIVE" => locks::group_after_a_savepoint,
             needs("locked", Area::LIBRARY);
         "second rollback to one savepoint" => savepoints::second_rollback;
         "row locks after a rollback to a savepoint" => savepoints::row_locks,
             needs("earlier row locked", &[Receiving]);
         "application lock after a rollback to a savepoint" => savepoints::application_lock;
+        "send_sequence after a rollback to a savepoint" => savepoints::send_sequence,
+            needs("taken back", Area::PUMP);
+        "application lock in the trigger of an autocommit write" => pump::application_lock_in_a_trigger,
+            needs("NoLock, 0, Exclusive", &[Sending, Procedure, Trigger]);
         "looks while a SEND is open" => locks::queries_beside_a_send;
         "looks while a RECEIVE is open" => locks::queries_beside_a_receive;
         "READPAST on a queue" => locks::readpast, needs("1", &[Receiving, Activator]);
@@ -214,4 +222,21 @@ async fn beside_transaction(
 async fn queue_status(scratch: &Scratch) -> Outcome<String> {
     let status = "SELECT CASE is_receive_enabled WHEN 1 THEN N'on' ELSE N'off' END FROM sys.service_queues WHERE name = N'qb_#';";
     scratch.run(&format!("WAITFOR DELAY '00:00:01'; {status}")).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_verdicts_on_the_pump_depend_on_savepoints() {
+        for key in [
+            "queue after six roll backs to a savepoint before RECEIVE",
+            "send_sequence after a rollback to a savepoint",
+        ] {
+            let areas =
+                all().into_iter().find(|question| question.key == key).unwrap().reliance.unwrap().areas;
+            assert!(Area::PUMP.iter().all(|area| areas.contains(area)), "{key}");
+        }
+    }
 }

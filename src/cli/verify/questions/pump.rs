@@ -61,6 +61,20 @@ pub(super) async fn errors_in_a_trigger(scratch: &Scratch) -> Outcome<String> {
     .await
 }
 
+/// A trigger wakes the pump in this way, and would swallow an error. The answer is the lock's mode, the result of taking
+/// it, and its mode after that.
+pub(super) async fn application_lock_in_a_trigger(scratch: &Scratch) -> Outcome<String> {
+    let log_mode = "INSERT INTO dbo.log_# (text) VALUES (APPLOCK_MODE('dbo', N'lock_#', 'Transaction'));";
+    let body = format!(
+        "DECLARE @outcome int; BEGIN TRANSACTION; {log_mode}
+         EXEC @outcome = sp_getapplock @Resource = N'lock_#', @LockMode = 'Exclusive', @LockTimeout = 0, @DbPrincipal = 'dbo';
+         INSERT INTO dbo.log_# (text) VALUES (@outcome);
+         COMMIT; {log_mode}"
+    );
+    table_with_trigger(scratch, &body).await?;
+    scratch.session().await?.attempt(&format!("UPDATE dbo.t_# SET n = 1; {READ_LOG}")).await
+}
+
 pub(super) async fn missing_type_in_try(scratch: &Scratch) -> Outcome<String> {
     scratch
         .run(&format!(

@@ -1,7 +1,7 @@
-//! What a rollback to a savepoint does to that savepoint and to the transaction's locks.
+//! What a rollback to a savepoint does to that savepoint, to the transaction's locks and to a dialog.
 
 use super::super::problem::Outcome;
-use super::super::scratch::Scratch;
+use super::super::scratch::{BEGIN_DIALOG, Scratch};
 use super::beside_transaction;
 
 pub(super) async fn second_rollback(scratch: &Scratch) -> Outcome<String> {
@@ -35,4 +35,21 @@ pub(super) async fn application_lock(scratch: &Scratch) -> Outcome<String> {
     let probe = "SELECT CASE APPLOCK_TEST(N'public', N'lock_#', N'Exclusive', N'Session')
         WHEN 0 THEN N'locked' ELSE N'free' END;";
     beside_transaction(scratch, lock, async |other| other.attempt(probe).await).await
+}
+
+/// A transaction that wakes the pump finds its own earlier message by this number.
+pub(super) async fn send_sequence(scratch: &Scratch) -> Outcome<String> {
+    let sequence =
+        "(SELECT send_sequence FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @h)";
+    let undone_send = format!(
+        "{BEGIN_DIALOG} SEND ON CONVERSATION @h (0x01);
+        DECLARE @before bigint = {sequence}, @during bigint, @after bigint;
+        BEGIN TRANSACTION; SAVE TRANSACTION s;
+        SEND ON CONVERSATION @h (0x02); SET @during = {sequence};
+        ROLLBACK TRANSACTION s; SET @after = {sequence};
+        COMMIT;
+        SELECT CASE WHEN @during = @before + 1 AND @after = @before THEN N'taken back'
+            ELSE CONCAT(@before, N' before the SEND, ', @during, N' after it, ', @after, N' after the rollback') END;"
+    );
+    scratch.session().await?.attempt(&undone_send).await
 }
