@@ -30,8 +30,9 @@ where
     move |delivery| handle(delivery, state.clone())
 }
 
-/// Gives a handler the body as a value of its own type. A body that is not valid JSON for that type is
-/// dead-lettered at once. Feature `json`.
+/// Gives a handler the body as a value of its own type. A body that is not JSON is dead-lettered at once. So is JSON
+/// that does not fit the type, except that a [job](crate::Worker::jobs) is retried, because a newer replica may
+/// understand it. Feature `json`.
 ///
 /// # Examples
 /// ```no_run

@@ -88,7 +88,10 @@ pub struct HandlerFn<F>(F);
 
 /// Makes a handler of a closure that returns a boxed future:
 /// `handler_fn(|delivery| Box::pin(async move { delivery.end().await?; Ok(()) }))`.
-#[deprecated(since = "0.6.0", note = "pass a closure: `async |delivery: ssbroker::Delivery| { .. }`")]
+#[deprecated(
+    since = "0.6.0",
+    note = "pass a function that takes a `Delivery`; use `with_state` to give it a `Sender` or other state"
+)]
 pub fn handler_fn<F>(handle: F) -> HandlerFn<F>
 where
     F: for<'a, 'b> Fn(&'a mut DeliveryRef<'b>) -> Handling<'a> + Send + Sync + 'static,

@@ -39,7 +39,7 @@ use crate::client::values::QueueName;
 ///
 /// Everything it holds is bounded: one batch of at most 16 MiB for each reader, 10,000 remembered failures and
 /// the broker's connection pool.
-#[must_use = "a worker does nothing before `run`"]
+#[must_use = "a worker does nothing before `run_until` or `run_forever`"]
 pub struct Worker<H> {
     sessions: SessionPool,
     queue: Result<QueueName>,

@@ -3,6 +3,18 @@
 //!
 //! For a local slot, every step is its own transaction. For a slot of a shared pool, all steps join the transaction
 //! that claims the slot.
+//!
+//! A send passes through seven nested loops, and each handles a different failure. From the outside in:
+//!
+//! | Loop | It repeats when | Limit |
+//! |---|---|---|
+//! | `DialogPool::send_now` | the rule for the target has changed while the call waited in a queue | none |
+//! | `send_alone` | an old primary has rejected the call, and nothing was sent | `MAX_ATTEMPTS` |
+//! | `send_in_process` | a failed dialog has unread replies, whose reader may need the slot | `MAX_ATTEMPTS` |
+//! | `send_in_slot`, outer | the dialog is locked, so a message without a key tries another slot | the number of slots |
+//! | `send_in_slot`, inner | the last slot is locked too, so the call waits on a connection outside the pool | once |
+//! | `SlotInUse::send_all` | the dialog has ended or failed, or the transaction has lost a deadlock | `MAX_ATTEMPTS` |
+//! | `SlotInUse::attempt` | the request has found that the target needs separate dialogs, and has sent nothing | none |
 
 use super::slots::UnknownBegin;
 use super::{Destination, Lease, Pool, Route, SharedTable, SlotInUse, groups};
