@@ -5,6 +5,7 @@ mod commits;
 mod destinations;
 mod ending;
 mod flushing;
+mod searches;
 mod slow_requests;
 
 use ssbroker::Broker;

@@ -21,6 +21,7 @@ pub struct WorkCounters {
     /// Commits that wrote something, including those of statements outside a transaction.
     pub commits: u64,
     /// Reads of `sys.conversation_endpoints` that name no handle. SQL Server may scan all endpoints for each.
+    /// A join reads them once, whereas APPLY reads them for each row.
     pub endpoint_searches: u64,
 }
 
@@ -71,6 +72,15 @@ impl Tx<'_> {
     /// Notes that the running statement searches the conversation endpoints without a handle.
     pub(crate) fn note_endpoint_search(&mut self) {
         self.endpoint_searches += 1;
+    }
+
+    /// How many such searches the running statement has made.
+    pub(crate) fn endpoint_searches(&self) -> u64 {
+        self.endpoint_searches
+    }
+
+    pub(crate) fn set_endpoint_searches(&mut self, searches: u64) {
+        self.endpoint_searches = searches;
     }
 
     /// Begins a statement in a function, which counts apart from its caller. Returns whether the caller has read data.

@@ -32,12 +32,19 @@ pub(super) fn join_rows(
     let pairs: Vec<Restriction<'_>> = join.pairs.iter().map(|pair| pair.restriction(&no_left)).collect();
     let is_applied = matches!(join.kind, JoinKind::CrossApply | JoinKind::OuterApply);
     if is_applied || (!keeps_right && can_seek(&join.right, &pairs, ctx)) {
+        let mut has_sought = false;
         return each_row(&join.left, &left, ctx, &mut |row, ctx| {
             let found = if is_applied {
                 rows_of(&join.right, None, Some(&Frame::new(&row, reading.outer)), ctx)?
             } else {
                 let restrictions = join.pairs.iter().map(|pair| pair.restriction(&row)).collect();
-                collect(&join.right, &Reading { restrictions, ..right }, ctx)?
+                let searches = ctx.tx.endpoint_searches();
+                let found = collect(&join.right, &Reading { restrictions, ..right }, ctx)?;
+                // Without an index, SQL Server can scan the right side once for all rows.
+                if std::mem::replace(&mut has_sought, true) {
+                    ctx.tx.set_endpoint_searches(searches);
+                }
+                found
             };
             pair_up(join, &row, found.iter().enumerate(), &mut [], reading.outer, ctx, sink)
         });
