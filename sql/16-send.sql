@@ -450,6 +450,11 @@ BEGIN
         @group = CASE WHEN is_initiator = 1 THEN conversation_group_id END
     FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_handle = @handle;
+    -- No reader has taken an Error message that this end deletes, so the pump must keep its rejection.
+    DELETE u
+    FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
+    WHERE conversation_handle = @handle;
+
     IF @is_initiator = 0
         SELECT @handle = conversation_handle, @is_initiator = is_initiator, @group = conversation_group_id
         FROM sys.conversation_endpoints WITH (NOLOCK)

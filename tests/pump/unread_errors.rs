@@ -97,7 +97,7 @@ async fn a_rejection_is_stored_once_and_a_reader_that_rolls_back_has_not_taken_i
 
 #[tokio::test(start_paused = true)]
 async fn the_rejection_stays_if_the_error_is_deleted_unread() {
-    for cause in ["DROP SERVICE", "NEW_BROKER"] {
+    for cause in ["DROP SERVICE", "NEW_BROKER", "ssbroker end"] {
         let mut stage = with_error("separate").await;
         match cause {
             "DROP SERVICE" => drop(stage.sql("DROP SERVICE web;").await),
