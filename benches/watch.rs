@@ -58,7 +58,10 @@ async fn writers(rows: usize) -> Outcome {
                     .await?;
             }
             shop.broker
-                .batch("ALTER QUEUE ssbroker_internal.pump_queue WITH STATUS = ON, ACTIVATION (STATUS = OFF)")
+                .batch(
+                    "ALTER QUEUE ssbroker_internal.pump_queue WITH STATUS = ON, ACTIVATION (STATUS = OFF),
+                     POISON_MESSAGE_HANDLING (STATUS = OFF)",
+                )
                 .await?;
             shop.broker.batch(KILL_PUMP).await?;
         }
