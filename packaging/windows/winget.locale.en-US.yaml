@@ -5,7 +5,7 @@ PackageLocale: en-US
 Publisher: the ssbroker authors
 PackageName: ssbroker
 License: MIT OR Apache-2.0
-ShortDescription: "External activator and command line for SQL Server Service Broker, which also run background jobs"
+ShortDescription: "External activator, job runner and command line for SQL Server Service Broker"
 Tags:
 - queue
 - service-broker

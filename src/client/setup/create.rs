@@ -36,7 +36,7 @@ async fn create_objects(session: &mut Session, topology: &Topology) -> Result<Ve
     let catalog = read_catalog(session).await?;
     let mut before = compare(topology, &catalog);
 
-    // A sender sees only one queue of a queue of jobs, and a consumer only the other.
+    // A sender sees only one of the two queues of a job queue, and a consumer only the other.
     if topology.allows_changes
         && !before.missing.is_empty()
         && has_any_queue(topology, &catalog)
