@@ -7,7 +7,7 @@
 //! further one until a RECEIVE has run there. So a notification must not be lost. Acting on one twice does
 //! little harm: an extra handler finds an empty queue and exits.
 //!
-//! 1. A listener for each notification service (`watch`) receives the message and reads it
+//! 1. A listener for each notification service (`notifications`) receives the message and reads it
 //!    ([`notification`]).
 //! 2. The event goes through one channel (`inbox`) to one loop (`daemon`), which asks the pure `supervisor` what to do.
 //! 3. For a launch, the intent is written to the [`journal`], then the handler is started (`process`), and then its
@@ -39,7 +39,7 @@
 //! | `alerts` | reports warnings to a program or a webhook |
 //! | `pair` | which of two activators is the active one |
 //! | `scaler` | for KEDA, which starts handlers in pods of their own |
-//! | `watch` | listens for notifications and polls the servers |
+//! | `notifications` | listens for notifications and polls the servers |
 //! | `daemon` | combines the other modules: event loop, startup, reload and shutdown |
 //!
 //! Handlers survive the daemon and are adopted after a restart. The daemon reaches servers only through
@@ -56,6 +56,7 @@ mod inbox;
 pub mod launch;
 mod monitoring;
 pub mod notification;
+mod notifications;
 mod pair;
 pub(crate) mod platform;
 mod process;
@@ -66,7 +67,6 @@ mod state;
 pub mod supervisor;
 mod tasks;
 pub(crate) mod text;
-mod watch;
 
 pub use daemon::milestone::Milestone;
 pub use daemon::{Activator, ActivatorError};
@@ -78,6 +78,9 @@ pub(crate) use monitoring::log_lines::{DROPPED_LOG_LINES, set_log_failure};
 #[cfg(feature = "console")]
 pub(crate) use monitoring::page::{STYLE, moment};
 pub use monitoring::{control, status};
+#[cfg(feature = "cli")]
+pub(crate) use notifications::live_check::REENABLE_MISSING;
+pub use notifications::live_check::{LiveFinding, Severity, check_live};
 pub use pair::guard;
 #[doc(hidden)]
 pub use platform::trampoline;
@@ -93,6 +96,3 @@ pub use state::journal;
 pub(crate) use state::state_file::replace as replace_private_file;
 #[doc(hidden)]
 pub use supervisor::{ProcessRecord, Record, slots};
-#[cfg(feature = "cli")]
-pub(crate) use watch::live_check::REENABLE_MISSING;
-pub use watch::live_check::{LiveFinding, Severity, check_live};

@@ -62,7 +62,7 @@ impl CliError {
     }
 
     /// An operation or a check failed.
-    pub(super) fn not_well(text: impl Into<String>) -> Self {
+    pub(super) fn failed(text: impl Into<String>) -> Self {
         Self { status: ExitStatus::NotWell, text: text.into(), cause: None }
     }
 

@@ -54,7 +54,7 @@ impl Purge {
             && let Some(queue) = &selector.queue
             && broker.admin().queue_access(&QueueName::new(queue)?).await?.is_missing()
         {
-            return Err(CliError::not_well(format!("no {what} are selected; check the name in --queue")));
+            return Err(CliError::failed(format!("no {what} are selected; check the name in --queue")));
         }
         if self.yes {
             remove(broker, place, selector, &ids, what).await?;
@@ -71,7 +71,7 @@ impl Purge {
         if missing.is_empty() {
             return Ok(ExitStatus::Done);
         }
-        Err(CliError::not_well(format!("not among the selected {what}: {}", missing.join(", "))))
+        Err(CliError::failed(format!("not among the selected {what}: {}", missing.join(", "))))
     }
 }
 

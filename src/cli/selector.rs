@@ -93,7 +93,7 @@ pub(super) fn given_ids(ids: &[i64]) -> Option<Vec<i64>> {
 pub(super) fn lacks_receive(queue: &QueueAccess) -> CliError {
     let QueueAccess { name, database, .. } = queue;
     if queue.is_missing() {
-        CliError::not_well(format!(
+        CliError::failed(format!(
             "the queue {name} does not exist in database {database}; `ssbroker queues` lists the queues"
         ))
     } else if queue.is_visible {

@@ -50,7 +50,7 @@ impl ShortName {
             && let Some(service) = broker.inspect_service(&*names.service).await?
             && !service.queue.quoted().eq_ignore_ascii_case(&QueueName::new(&**full_name)?.quoted())
         {
-            return Err(CliError::not_well(format!(
+            return Err(CliError::failed(format!(
                 "the service {} is on the queue {}, so nothing that is sent to it reaches {full_name}; to send to \
                  that service, write {name}",
                 names.service,
@@ -62,7 +62,7 @@ impl ShortName {
         if target.is_known || !(target.sees_all || pump_lacks_target(broker, &names).await) {
             return Ok(names);
         }
-        Err(CliError::not_well(format!(
+        Err(CliError::failed(format!(
             "the job queue \"{name}\" does not exist in database {}, which has no service {}; the script of \
              `ssbroker init` creates such a queue",
             target.database, names.service
@@ -100,7 +100,7 @@ impl ShortName {
         }
         let Some(other) = nearest_name(broker, &self.name).await else { return error };
         let text = terminal::chain(&error);
-        CliError::not_well(format!("{}; did you mean \"{other}\"?", text.trim_end_matches('.')))
+        CliError::failed(format!("{}; did you mean \"{other}\"?", text.trim_end_matches('.')))
             .with_status(error.status())
     }
 }
@@ -142,7 +142,7 @@ async fn warn_of_namesake(broker: &Broker, typed: &QueueName) -> Result<(), Erro
 /// Fails for a short name, because a command that deletes, receives or ends messages must not guess.
 pub(super) async fn reject(broker: &Broker, typed: &QueueName) -> Result<(), CliError> {
     let Some(queue) = full_name(broker, typed).await? else { return Ok(()) };
-    Err(CliError::not_well(format!(
+    Err(CliError::failed(format!(
         "there is no queue {}, and a command that removes messages needs the full name; did you mean {}?",
         typed.name(),
         as_argument(&queue)

@@ -6,10 +6,10 @@
 use crate::activator::config::Config;
 use crate::activator::monitoring::readiness::Problem;
 use crate::activator::monitoring::status::{Board, PairRole};
+use crate::activator::notifications::live_check::{LiveFinding, check_servers};
 use crate::activator::process::programs;
 use crate::activator::tasks::beat;
 use crate::activator::tasks::blocking::blocking;
-use crate::activator::watch::live_check::{LiveFinding, check_servers};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;

@@ -28,9 +28,9 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 /// How long the loop may take to answer.
-const LOOP_PATIENCE: Duration = Duration::from_secs(2);
+const LOOP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a client may take to send its request headers, and how long a connection is kept.
-const HEADER_PATIENCE: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 const CONNECTION: Duration = Duration::from_secs(300);
 /// Pause after a failure to accept.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
@@ -82,7 +82,7 @@ impl Web {
             async move { Ok::<_, Infallible>(web.answer(&request).await) }
         });
         let mut server = http1::Builder::new();
-        server.timer(TokioTimer::new()).header_read_timeout(HEADER_PATIENCE);
+        server.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
         // A client that disconnects abruptly is not worth logging.
         let _ = server.serve_connection(TokioIo::new(stream), answer).await;
     }
@@ -127,7 +127,7 @@ impl Web {
     }
 
     async fn health(&self) -> Page {
-        match tokio::time::timeout(LOOP_PATIENCE, self.events.is_loop_alive()).await {
+        match tokio::time::timeout(LOOP_TIMEOUT, self.events.is_loop_alive()).await {
             Ok(true) => page(StatusCode::OK, "well\n"),
             _ => page(StatusCode::SERVICE_UNAVAILABLE, "the activator's main loop is not responding\n"),
         }

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 pub const SUBCOMMAND: &str = "guard-handlers";
 
 /// How long a process that was just being started may hold the lock of the journal, and the pause between two checks.
-const LOCK_PATIENCE: Duration = Duration::from_secs(2);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 const LOCK_PAUSE: Duration = Duration::from_millis(5);
 
 /// Starts the guard process and sends it the activator's deadlines. Dropping this value makes the guard kill the
@@ -174,7 +174,7 @@ fn take_journal(
                 tell("the activator is unresponsive and its lease is expiring, so it is killed");
             }
             platform::kill(stuck);
-        } else if begun.elapsed() > LOCK_PATIENCE {
+        } else if begun.elapsed() > LOCK_TIMEOUT {
             return Err(JournalError::InUse(state.to_owned()));
         }
         std::thread::sleep(LOCK_PAUSE);

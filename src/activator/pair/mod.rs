@@ -27,7 +27,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 /// The timeout for releasing the lease.
-const PATIENCE: Duration = Duration::from_secs(2);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A change of role, sent to the event loop.
 #[derive(Debug)]
@@ -98,7 +98,7 @@ impl Pair {
     pub(crate) async fn finish(mut self) {
         self.stop.cancel();
         let ended = async { while self.keeper.join_next().await.is_some() {} };
-        if tokio::time::timeout(PATIENCE, ended).await.is_err() {
+        if tokio::time::timeout(RELEASE_TIMEOUT, ended).await.is_err() {
             tracing::warn!(
                 target: "activator", lease = self.lease, "the lease was not released; it will expire"
             );

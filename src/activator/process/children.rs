@@ -26,7 +26,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 /// How long processes that a handler leaves running in its session get to exit before they are killed.
-const LEFTOVERS_PATIENCE: Duration = Duration::from_secs(2);
+const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often those processes are polled in the meantime.
 const LEFTOVERS_LOOK: Duration = Duration::from_millis(50);
 
@@ -337,7 +337,7 @@ impl Watcher {
             target: "activator", app, launch, "{app} has exited and left {pids:?} running; stopping them too"
         );
         let asked = platform::ask_to_end(&self.process, self.launch);
-        let deadline = Instant::now() + LEFTOVERS_PATIENCE;
+        let deadline = Instant::now() + LEFTOVERS_TIMEOUT;
         while asked.is_ok()
             && Instant::now() < deadline
             && !platform::leftovers(&self.process, self.launch).is_empty()

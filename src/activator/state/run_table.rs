@@ -28,7 +28,7 @@ const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs
 /// takes at most two.
 const LONGEST_NAME: usize = 128;
 /// How long the last runs may take to be written when the daemon stops.
-const PATIENCE: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The channel to the task that writes runs. The default writes to no table. Dropping it stops the writing.
 #[derive(Debug, Default)]
@@ -61,11 +61,11 @@ impl RunTable {
         }
     }
 
-    /// Waits up to `PATIENCE` for the remaining runs to be written.
+    /// Waits up to `FLUSH_TIMEOUT` for the remaining runs to be written.
     pub(crate) async fn finish(mut self) {
         drop(self.runs.take());
         let all = async { while self.writer.join_next().await.is_some() {} };
-        if tokio::time::timeout(PATIENCE, all).await.is_err() {
+        if tokio::time::timeout(FLUSH_TIMEOUT, all).await.is_err() {
             tracing::warn!(
                 target: "activator", "the last runs were not written to ssbroker.runs; they are in the history file"
             );

@@ -137,7 +137,7 @@ impl ExitPolicy {
     }
 
     /// Records a successful exit, which resets the failure count.
-    pub(crate) fn ended_well(&mut self) {
+    pub(crate) fn succeeded(&mut self) {
         (self.failures, self.told_until) = (0, None);
         self.early_end = None;
     }
@@ -255,7 +255,7 @@ mod tests {
         };
         let delays: Vec<u64> = (0..8).map(|_| fail(&mut policy)).collect();
         assert_eq!(delays, [1, 2, 4, 8, 16, 32, 60, 60]);
-        policy.ended_well();
+        policy.succeeded();
         assert_eq!(fail(&mut policy), 1);
     }
 
@@ -295,7 +295,7 @@ mod tests {
         policy.failed(Some(SECOND), now + SECOND, 0.0);
         assert_eq!((policy.standing_failures(), policy.pause_until()), (2, Some(now + 3 * SECOND)));
         assert_eq!(policy.told_until(), Some(now + 603 * SECOND));
-        policy.ended_well();
+        policy.succeeded();
         assert_eq!((policy.standing_failures(), policy.told_until()), (0, None));
     }
 
@@ -304,7 +304,7 @@ mod tests {
         let (mut policy, now) = (policy(Some(1)), Instant::now());
         assert_eq!(policy.failed(None, now, 0.0), Consequence::GiveUp { failures: 1 });
         let next_year = now + 366 * 86_400 * SECOND;
-        policy.ended_well();
+        policy.succeeded();
         assert_eq!(policy.allowance(next_year), Err(Wait::GivenUp));
         assert_eq!(policy.failed(None, next_year, 0.0), Consequence::GivenUp);
         assert_eq!(policy.opens_at(), None);

@@ -40,7 +40,7 @@ impl Supervisor {
             FeedEvent::Working { launch } => {
                 if let Some(launch) = self.launches.get_mut(&launch) {
                     launch.has_read_a_message = true;
-                    self.apps[launch.app].policy.ended_well();
+                    self.apps[launch.app].policy.succeeded();
                 }
             }
             FeedEvent::Finished { launch, needs_successor } => {

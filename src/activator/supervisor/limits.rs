@@ -82,7 +82,7 @@ impl Supervisor {
         if has_failed && !ended.is_excused {
             self.count_failure(ended, now, out);
         } else if !has_failed && outcome == Outcome::Code(0) {
-            state.policy.ended_well();
+            state.policy.succeeded();
         }
         if has_failed || ended.needs_successor || ended.outcome == Outcome::Unknown {
             self.keep_notice(ended.app, out);

@@ -12,14 +12,14 @@ use crate::activator::launch::LaunchId;
 use std::time::{Duration, Instant};
 
 /// How long the shutdown waits for a killed process, or for a process whose start is not yet reported.
-const PATIENCE: Duration = Duration::from_secs(5);
+const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Supervisor {
     /// The first request asks every process to end; any further one kills what still runs.
     pub(super) fn shutdown_requested(&mut self, now: Instant, out: &mut Vec<Action>) {
         match self.stage {
             Stage::Running | Stage::StandingBy => {
-                self.stage = Stage::Stopping { give_up_at: now + PATIENCE };
+                self.stage = Stage::Stopping { give_up_at: now + KILL_TIMEOUT };
                 let running = u32::try_from(self.launches.len()).unwrap_or(u32::MAX);
                 out.push(Action::Log(Record::Stopping { running }));
                 for launch in self.ids_of_launches() {
@@ -110,7 +110,7 @@ impl Supervisor {
         | Phase::Finishing { pid, since, .. }
         | Phase::Terminating { pid, since, .. } = launch.phase
         {
-            launch.phase = Phase::Killed { pid, since, give_up_at: now + PATIENCE };
+            launch.phase = Phase::Killed { pid, since, give_up_at: now + KILL_TIMEOUT };
             let app = self.apps[launch.app].app.name.clone();
             out.push(Action::Log(Record::Killing { launch: id, app, pid }));
             out.push(Action::Kill { launch: id, pid });

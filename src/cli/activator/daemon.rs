@@ -122,7 +122,7 @@ fn answer(daemon: &Daemon, request: Request, json: bool) -> Result<ExitStatus, C
             terminal::say(if json { as_json(&runs.items) } else { status_table::history(&runs.items) });
             runs.note_more("runs", "a larger --count");
         }
-        Answer::Error(reason) => return Err(CliError::not_well(reason)),
+        Answer::Error(reason) => return Err(CliError::failed(reason)),
     }
     Ok(ExitStatus::Done)
 }

@@ -174,7 +174,7 @@ impl Server {
     pub(super) async fn serve(self) -> Result<(), CliError> {
         let serve = axum::serve(self.listener, routes::router(&self.console));
         tokio::select! {
-            outcome = serve => outcome.map_err(|error| CliError::not_well("the console has stopped").because(error)),
+            outcome = serve => outcome.map_err(|error| CliError::failed("the console has stopped").because(error)),
             never = self.console.databases.run() => match never {},
         }
     }

@@ -27,7 +27,7 @@ use source::Source;
 use stage::Stage;
 
 /// How long to wait for the next reply before the remaining ones count as missing.
-const PATIENCE: Duration = Duration::from_secs(60);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum number and size of synthetic messages. Every message is tracked in memory, and some bodies are held
 /// there.
 const MOST_MESSAGES: u64 = 10_000_000;
@@ -141,7 +141,7 @@ async fn source(arguments: &Arguments) -> Result<Source, CliError> {
         }
         Ok(Source { skipped: found.skipped + found.items.len() as u64, ..Source::synthetic(GENERATED, size) })
     });
-    search.await.map_err(|panic| CliError::not_well("the search for files failed").because(panic))?
+    search.await.map_err(|panic| CliError::failed("the search for files failed").because(panic))?
 }
 
 /// Sends everything and reports the result.

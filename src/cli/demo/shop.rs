@@ -95,7 +95,7 @@ pub(super) async fn run(stage: &Stage) -> Result<(), CliError> {
 async fn add_watch(program: &Path, connection: &str) -> Result<(), CliError> {
     let mut command = tokio::process::Command::new(program);
     command.args(["watch", "add", "dbo.Orders", "--capture", "trigger", "--yes"]).env(CONNECTION, connection);
-    let failed = || CliError::not_well("cannot add the demo's watch");
+    let failed = || CliError::failed("cannot add the demo's watch");
     let output = command
         .stdin(Stdio::null())
         .kill_on_drop(true)

@@ -10,7 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::PATIENCE;
+use super::REPLY_TIMEOUT;
 use super::ledger::{Counts, Ledger};
 use super::source::{Item, Source};
 use super::stage::Stage;
@@ -119,8 +119,8 @@ async fn tell_progress(shared: &TrafficState) -> Infallible {
 fn collector_error(ended: Result<Result<(), CliError>, tokio::task::JoinError>) -> CliError {
     match ended {
         Ok(Err(error)) => error,
-        Ok(Ok(())) => CliError::not_well("the collector of replies stopped early"),
-        Err(panic) => CliError::not_well("the collector of replies died").because(panic),
+        Ok(Ok(())) => CliError::failed("the collector of replies stopped early"),
+        Err(panic) => CliError::failed("the collector of replies died").because(panic),
     }
 }
 
@@ -137,7 +137,7 @@ async fn send_all(shared: &Arc<TrafficState>, source: &Source) -> Result<u64, Cl
         }
         match senders.join_next().await {
             Some(sent) => {
-                skipped += sent.map_err(|panic| CliError::not_well("a sender died").because(panic))??
+                skipped += sent.map_err(|panic| CliError::failed("a sender died").because(panic))??
             }
             None => return Ok(skipped),
         }
@@ -168,7 +168,7 @@ async fn send_chunk(shared: Arc<TrafficState>, items: Vec<Item>) -> Result<u64, 
     let permit = Arc::clone(&shared.under_way).acquire_many_owned(share).await;
     let permit = Arc::new(permit.expect("the semaphore is never closed"));
     let read = tokio::task::spawn_blocking(move || read_items(items)).await;
-    let read = read.map_err(|panic| CliError::not_well("reading died").because(panic))?;
+    let read = read.map_err(|panic| CliError::failed("reading died").because(panic))?;
     let message_type = MessageTypeName::new(REQUEST)?;
     let (mut sent, mut messages) = (Vec::new(), Vec::new());
     for (item, bytes) in read.readable {
@@ -206,13 +206,13 @@ fn read_items(items: Vec<Item>) -> Read {
     read
 }
 
-/// Waits until every request has a reply, or until no reply has arrived for `PATIENCE`.
+/// Waits until every request has a reply, or until no reply has arrived for `REPLY_TIMEOUT`.
 async fn wait_for_replies(shared: &TrafficState) {
     let mut progress = shared.progress.subscribe();
     while shared.ledger().open() > 0 {
-        if tokio::time::timeout(PATIENCE, progress.changed()).await.is_err() {
+        if tokio::time::timeout(REPLY_TIMEOUT, progress.changed()).await.is_err() {
             terminal::remark(format_args!(
-                "no reply for {PATIENCE:?}; stopped waiting for {}",
+                "no reply for {REPLY_TIMEOUT:?}; stopped waiting for {}",
                 shared.ledger().open()
             ));
             return;

@@ -72,7 +72,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         return Err(CliError::usage(unknown));
     }
     if let (Some(handle), None) = (arguments.conversation, snapshot.conversation()) {
-        return Err(CliError::not_well(format!(
+        return Err(CliError::failed(format!(
             "there is no conversation {handle} in database {}: it has ended and was removed, or is in another database",
             snapshot.database()
         )));

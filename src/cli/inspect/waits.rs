@@ -31,7 +31,7 @@ pub(in crate::cli) async fn run(
         return Err(CliError::refused("viewing waits needs VIEW SERVER STATE"));
     }
     if let Some(unread) = seen.unread.first() {
-        return Err(CliError::not_well(format!("cannot read the server's waits: {}", unread.reason)));
+        return Err(CliError::failed(format!("cannot read the server's waits: {}", unread.reason)));
     }
     let heading = ["", "wait type", "count", "average", "waits for", "healthy"];
     show(arguments.json, &waits(&seen), heading, cells, "the server reports no Service Broker waits")

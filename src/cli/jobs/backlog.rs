@@ -73,7 +73,7 @@ pub(super) async fn reach(
             .push(format!("Moved {} from {queue} to the table of jobs first.", counted(moved, "message")));
     }
     report.failures.extend((left > 0).then(|| {
-        CliError::not_well(format!("did not check {} in {queue}; {}", counted(left, "message"), advice(jobs)))
+        CliError::failed(format!("did not check {} in {queue}; {}", counted(left, "message"), advice(jobs)))
     }));
     Ok(())
 }

@@ -128,7 +128,7 @@ impl<'a> Changing<'a> {
         }
         let locked = self.ids(JobOutcome::Locked).count();
         report.failures.extend((locked > 0).then(|| {
-            CliError::not_well(format!("another session has locked {}; try again", counted(locked, "job")))
+            CliError::failed(format!("another session has locked {}; try again", counted(locked, "job")))
         }));
         if self.changed() == 0 {
             return Ok(report);

@@ -46,7 +46,7 @@ pub(super) async fn letter_to_run(
         Fate::Job(job) => job.queue.clone(),
     };
     if let Some(only) = only_queue.filter(|only| *only != queue) {
-        return Err(CliError::not_well(format!("there is no job {id} in {only}; it belongs to {queue}")));
+        return Err(CliError::failed(format!("there is no job {id} in {only}; it belongs to {queue}")));
     }
 
     let problem = match fate {
@@ -64,13 +64,13 @@ pub(super) async fn letter_to_run(
             format!("is dead, and its queue {queue} does not exist; run `ssbroker doctor`")
         }
     };
-    Err(CliError::not_well(format!("job {id} {problem}")))
+    Err(CliError::failed(format!("job {id} {problem}")))
 }
 
 /// Finds a job that is no longer stored under its own id.
 async fn follow(broker: &Broker, id: &JobId) -> Result<Fate, CliError> {
     let admin = broker.admin();
-    let unknown = CliError::not_well(format!(
+    let unknown = CliError::failed(format!(
         "there is no job {id}; it may have finished or become a dead letter (see `ssbroker dlq list`)"
     ));
     if id.place != Place::Jobs {
@@ -86,7 +86,7 @@ async fn follow(broker: &Broker, id: &JobId) -> Result<Fate, CliError> {
         return Ok(Fate::Dead(Box::new(letter)));
     }
     stored_job(broker, &dead.message.selector()).await?.ok_or_else(|| {
-        CliError::not_well(format!(
+        CliError::failed(format!(
             "job {id} became dead letter {}, which has since been requeued or deleted",
             dead.letter
         ))

@@ -136,7 +136,7 @@ impl Incoming<'_> {
                     report.failures.push(self.left(count, "delayed or pending message", &advice));
                 }
             }
-            IncomingAccess::Nothing => report.failures.push(CliError::not_well(format!(
+            IncomingAccess::Nothing => report.failures.push(CliError::failed(format!(
                 "did not check the delayed and pending messages for {queue}; that needs db_owner, or the role \
                  ssbroker_consumer and {procedure}"
             ))),
@@ -179,10 +179,6 @@ impl Incoming<'_> {
     }
 
     fn left(&self, count: usize, kind: &str, advice: &str) -> CliError {
-        CliError::not_well(format!(
-            "cannot cancel {} for {}; {advice}",
-            counted(count, kind),
-            self.jobs.queue
-        ))
+        CliError::failed(format!("cannot cancel {} for {}; {advice}", counted(count, kind), self.jobs.queue))
     }
 }

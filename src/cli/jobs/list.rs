@@ -183,7 +183,7 @@ pub(super) async fn show(
     let fate = match &arguments.id {
         AnyId::Job(id) => dead::fate_of(&broker, id).await?,
         AnyId::Webhook(id) => dead::locate(&broker, &id.selector()).await?.ok_or_else(|| {
-            CliError::not_well(format!(
+            CliError::failed(format!(
                 "there is no job {id}; it may have finished, or be an ordered message (see `ssbroker find {id}`)"
             ))
         })?,

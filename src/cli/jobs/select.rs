@@ -80,7 +80,7 @@ fn no_such_job(id: &JobId, queue: Option<&str>) -> CliError {
     } else {
         "have finished or become a dead letter, which `ssbroker jobs show` reports"
     };
-    CliError::not_well(format!("there is no job {id}{place}; it may {fate}"))
+    CliError::failed(format!("there is no job {id}{place}; it may {fate}"))
 }
 
 /// One run of the command.
@@ -132,7 +132,7 @@ impl Selected<'_> {
             failures.extend(denied.into_iter().map(CliError::from));
         }
         let spared = self.changing.ids(JobOutcome::SystemMessage);
-        failures.extend(spared.map(|id| CliError::not_well(format!("job {id} is not a user message"))));
+        failures.extend(spared.map(|id| CliError::failed(format!("job {id} is not a user message"))));
         self.finish().await
     }
 
@@ -156,7 +156,7 @@ impl Selected<'_> {
             ));
         } else {
             let text = format!("another session has meanwhile requeued or deleted the dead job {id}");
-            self.report.failures.push(CliError::not_well(text));
+            self.report.failures.push(CliError::failed(text));
         }
         Ok(())
     }
@@ -238,7 +238,7 @@ impl Selected<'_> {
         }
         let seen = self.broker.look_at(&["queues"]).await?;
         if seen.unread.iter().any(|it| it.part == "queues") {
-            return Err(CliError::not_well("cannot list them; name a queue with --queue"));
+            return Err(CliError::failed("cannot list them; name a queue with --queue"));
         }
         let containing = self.selector.containing.clone();
         for queue in &seen.queues {
@@ -272,7 +272,7 @@ impl Selected<'_> {
             queues = vec![Jobs { queue: name.clone(), ..known.unwrap_or_default() }];
         } else if queues.is_empty() {
             let text = "no queue is known to have jobs; name one with --queue";
-            self.report.failures.push(CliError::not_well(text));
+            self.report.failures.push(CliError::failed(text));
         }
         let mut existing = Vec::new();
         for jobs in queues {
@@ -320,7 +320,7 @@ impl Selected<'_> {
     /// every ordered message, and would never succeed.
     fn note_spared(&mut self, text: String) {
         if self.selector.queue.is_some() || self.selector.containing.is_some() {
-            self.report.failures.push(CliError::not_well(text));
+            self.report.failures.push(CliError::failed(text));
         } else {
             self.report.notes.push(text);
         }

@@ -120,7 +120,7 @@ async fn watch_pause(broker: &Broker, name: &str) -> Result<Report, CliError> {
     tokio::time::sleep(WATCHED).await;
     let later = broker.admin().job_activity(name).await?;
     if later.has_starts_since(&earlier) {
-        let failure = CliError::not_well(format!(
+        let failure = CliError::failed(format!(
             "jobs of {name} still start, because a consumer ignores the pause: an ordered consumer, a launched \
              handler, an outdated ssbroker, or one that may not read ssbroker.job_queues; stop that consumer"
         ));

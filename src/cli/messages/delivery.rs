@@ -24,7 +24,7 @@ pub(super) enum Trouble {
 pub(super) fn report(checked: Result<Option<Trouble>, Error>) -> Result<(), CliError> {
     match checked {
         Ok(None) => {}
-        Ok(Some(Trouble::Failed(text))) => return Err(CliError::not_well(text)),
+        Ok(Some(Trouble::Failed(text))) => return Err(CliError::failed(text)),
         Ok(Some(Trouble::Held(text))) => terminal::remark(format_args!("warning: {text}")),
         // The messages are sent, so a failure of the check must not make the caller send them again.
         Err(error) => terminal::remark(format_args!("warning: sent, but cannot check the delivery: {error}")),

@@ -144,7 +144,7 @@ impl EndArguments {
             return Ok(ExitStatus::Done);
         }
         if !self.yes && state.is_none() {
-            return Err(CliError::not_well(format!(
+            return Err(CliError::failed(format!(
                 "conversation {conversation} does not exist, or this login cannot see it"
             )));
         }
@@ -248,7 +248,7 @@ fn warn_of_pending(pending: Option<u64>) {
 }
 
 fn needs_yes(conversation: ConversationHandle, losses: Losses) -> CliError {
-    CliError::not_well(format!(
+    CliError::failed(format!(
         "conversation {conversation} was not ended, because that would delete {losses}; take them with \
          `ssbroker receive`, or add --yes to delete them"
     ))

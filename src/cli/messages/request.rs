@@ -104,7 +104,7 @@ pub(in crate::cli) async fn request(
         let ending = batch.end_guarded(asked.conversation, rule.clone()).await?.ending;
         batch.commit().await?;
         if ending != Ending::Unread {
-            return Err(CliError::not_well(match rule.error() {
+            return Err(CliError::failed(match rule.error() {
                 Some(error) => format!("the request failed: {error}"),
                 None => format!(
                     "the other side ended the dialog without a reply{}",
@@ -148,7 +148,7 @@ impl Asked {
             batch.give_back().await?;
             let text =
                 format!("the reply could not be written and stays on the queue; read it with `{read_them}`");
-            return Err(CliError::not_well(text));
+            return Err(CliError::failed(text));
         }
         let mut rule = failure.unwrap_or(EndRule::Requested);
         let mut ending = batch.end_guarded(self.conversation, rule.clone()).await?.ending;
@@ -202,7 +202,7 @@ impl Asked {
         let status = self.broker.delivery_status(self.conversation).await?;
         self.end().await?;
         let wait = write_duration(wait);
-        Ok(CliError::not_well(if status.reason.is_empty() {
+        Ok(CliError::failed(if status.reason.is_empty() {
             format!(
                 "no reply within {wait}; the request may still be handled{}",
                 self.other_reader(from).await

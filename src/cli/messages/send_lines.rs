@@ -127,7 +127,7 @@ async fn send_batches(
 
     progress.next_line = failure.as_ref().map(|(line, _)| *line);
     let ending = match progress.sent {
-        0 => Err(way.abandon(CliError::not_well("no message was sent")).await),
+        0 => Err(way.abandon(CliError::failed("no message was sent")).await),
         _ => way.finish().await,
     };
     match failure {

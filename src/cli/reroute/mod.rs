@@ -125,7 +125,7 @@ fn read(row: &Row, to: &ServiceName) -> Result<PooledDialog, CliError> {
 fn report_nothing(seen: &Snapshot, service: &str) -> Result<ExitStatus, CliError> {
     let nothing = format!("no pooled dialog in database {} leads to {service}", seen.database());
     if explain_route(seen, service, None).choices.iter().all(|it| matches!(it.end, RouteEnd::Waits(_))) {
-        return Err(CliError::not_well(format!(
+        return Err(CliError::failed(format!(
             "{nothing}, and neither does a route; check the database and the name, which is case-sensitive"
         )));
     }

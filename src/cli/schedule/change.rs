@@ -116,12 +116,12 @@ pub(in crate::cli) async fn apply(
         .ok_or_else(|| Error::new(ErrorKind::Protocol, "a change of a schedule returned no outcome"))?;
     Ok(match (row.get::<Option<String>>("outcome")?.as_deref(), action) {
         (None, _) => {
-            return Err(CliError::not_well(format!(
+            return Err(CliError::failed(format!(
                 "{target} does not exist; it may have been sent or removed"
             )));
         }
         (Some("failed"), _) => {
-            return Err(CliError::not_well(format!("cannot run {target}: {}", row.get::<String>("reason")?)));
+            return Err(CliError::failed(format!("cannot run {target}: {}", row.get::<String>("reason")?)));
         }
         (Some("skipped"), _) => {
             let place = last_run(broker, target).await.map(|run| format!(" That run {run}."));
@@ -132,7 +132,7 @@ pub(in crate::cli) async fn apply(
         }
         (Some("sent"), _) => match last_run(broker, target).await {
             Some(run) if run.place == Place::Rejected => {
-                return Err(CliError::not_well(format!(
+                return Err(CliError::failed(format!(
                     "the run of {target} {run}; see `ssbroker schedule list`"
                 )));
             }

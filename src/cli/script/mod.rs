@@ -85,7 +85,7 @@ pub(super) async fn run_in(
     }
     match failed {
         0 => Ok(()),
-        _ => Err(CliError::not_well(format!("{name}: {failed} batches failed"))),
+        _ => Err(CliError::failed(format!("{name}: {failed} batches failed"))),
     }
 }
 

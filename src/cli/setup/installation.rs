@@ -26,7 +26,7 @@ impl Installation {
             ));
         }
         if let Some(unread) = seen.unread.first() {
-            return Err(CliError::not_well(format!(
+            return Err(CliError::failed(format!(
                 "cannot read the versions of ssbroker's objects: {}",
                 unread.reason
             )));
@@ -34,7 +34,7 @@ impl Installation {
 
         let inventory = Inventory::of(&seen);
         if let Some((name, version)) = inventory.later_version() {
-            return Err(CliError::not_well(format!(
+            return Err(CliError::failed(format!(
                 "{name} has version {version}, and this program installs version {SCHEMA_VERSION}; use a newer ssbroker"
             )));
         }

@@ -46,7 +46,7 @@ pub(in crate::cli) async fn run(
         let part = format!("watch {name}");
         let outcome = match watch::upgrade(&broker, name).await? {
             Ok(script) => apply(arguments, &broker, &part, &script).await,
-            Err(reason) => Err(CliError::not_well(format!(
+            Err(reason) => Err(CliError::failed(format!(
                 "{part} is not upgraded: {reason}; `{}` repairs and upgrades it",
                 shell_command("watch refresh", &[name], "--yes")
             ))),

@@ -53,7 +53,7 @@ pub(super) async fn add(arguments: &AddArguments, environment: &Environment) -> 
     match arguments.conversation.zip(arguments.sequence) {
         Some((conversation, sequence)) => match letters.add(queue, conversation, sequence).await? {
             true => Ok(ExitStatus::Done),
-            false => Err(CliError::not_well(format!(
+            false => Err(CliError::failed(format!(
                 "message {sequence} is not the first waiting message of conversation {conversation} in queue {queue}; \
                  `ssbroker peek` shows which one is"
             ))),

@@ -295,7 +295,7 @@ async fn requeue_named(
 
     let Some(&id) = rest.first() else { return Ok(ExitStatus::Done) };
     if selects_any(broker, &Selector::of_id(id)).await? {
-        return Err(CliError::not_well(format!("dead letter {id} does not match the other options")));
+        return Err(CliError::failed(format!("dead letter {id} does not match the other options")));
     }
     Err(missing(id))
 }
@@ -375,5 +375,5 @@ pub(super) fn would_do(verb: &str, count: usize) -> Result<ExitStatus, CliError>
 }
 
 fn missing(id: i64) -> CliError {
-    CliError::not_well(format!("there is no dead letter {id}"))
+    CliError::failed(format!("there is no dead letter {id}"))
 }

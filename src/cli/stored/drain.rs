@@ -55,7 +55,7 @@ pub(in crate::cli) async fn drain(
         };
         if Instant::now() >= until {
             bar.finish_and_clear();
-            return Err(CliError::not_well(format!(
+            return Err(CliError::failed(format!(
                 "after {} {problem}: see ssbroker outbox",
                 write_duration(arguments.wait)
             )));

@@ -115,7 +115,7 @@ async fn resend(arguments: &ResendArguments, environment: &Environment) -> Resul
 async fn resend_each(resender: &Resender, ids: &[i64]) -> Result<ExitStatus, CliError> {
     for id in ids {
         if !resender.send(*id).await? {
-            return Err(CliError::not_well(format!("there is no unsent message {id}")));
+            return Err(CliError::failed(format!("there is no unsent message {id}")));
         }
     }
     Ok(ExitStatus::Done)
@@ -153,7 +153,7 @@ impl Resender {
         if let Err(error) = closed {
             terminal::complain(&error);
         }
-        Err(CliError::not_well(format!(
+        Err(CliError::failed(format!(
             "{} failed again and went back to ssbroker.unsent with a new number; fix the cause that `ssbroker unsent \
              list` shows",
             counted(returned, "message")

@@ -76,7 +76,7 @@ pub(super) struct Arguments {
 pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     if let Some(record) = &arguments.feed_handler {
         feed_handler::run(record)
-            .map_err(|error| CliError::not_well("the handler has failed").because(error))?;
+            .map_err(|error| CliError::failed("the handler has failed").because(error))?;
         return Ok(ExitStatus::Done);
     }
 

@@ -27,7 +27,7 @@ const STATE: &str = "SELECT ISNULL(backfilled_rows, 0) AS done, last_error, CAST
 async fn state(broker: &Broker, watch: &Watch) -> Result<Row, CliError> {
     let values = [watch.name.as_str().into(), watch.quoted_table().into()];
     let row = broker.execute(STATE, &values).await?.into_rows().pop();
-    row.ok_or_else(|| CliError::not_well("the watch was removed during its backfill"))
+    row.ok_or_else(|| CliError::failed("the watch was removed during its backfill"))
 }
 
 /// The outcome of a watch's script.
@@ -112,7 +112,7 @@ async fn wait(broker: &Broker, watch: &Watch) -> Result<(), CliError> {
         if progressed.elapsed() >= STUCK_TIMEOUT {
             bar.finish_and_clear();
             let reason = row.get::<Option<String>>("last_error")?.map(|error| format!(" ({error})"));
-            return Err(CliError::not_well(format!(
+            return Err(CliError::failed(format!(
                 "the watch exists, but its backfill is stuck after {done} rows{}; it continues by itself, and \
                  `ssbroker watch list` shows why it waits",
                 reason.unwrap_or_default()

@@ -173,7 +173,7 @@ pub(super) async fn watch(
         operations: Operation::ALL.into_iter().filter(|each| letters.contains(each.letter())).collect(),
         columns: (!row.get::<bool>("has_all_columns")?).then(|| sent.clone()),
         key: row.get("key_column")?,
-        filter: filter.as_deref().map(Filter::parse_stored).transpose().map_err(CliError::not_well)?,
+        filter: filter.as_deref().map(Filter::parse_stored).transpose().map_err(CliError::failed)?,
         changed,
         has_queue: tables.get("has_queue")?,
         subscribers: rows(&results, 3).iter().map(subscriber).collect::<Result<_, Error>>()?,
@@ -195,7 +195,7 @@ pub(super) async fn orphan(broker: &Broker, name: &str) -> Result<Option<String>
     let results = broker.execute(LEFT_OVER, &[name.into()]).await?;
     let Some(row) = results.first_row() else { return Ok(None) };
     if row.get::<bool>(1)? {
-        return Err(CliError::not_well(format!(
+        return Err(CliError::failed(format!(
             "there is no watch {name}, but a subscriber has a queue with that name; `ssbroker watch unsubscribe` removes it"
         )));
     }

@@ -31,7 +31,7 @@ pub(super) async fn apply(
     shape: &Shape,
     plan: Plan,
 ) -> Result<Option<Changed>, CliError> {
-    let selection = shape.select(&watch).map_err(CliError::not_well)?;
+    let selection = shape.select(&watch).map_err(CliError::failed)?;
     let before = target.find(&watch.name).await?;
     let dropped_events = match &before {
         Some(stored) if stored.watch.has_queue && !watch.has_queue => Some((
@@ -133,7 +133,7 @@ async fn forecast(
 
     let (repair, reason) = if Installation::read(broker).await?.is_current_for_watches() {
         let results = broker.batch(&script::dry_run(watch, selection, plan)?).await?;
-        let row = results.first_row().ok_or_else(|| CliError::not_well("the dry run has returned no row"))?;
+        let row = results.first_row().ok_or_else(|| CliError::failed("the dry run has returned no row"))?;
         if row.get::<bool>("is_intact")? {
             return Ok(format!("the watch {name} is up to date, so the script would leave it as it is"));
         }

@@ -180,7 +180,7 @@ pub(in crate::cli) fn shown_watches(snapshot: &Snapshot) -> Result<Vec<ShownWatc
         ));
     }
     if let Some(unread) = snapshot.unread.iter().find(|unread| unread.part == "watches") {
-        return Err(CliError::not_well(format!("cannot read the watches: {}", unread.reason)));
+        return Err(CliError::failed(format!("cannot read the watches: {}", unread.reason)));
     }
     Ok(snapshot.watches.iter().map(|watch| ShownWatch::of(snapshot, watch)).collect())
 }
@@ -201,7 +201,7 @@ pub(super) async fn list(broker: &Broker, arguments: &ListArguments) -> Result<E
         .map(|row| format!("watch {} ({})", row.name, row.state));
     let failed: Vec<String> = failed.chain(orphans.iter().map(|it| it.subject.clone())).collect();
     match arguments.check && !failed.is_empty() {
-        true => Err(CliError::not_well(format!("the check has failed for {}", failed.join(", ")))),
+        true => Err(CliError::failed(format!("the check has failed for {}", failed.join(", ")))),
         false => Ok(ExitStatus::Done),
     }
 }

@@ -95,7 +95,7 @@ async fn rewrite_all(
     }
     match failed.is_empty() {
         true => Ok(ExitStatus::Done),
-        false => Err(CliError::not_well(format!("the refresh has failed for {}", failed.join(", ")))),
+        false => Err(CliError::failed(format!("the refresh has failed for {}", failed.join(", ")))),
     }
 }
 
@@ -129,13 +129,13 @@ pub(super) async fn continued(
     let add = format!("ssbroker watch add TABLE {} --capture {}", shell_option("as", name), capture.word());
     let shape = catalog::shape(broker, &stored.watch.quoted_table(), name).await?.ok_or_else(|| {
         let table = typed(schema, table);
-        CliError::not_well(format!(
+        CliError::failed(format!(
             "the table {table} no longer exists; `{add}` continues the watch on another one"
         ))
     })?;
     let (watch, gone) = stored.on(&shape);
     if let Err(reason) = shape.select(&watch) {
-        return Err(CliError::not_well(format!("{reason}. `{add}` changes the options of the watch")));
+        return Err(CliError::failed(format!("{reason}. `{add}` changes the options of the watch")));
     }
     Ok((watch, shape, gone))
 }

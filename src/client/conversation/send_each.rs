@@ -21,7 +21,7 @@ pub(crate) const MAX_SHARED_MESSAGES: usize = 1_024;
 pub(crate) const MAX_SHARED_BYTES: usize = 512 << 10;
 
 /// How long to wait for each answered caller to call again. It is less than the CPU time that a call costs anyway.
-const PATIENCE_FOR_EACH_CALLER: Duration = Duration::from_micros(2);
+const PER_CALLER_TIMEOUT: Duration = Duration::from_micros(2);
 
 /// How many of these messages, from the first, fit into one shared request. The first always does.
 pub(crate) fn how_many_fit<'m>(messages: impl Iterator<Item = &'m OutgoingMessage>) -> usize {
@@ -36,7 +36,7 @@ pub(crate) fn how_many_fit<'m>(messages: impl Iterator<Item = &'m OutgoingMessag
 /// Yields to the callers that have just been `answered`, so that those that call again immediately share the next
 /// request. It sets no timer. It returns when the number of `waiting` calls reaches `expected` or stops growing.
 pub(crate) async fn let_callers_return(answered: usize, expected: usize, waiting: impl Fn() -> usize) {
-    let patience = PATIENCE_FOR_EACH_CALLER * answered.min(100) as u32;
+    let patience = PER_CALLER_TIMEOUT * answered.min(100) as u32;
     let (mut count, mut since) = (waiting(), Instant::now());
     while count < expected {
         // The runtime polls only some dozens of other tasks before it returns here, and others run on other threads.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
 
 /// The timeout for a response. It allows for a reload or a poll of every queue.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Why a request to a daemon failed.
 #[derive(Debug)]
@@ -78,7 +78,7 @@ async fn send(state_dir: &Path, call: Call) -> Result<Reply, ControlError> {
     let socket = socket_path(state_dir);
     let connected = platform::call(&socket).await;
     let stream = connected.map_err(|source| ControlError::NotReached { socket, source })?;
-    let exchange = tokio::time::timeout(PATIENCE, exchange(stream, call)).await;
+    let exchange = tokio::time::timeout(RESPONSE_TIMEOUT, exchange(stream, call)).await;
     let line =
         exchange.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())).map_err(ControlError::NoAnswer)?;
     let answer: Versioned<Reply> = serde_json::from_str(&line).map_err(ControlError::NotUnderstood)?;

@@ -20,9 +20,9 @@ use tokio::task::JoinSet;
 /// The maximum length of a request, in bytes.
 const LONGEST: u64 = 64 * 1024;
 /// How long a client may take to send a request, and to read the response.
-const CLIENT_PATIENCE: Duration = Duration::from_secs(10);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the status waits for a poll of the queues.
-const LOOK_PATIENCE: Duration = Duration::from_secs(2);
+const POLL_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause after `accept` fails, which most likely means that file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
 /// The maximum number of concurrent clients.
@@ -83,7 +83,7 @@ impl ControlServer {
         loop {
             let mut line = String::new();
             let mut limited = (&mut input).take(LONGEST);
-            match tokio::time::timeout(CLIENT_PATIENCE, limited.read_line(&mut line)).await {
+            match tokio::time::timeout(CLIENT_TIMEOUT, limited.read_line(&mut line)).await {
                 Ok(Ok(length)) if length > 0 => {}
                 _ => return,
             }
@@ -93,7 +93,7 @@ impl ControlServer {
                 Err(reason) => Reply { answer: Answer::Error(reason), age_seconds: None },
             };
             let text = serde_json::to_string(&Versioned::new(reply)).expect("an answer is plain data") + "\n";
-            let sent = tokio::time::timeout(CLIENT_PATIENCE, output.write_all(text.as_bytes())).await;
+            let sent = tokio::time::timeout(CLIENT_TIMEOUT, output.write_all(text.as_bytes())).await;
             if !matches!(sent, Ok(Ok(()))) {
                 return;
             }
@@ -119,7 +119,7 @@ impl ControlServer {
 
     async fn status(&self) -> Answer {
         // A server that is slow must not make the status slow.
-        let _ = tokio::time::timeout(LOOK_PATIENCE, self.looks.now()).await;
+        let _ = tokio::time::timeout(POLL_TIMEOUT, self.looks.now()).await;
         Answer::Status(Box::new(self.board.status()))
     }
 

@@ -21,7 +21,7 @@ use windows_service::service_dispatcher;
 
 /// How often progress is reported, and how long the system waits for a report.
 const PACE: Duration = Duration::from_secs(2);
-const PATIENCE: Duration = Duration::from_secs(20);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(20);
 /// The service's exit code after a panic.
 const PANICKED: u8 = 101;
 
@@ -134,7 +134,7 @@ fn status(state: service::ServiceState, checkpoint: u32, code: u8) -> ServiceSta
             code => ServiceExitCode::ServiceSpecific(code.into()),
         },
         checkpoint,
-        wait_hint: if checkpoint > 0 { PATIENCE } else { Duration::ZERO },
+        wait_hint: if checkpoint > 0 { REPORT_TIMEOUT } else { Duration::ZERO },
         process_id: None,
     }
 }

@@ -22,7 +22,7 @@ use crate::activator::process::programs;
 use crate::activator::process::reaper::Reaper;
 use crate::activator::supervisor::LaunchOrder;
 use plan::{Endpoint, Plan};
-use started::PATIENCE;
+use started::START_TIMEOUT;
 use std::collections::{BTreeSet, HashSet};
 use std::error::Error;
 use std::fmt;
@@ -81,7 +81,7 @@ impl fmt::Display for StartError {
             Self::System { doing, .. } => write!(f, "cannot {doing}"),
             Self::Refused(reason) => f.write_str(reason),
             Self::Died => f.write_str("the helper process exited before it started the program"),
-            Self::TooLate => write!(f, "the program did not start within {PATIENCE:?}"),
+            Self::TooLate => write!(f, "the program did not start within {START_TIMEOUT:?}"),
         }
     }
 }
@@ -160,7 +160,7 @@ impl Launcher {
             }
             starter.runs.fill_stock();
         });
-        let reported = tokio::time::timeout(PATIENCE, reported).await;
+        let reported = tokio::time::timeout(START_TIMEOUT, reported).await;
         reported.map_or(Err(StartError::TooLate), |outcome| outcome.unwrap_or(Err(StartError::Died)))
     }
 }

@@ -16,7 +16,7 @@ use tokio::process::{ChildStdin, ChildStdout};
 
 /// The timeout for a start, up to the handler's first instruction. A folder on a dead network drive must not hold a
 /// slot forever.
-pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest report that is read from a trampoline.
 const LONGEST_REPORT: u64 = 4 * 1024;
 
@@ -52,7 +52,7 @@ impl Started {
     /// Waits until the handler's program is running. On failure, the process has been killed by the time this returns.
     pub(crate) async fn handed_over(&mut self) -> Result<(), StartError> {
         let Some(mut status) = self.status.take() else { return Ok(()) };
-        let error = match tokio::time::timeout(PATIENCE, read_report(&mut status)).await {
+        let error = match tokio::time::timeout(START_TIMEOUT, read_report(&mut status)).await {
             Ok(Ok(Handover::Done)) => return Ok(()),
             Ok(Ok(Handover::Failed(reason))) => StartError::Refused(reason),
             Ok(Ok(Handover::Died)) => StartError::Died,

@@ -402,7 +402,7 @@ fn working_directory(environment: &Environment) -> Result<PathBuf, CliError> {
 
 fn new_secret() -> Result<String, CliError> {
     let mut key = [0; 32];
-    aws_lc_rs::rand::fill(&mut key).map_err(|_| CliError::not_well("cannot generate a random secret"))?;
+    aws_lc_rs::rand::fill(&mut key).map_err(|_| CliError::failed("cannot generate a random secret"))?;
     Ok(format!("whsec_{}\n", STANDARD.encode(key)))
 }
 

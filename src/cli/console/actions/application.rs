@@ -24,7 +24,7 @@ async fn control(visit: &Visit, form: &Fields, verb: &str, request: fn(String) -
     start(visit, next, format!("{verb} application {name}."), |_| async move {
         match ask_activator(state_dir.as_deref(), request).await? {
             Answer::Done(text) => Ok(text),
-            _ => Err(CliError::not_well("the activator's response is not valid")),
+            _ => Err(CliError::failed("the activator's response is not valid")),
         }
     })
     .await
@@ -37,7 +37,7 @@ pub(in crate::cli::console) async fn ask_activator(
 ) -> Result<Answer, CliError> {
     let state_dir = state_dir.ok_or_else(|| CliError::usage("the console was started without --config"))?;
     match ask(state_dir, request).await {
-        Ok(Answer::Error(reason)) => Err(CliError::not_well(reason)),
+        Ok(Answer::Error(reason)) => Err(CliError::failed(reason)),
         Ok(answer) => Ok(answer),
         Err(error) => Err(CliError::unreachable("cannot reach the activator").because(error)),
     }

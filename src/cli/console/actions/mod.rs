@@ -166,9 +166,7 @@ impl Tally {
             Some(error) => {
                 Err(CliError::from(error).after(format_args!("{summary}, and {} failed", self.failed)))
             }
-            None if self.changed == 0 => {
-                Err(CliError::not_well(format!("no such {noun} is left: {why_left}")))
-            }
+            None if self.changed == 0 => Err(CliError::failed(format!("no such {noun} is left: {why_left}"))),
             None if self.left > 0 => Ok(format!("{summary}, and skipped {}: {why_left}.", self.left)),
             None => Ok(summary + "."),
         }

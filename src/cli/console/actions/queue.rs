@@ -39,7 +39,7 @@ pub(in crate::cli::console) async fn dead_letter(visit: Visit, form: Bytes) -> R
         match task.broker().dead_letters().add(&queue, conversation, sequence).await? {
             true => Ok("Moved the message to the dead letters.".to_owned()),
             false => {
-                Err(CliError::not_well("the message is no longer the first one waiting in its conversation"))
+                Err(CliError::failed("the message is no longer the first one waiting in its conversation"))
             }
         }
     })

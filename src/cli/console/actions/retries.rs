@@ -92,7 +92,7 @@ fn outcome(Report { summary, notes, failures }: Report) -> Outcome {
     if failures.is_empty() {
         Ok(text)
     } else {
-        Err(CliError::not_well(format!("{text} But {}.", failures.join("; "))))
+        Err(CliError::failed(format!("{text} But {}.", failures.join("; "))))
     }
 }
 
@@ -113,7 +113,7 @@ pub(in crate::cli::console) async fn steer(visit: Visit, form: Bytes) -> Redirec
         let summary = format!("Turned {} into jobs", counted(moved, "message"));
         match left {
             0 => Ok(summary + "."),
-            _ => Err(CliError::not_well(format!(
+            _ => Err(CliError::failed(format!(
                 "{summary}, and left {left}: another session has locked them, or this is not a paused job queue"
             ))),
         }

@@ -90,12 +90,12 @@ async fn save(
 ) -> Result<Result<String, Conflict>, CliError> {
     let message = store.get(visit.broker(), id).await?.filter(|message| !message.is_requeued);
     let message =
-        message.ok_or_else(|| CliError::not_well("another session has requeued or deleted the message"))?;
+        message.ok_or_else(|| CliError::failed("another session has requeued or deleted the message"))?;
     if store == Store::DeadLetters
         && form.text("action") == "requeue"
         && visit.seen().lacks_queue(&message.destination)
     {
-        return Err(CliError::not_well("its queue does not exist, so no consumer would take it"));
+        return Err(CliError::failed("its queue does not exist, so no consumer would take it"));
     }
     let old = message.body.unwrap_or_default();
     if form.text("version") != body::version(&old) {

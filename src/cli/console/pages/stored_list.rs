@@ -234,7 +234,7 @@ async fn count(visit: &Visit, store: Store, is_requeue: bool) -> Result<Counted,
                 .or_insert_with(|| visit.seen().lacks_queue(destination))
     });
     if matches > 0 && found.messages.is_empty() {
-        return Err(CliError::not_well(
+        return Err(CliError::failed(
             "The queue of these dead letters does not exist, so no consumer would take them.",
         ));
     }

@@ -331,7 +331,7 @@ impl Outage {
 mod tests {
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(300);
+    const OUTAGE_TIMEOUT: Duration = Duration::from_secs(300);
     const NOT_FOUND: Presumption = Presumption::Outage(Duration::ZERO);
 
     fn fail_as(
@@ -342,7 +342,7 @@ mod tests {
     ) -> (FailureKind, Health) {
         let subject = begin(outage, number);
         let attempt = FailedAttempt { presumption, ..FailedAttempt::new(FailureKind::Error, "it failed") };
-        outage.failed(subject, &attempt, PATIENCE, now)
+        outage.failed(subject, &attempt, OUTAGE_TIMEOUT, now)
     }
 
     /// Begins an attempt of the only message of a group.
@@ -408,8 +408,8 @@ mod tests {
     fn a_pause_does_not_expire_while_a_failed_message_waits_for_its_next_attempt() {
         let now = Instant::now();
         let mut outage = paused(now);
-        outage.expect_retry(PATIENCE, now);
-        assert!(!outage.expire(now + PATIENCE) && outage.expire(now + PATIENCE + EXPIRY));
+        outage.expect_retry(OUTAGE_TIMEOUT, now);
+        assert!(!outage.expire(now + OUTAGE_TIMEOUT) && outage.expire(now + OUTAGE_TIMEOUT + EXPIRY));
     }
 
     #[test]
@@ -442,7 +442,7 @@ mod tests {
         succeed(&mut outage);
         let attempt =
             FailedAttempt { presumption: NOT_FOUND, ..FailedAttempt::new(FailureKind::TimedOut, "hung") };
-        let (kind, _) = outage.failed(subject, &attempt, PATIENCE, now);
+        let (kind, _) = outage.failed(subject, &attempt, OUTAGE_TIMEOUT, now);
         assert_eq!((kind, outage.reason()), (FailureKind::RetryAfter(Duration::ZERO), Some("hung")));
     }
 
@@ -454,7 +454,7 @@ mod tests {
         succeed(&mut outage);
         let attempt =
             FailedAttempt { presumption: NOT_FOUND, ..FailedAttempt::new(FailureKind::Error, "502") };
-        outage.failed(subject, &attempt, PATIENCE, now);
+        outage.failed(subject, &attempt, OUTAGE_TIMEOUT, now);
         assert_eq!(fail_as(&mut outage, 1, NOT_FOUND, now).0, FailureKind::RetryAfter(Duration::ZERO));
     }
 
@@ -506,9 +506,11 @@ mod tests {
     fn patience_runs_out_and_restarts_and_a_pause_without_failures_expires() {
         let now = Instant::now();
         let mut outage = paused(now);
-        assert_eq!(fail(&mut outage, 5, now + PATIENCE), Health::Overdue);
-        outage.restart_patience(now + PATIENCE);
-        assert_eq!(fail(&mut outage, 6, now + PATIENCE), Health::Paused);
-        assert!(!outage.expire(now + PATIENCE + EXPIRY / 2) && outage.expire(now + PATIENCE + EXPIRY));
+        assert_eq!(fail(&mut outage, 5, now + OUTAGE_TIMEOUT), Health::Overdue);
+        outage.restart_patience(now + OUTAGE_TIMEOUT);
+        assert_eq!(fail(&mut outage, 6, now + OUTAGE_TIMEOUT), Health::Paused);
+        assert!(
+            !outage.expire(now + OUTAGE_TIMEOUT + EXPIRY / 2) && outage.expire(now + OUTAGE_TIMEOUT + EXPIRY)
+        );
     }
 }

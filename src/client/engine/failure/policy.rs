@@ -88,7 +88,7 @@ pub struct PoisonPolicy {
 }
 
 /// The default of [`PoisonPolicy::with_outage_patience`].
-const OUTAGE_PATIENCE: Duration = Duration::from_secs(300);
+const OUTAGE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// More attempts than this could make the server disable the queue, which it does after five rollbacks.
 const MAX_ATTEMPTS: u32 = 3;
@@ -100,7 +100,7 @@ impl PoisonPolicy {
     #[must_use]
     pub fn new(max_attempts: u32, action: PoisonAction) -> Self {
         let max_attempts = max_attempts.max(1);
-        let outage_patience = OUTAGE_PATIENCE;
+        let outage_patience = OUTAGE_TIMEOUT;
         Self { max_attempts, action, ledger: false, retries: None, retry_delay: None, outage_patience }
     }
 

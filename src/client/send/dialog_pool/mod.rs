@@ -96,7 +96,7 @@ pub(crate) type Attachment = Arc<dyn Any + Send + Sync>;
 /// A pool does not read replies; see [`Sender`](crate::client::Sender#replies-and-errors).
 #[derive(Clone)]
 pub struct DialogPool {
-    shared: Arc<Pool>,
+    inner: Arc<Pool>,
 }
 
 /// What the clones of a pool share.
@@ -121,16 +121,16 @@ impl DialogPool {
 
     /// Returns true at the first call only.
     pub(super) fn begin_delay_check(&self) -> bool {
-        !std::mem::replace(&mut self.shared.state().has_checked_delays, true)
+        !std::mem::replace(&mut self.inner.state().has_checked_delays, true)
     }
 
     /// Records that this pool sends the delayed messages, so that the database needs no pump.
     pub(super) fn note_sending_delayed(&self) {
-        self.shared.state().sends_delayed = true;
+        self.inner.state().sends_delayed = true;
     }
 
     pub(super) fn sends_delayed(&self) -> bool {
-        self.shared.state().sends_delayed
+        self.inner.state().sends_delayed
     }
 
     /// A pool with the default options.
@@ -140,7 +140,7 @@ impl DialogPool {
 
     fn with_checked(sessions: SessionPool, options: PoolOptions, attachment: Attachment) -> Self {
         let empty = |message_type: MessageTypeName| OutgoingMessage::new(message_type, Vec::new());
-        let shared = Pool {
+        let inner = Pool {
             presence: Presence::new(sessions.clone()),
             sessions,
             end_of_stream: options.end_of_stream.clone().map(empty),
@@ -150,7 +150,7 @@ impl DialogPool {
             ended: Notify::new(),
             attachment,
         };
-        Self { shared: Arc::new(shared) }
+        Self { inner: Arc::new(inner) }
     }
 
     /// Sends messages as [`Sender::send_all`](crate::Sender::send_all) does.
@@ -175,17 +175,17 @@ impl DialogPool {
         if messages.is_empty() {
             return Ok(Vec::new());
         }
-        self.shared.keep_pace(messages.len()).await;
+        self.inner.keep_pace(messages.len()).await;
         let send_alone =
-            async |slot| self.shared.send_alone(destination, slot, &Vec::from_iter(messages)).await;
-        let sharing = self.shared.sharing(destination);
+            async |slot| self.inner.send_alone(destination, slot, &Vec::from_iter(messages)).await;
+        let sharing = self.inner.sharing(destination);
         loop {
-            let is_separate = self.shared.is_known_separate(&destination.route, sharing);
+            let is_separate = self.inner.is_known_separate(&destination.route, sharing);
             // The futures that send are boxed, so that a call that waits in the queue takes little memory.
-            if self.shared.options.shared.is_some() && !is_separate {
+            if self.inner.options.shared.is_some() && !is_separate {
                 return Box::pin(send_alone(None)).await;
             }
-            match queue::admit(&self.shared, destination, is_separate, messages).await? {
+            match queue::admit(&self.inner, destination, is_separate, messages).await? {
                 Admission::Shared(outcome) => return Ok(vec![outcome]),
                 Admission::Turn(turn) => return Box::pin(send_alone(turn.slot)).await,
                 Admission::ChooseAgain => {}
@@ -200,9 +200,9 @@ impl DialogPool {
     /// for a retired dialog, which the target ended after its last message; for others use
     /// [`on_error`](Self::on_error).
     pub fn on_end_dialog(&self, conversation: ConversationHandle) -> bool {
-        let is_known = self.shared.state().dialogs.peer_ended(conversation);
+        let is_known = self.inner.state().dialogs.peer_ended(conversation);
         if is_known {
-            self.shared.ended.notify_waiters();
+            self.inner.ended.notify_waiters();
         }
         is_known
     }
@@ -210,7 +210,7 @@ impl DialogPool {
     /// The dialogs that were retired and that the target has not ended yet.
     #[must_use]
     pub fn retiring(&self) -> Vec<ConversationHandle> {
-        self.shared.state().dialogs.retiring().map(|each| each.dialog).collect()
+        self.inner.state().dialogs.retiring().map(|each| each.dialog).collect()
     }
 
     /// Waits until the target has ended every retired dialog, as far as
@@ -218,7 +218,7 @@ impl DialogPool {
     /// future changes nothing.
     pub async fn drained(&self) {
         loop {
-            let ended = self.shared.ended.notified();
+            let ended = self.inner.ended.notified();
             tokio::pin!(ended);
             ended.as_mut().enable();
             if self.retiring().is_empty() {
@@ -251,9 +251,9 @@ impl DialogPool {
         let mut checks = 0;
         loop {
             let pause = PENDING_CHECKS.longest(checks);
-            let dialogs = self.shared.state().dialogs.alive();
+            let dialogs = self.inner.state().dialogs.alive();
             let pending =
-                delivery_status::count_pending(&mut *self.shared.sessions.get().await?, &dialogs).await?;
+                delivery_status::count_pending(&mut *self.inner.sessions.get().await?, &dialogs).await?;
             if pending == 0 {
                 return Ok(());
             }
@@ -271,7 +271,7 @@ impl DialogPool {
     /// The statistics of this pool.
     #[must_use]
     pub fn stats(&self) -> PoolStats {
-        self.shared.state().dialogs.stats(self.shared.options.overdue_after, Instant::now())
+        self.inner.state().dialogs.stats(self.inner.options.overdue_after, Instant::now())
     }
 
     /// How many dialogs probably stay behind on the server; see [`PoolStats::leaked`].
@@ -303,7 +303,7 @@ impl DialogPool {
     /// has not answered two seconds after `close_timeout`. Otherwise as [`Sender::send_all`](crate::Sender::send_all).
     /// The dialogs that were not closed stay in the pool, so it can be called again. Dropping the future does the same.
     pub async fn close(&self) -> Result<()> {
-        close(&self.shared, Selection::All, Goal::End).await
+        close(&self.inner, Selection::All, Goal::End).await
     }
 
     /// Waits until the messages that were sent are delivered, and leaves the dialogs open, so that each key keeps
@@ -312,7 +312,7 @@ impl DialogPool {
     /// # Errors
     /// As [`close`](Self::close). The count includes messages that other processes have sent on the same dialogs.
     pub async fn flush(&self) -> Result<()> {
-        close(&self.shared, Selection::All, Goal::Deliver).await
+        close(&self.inner, Selection::All, Goal::Deliver).await
     }
 
     /// Closes the dialogs on which nothing was sent for `idle`, as [`close`](Self::close) does, for example
@@ -322,36 +322,36 @@ impl DialogPool {
     /// # Errors
     /// As [`close`](Self::close). Dropping the future stops between two dialogs.
     pub async fn retire_idle(&self, idle: Duration) -> Result<()> {
-        close(&self.shared, Selection::Idle(idle), Goal::End).await
+        close(&self.inner, Selection::Idle(idle), Goal::End).await
     }
 
     /// Closes the dialogs to one destination, whatever its key.
     pub(super) async fn close_destination(&self, destination: &Destination) -> Result<()> {
-        close(&self.shared, Selection::Route(&destination.route), Goal::End).await
+        close(&self.inner, Selection::Route(&destination.route), Goal::End).await
     }
 
     pub(super) async fn flush_destination(&self, destination: &Destination) -> Result<()> {
-        close(&self.shared, Selection::Route(&destination.route), Goal::Deliver).await
+        close(&self.inner, Selection::Route(&destination.route), Goal::Deliver).await
     }
 
     pub(crate) fn attachment(&self) -> &Attachment {
-        &self.shared.attachment
+        &self.inner.attachment
     }
 
     pub(crate) fn sessions(&self) -> &SessionPool {
-        &self.shared.sessions
+        &self.inner.sessions
     }
 
     /// The spec for beginning dialogs to a destination.
     pub(crate) fn spec_of(&self, destination: &Destination) -> DialogSpec {
-        destination.route.spec(&self.shared.options)
+        destination.route.spec(&self.inner.options)
     }
 }
 
 impl fmt::Debug for DialogPool {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("DialogPool")
-            .field("options", &self.shared.options)
+            .field("options", &self.inner.options)
             .field("stats", &self.stats())
             .finish()
     }

@@ -28,7 +28,7 @@ impl OwnDialog {
     pub(crate) fn new(pool: DialogPool, dialog: DialogBuilder) -> Result<Self> {
         let group = new_lines_group();
         let spec = dialog.in_group(group).into_spec()?;
-        Ok(Self { pool: pool.shared, route: Route::of(&spec), spec, group, conversation: None })
+        Ok(Self { pool: pool.inner, route: Route::of(&spec), spec, group, conversation: None })
     }
 
     /// The conversation and its group, once it is begun.

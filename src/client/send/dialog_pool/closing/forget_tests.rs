@@ -41,8 +41,8 @@ async fn send_in_turn(broker: &Broker, pool: &DialogPool, tenants: Range<usize>)
 /// The entries in the maps that grow with the destinations.
 fn entries(pool: &DialogPool) -> [usize; 4] {
     let open = pool.stats().open as usize;
-    let present = pool.shared.presence.entries();
-    let state = pool.shared.state();
+    let present = pool.inner.presence.entries();
+    let state = pool.inner.state();
     [state.routes.len(), state.dialogs.claimed(None).count(), open, present]
 }
 
@@ -62,7 +62,7 @@ async fn every_kind_of_pool_stops_growing() {
         let early = entries(&pool);
         send_in_turn(&broker, &pool, 10..TENANTS).await;
         assert_eq!((entries(&pool), early[0]), (early, LIMIT));
-        let retired = if pool.shared.end_of_stream.is_some() { TENANTS - LIMIT } else { 0 };
+        let retired = if pool.inner.end_of_stream.is_some() { TENANTS - LIMIT } else { 0 };
         assert_eq!(pool.stats().retired, retired as u64);
         pool.flush().await.unwrap();
     }

@@ -63,12 +63,12 @@ impl DialogPool {
     /// return the batch to the queue or drop it.
     pub async fn on_error(&self, batch: &mut Batch, message: &Message) -> Result<Repair> {
         let cause = match &message.kind {
-            MessageKind::Error(error) => Cause::error(error, &self.shared.options.also_resend),
+            MessageKind::Error(error) => Cause::error(error, &self.inner.options.also_resend),
             MessageKind::EndDialog => Cause::ended_by_peer(),
             MessageKind::User | MessageKind::DialogTimer => return Ok(Repair::NotOurs),
         };
         let dialog = message.conversation;
-        let in_slot = self.shared.state().dialogs.in_slot(dialog).map(|in_slot| {
+        let in_slot = self.inner.state().dialogs.in_slot(dialog).map(|in_slot| {
             let lease = in_slot.reserved.take().or_else(|| Arc::clone(&in_slot.lock).try_lock_owned().ok());
             (lease, in_slot.spec.clone())
         });
@@ -78,16 +78,16 @@ impl DialogPool {
                 return Ok(Repair::Busy);
             }
             Some((lease, spec)) => (lease, Some(spec)),
-            None => (None, self.shared.state().dialogs.aside(dialog).map(|aside| aside.spec.clone())),
+            None => (None, self.inner.state().dialogs.aside(dialog).map(|aside| aside.spec.clone())),
         };
-        let pool = Arc::clone(&self.shared);
+        let pool = Arc::clone(&self.inner);
         let queue = batch.queue_name().clone();
         let has_slot = lease.is_some();
         let repaired = batch.on_session(move |session| {
             Box::pin(async move { end_received(&pool, session, &queue, dialog, spec, cause, has_slot).await })
         });
         let repaired = repaired.await?;
-        let pool = Arc::clone(&self.shared);
+        let pool = Arc::clone(&self.inner);
         Ok(match repaired {
             Repaired::Unchanged(repair) => repair,
             Repaired::Stuck(cause, why, spec) => {
@@ -109,7 +109,7 @@ impl DialogPool {
     /// Whether a call of the pool is using the slot of a dialog. If so, the slot is reserved for the calling reader.
     pub(crate) fn is_in_use(&self, dialog: ConversationHandle) -> bool {
         let is_leased = |it: &mut InSlot| it.lock.try_lock().is_err() && it.reserved.is_none();
-        let in_use = self.shared.state().dialogs.in_slot(dialog).is_some_and(is_leased);
+        let in_use = self.inner.state().dialogs.in_slot(dialog).is_some_and(is_leased);
         if in_use {
             self.reserve_slot(dialog);
         }
@@ -120,8 +120,8 @@ impl DialogPool {
     fn reserve_slot(&self, dialog: ConversationHandle) {
         let claim =
             |it: &mut InSlot| (!std::mem::replace(&mut it.is_wanted, true)).then(|| Arc::clone(&it.lock));
-        let Some(lock) = self.shared.state().dialogs.in_slot(dialog).and_then(claim) else { return };
-        let reservation = Reservation { pool: Arc::clone(&self.shared), dialog };
+        let Some(lock) = self.inner.state().dialogs.in_slot(dialog).and_then(claim) else { return };
+        let reservation = Reservation { pool: Arc::clone(&self.inner), dialog };
         tokio::spawn(async move {
             let lease = lock.lock_owned().await;
             // The previous holder may have repaired the dialog.

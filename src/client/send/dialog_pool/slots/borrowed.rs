@@ -22,7 +22,7 @@ const SHORT_SLOT_TIMEOUT: Duration = Duration::from_millis(100);
 /// A borrowed slot. If it is dropped before the outcome of the transaction is known, its dialog is verified before
 /// the next use.
 pub(crate) struct BorrowedSlot {
-    shared: Arc<Pool>,
+    inner: Arc<Pool>,
     /// The connections on which the dialog is begun and repaired.
     sessions: SessionPool,
     lease: Lease,
@@ -40,13 +40,13 @@ impl DialogPool {
     /// # Errors
     /// `Config` for a shared pool, whose claims end with each call; otherwise as for sending.
     pub(crate) async fn borrow_slot(&self, destination: &Destination) -> Result<BorrowedSlot> {
-        self.borrow_using(self.shared.sessions.clone(), destination, Sharing::Required).await
+        self.borrow_using(self.inner.sessions.clone(), destination, Sharing::Required).await
     }
 
     /// Borrows a slot for messages that keep their order unless the target is separate.
     pub(crate) async fn borrow_in_order(&self, destination: &Destination) -> Result<BorrowedSlot> {
-        let sharing = self.shared.sharing(destination).max(Sharing::UnlessSeparate);
-        self.borrow_using(self.shared.sessions.clone(), destination, sharing).await
+        let sharing = self.inner.sharing(destination).max(Sharing::UnlessSeparate);
+        self.borrow_using(self.inner.sessions.clone(), destination, sharing).await
     }
 
     /// Like [`borrow_in_order`](Self::borrow_in_order), but a width of 1 only asks for the order here. An unsent message has
@@ -56,12 +56,12 @@ impl DialogPool {
         destination: &Destination,
         was_alone: bool,
     ) -> Result<BorrowedSlot> {
-        let sharing = match self.shared.end_of_stream {
+        let sharing = match self.inner.end_of_stream {
             Some(_) => Sharing::Required,
             None if was_alone => Sharing::IfShared,
             None => Sharing::UnlessSeparate,
         };
-        self.borrow_using(self.shared.sessions.clone(), destination, sharing).await
+        self.borrow_using(self.inner.sessions.clone(), destination, sharing).await
     }
 
     /// Borrows a slot, using `sessions` to prepare its dialog. A destination without a key gets a dialog that is not
@@ -73,11 +73,11 @@ impl DialogPool {
         sharing: Sharing,
     ) -> Result<BorrowedSlot> {
         self.start_lending(&sessions, destination, sharing).await?;
-        let mut other_slots = self.shared.other_slots(destination);
+        let mut other_slots = self.inner.other_slots(destination);
         let mut attempt = 1;
         loop {
             let lock_wait = if other_slots > 0 { LockWait::Commit } else { LockWait::Unlimited };
-            let (lease, spec) = self.shared.lease(destination, None).await?;
+            let (lease, spec) = self.inner.lease(destination, None).await?;
             match self.lend(&sessions, lease, spec, lock_wait, sharing).await {
                 Err(error) if other_slots > 0 && error.is_lock_timeout() => other_slots -= 1,
                 Err(error) if error.is_rejected_by_old_primary() && attempt < MAX_ATTEMPTS => attempt += 1,
@@ -89,8 +89,8 @@ impl DialogPool {
     /// Borrows a slot for delayed messages. Returns `None` instead of waiting long for the dialog of a key, and if only the
     /// pump can keep their order to this target.
     pub(crate) async fn borrow_for_delayed(&self, destination: &Destination) -> Result<Option<BorrowedSlot>> {
-        let sharing = self.shared.sharing(destination);
-        let is_rejected = || self.shared.last_choice(&destination.route, sharing) == Choice::Reject;
+        let sharing = self.inner.sharing(destination);
+        let is_rejected = || self.inner.last_choice(&destination.route, sharing) == Choice::Reject;
         match self.borrow_if_free(destination, sharing).await {
             Err(error) if error.kind() == ErrorKind::Config && is_rejected() => Ok(None),
             slot => slot,
@@ -103,10 +103,10 @@ impl DialogPool {
         sharing: Sharing,
     ) -> Result<Option<BorrowedSlot>> {
         if destination.key.is_none() {
-            return self.borrow_using(self.shared.sessions.clone(), destination, sharing).await.map(Some);
+            return self.borrow_using(self.inner.sessions.clone(), destination, sharing).await.map(Some);
         }
         self.start_lending(self.sessions(), destination, sharing).await?;
-        let Ok(slot) = tokio::time::timeout(SHORT_SLOT_TIMEOUT, self.shared.lease(destination, None)).await
+        let Ok(slot) = tokio::time::timeout(SHORT_SLOT_TIMEOUT, self.inner.lease(destination, None)).await
         else {
             return Ok(None);
         };
@@ -123,14 +123,14 @@ impl DialogPool {
         destination: &Destination,
         sharing: Sharing,
     ) -> Result<()> {
-        if self.shared.options.shared.is_some() {
+        if self.inner.options.shared.is_some() {
             return Err(Error::config(
                 "a shared pool lends a dialog for one call only: use a pool of this process in a transaction \
                  of your own",
             ));
         }
-        self.shared.last_choice(&destination.route, sharing);
-        self.shared.start_using(&destination.route, sessions).await
+        self.inner.last_choice(&destination.route, sharing);
+        self.inner.start_using(&destination.route, sessions).await
     }
 
     async fn lend(
@@ -141,13 +141,13 @@ impl DialogPool {
         lock_wait: LockWait,
         sharing: Sharing,
     ) -> Result<BorrowedSlot> {
-        let shared = Arc::clone(&self.shared);
+        let inner = Arc::clone(&self.inner);
         let mut session = sessions.get().await?;
         let ready =
-            SlotInUse { lock_wait, sharing, ..SlotInUse::new(&shared, &mut session, &mut lease, &spec) }
+            SlotInUse { lock_wait, sharing, ..SlotInUse::new(&inner, &mut session, &mut lease, &spec) }
                 .make_ready()
                 .await;
-        shared.state().note_slot(&lease, &spec);
+        inner.state().note_slot(&lease, &spec);
         if ready.as_ref().is_err_and(Error::is_lock_timeout) {
             lease.note_locked(Instant::now());
         }
@@ -161,7 +161,7 @@ impl DialogPool {
         })?;
         let separate = (!shares).then(|| spec.separate());
         Ok(BorrowedSlot {
-            shared,
+            inner,
             sessions: sessions.clone(),
             lease,
             spec,
@@ -205,15 +205,15 @@ impl BorrowedSlot {
 
     /// Replaces a dialog that has ended or failed, on a connection of our own.
     pub(crate) async fn replace(&mut self, dialog: ConversationHandle) -> Result<()> {
-        let shared = Arc::clone(&self.shared);
+        let inner = Arc::clone(&self.inner);
         let mut session = self.sessions.get().await?;
         let mut in_use = SlotInUse {
             sharing: self.sharing,
-            ..SlotInUse::new(&shared, &mut session, &mut self.lease, &self.spec)
+            ..SlotInUse::new(&inner, &mut session, &mut self.lease, &self.spec)
         };
         in_use.replace(dialog).await?;
         let shares = in_use.make_ready().await;
-        shared.state().note_slot(&self.lease, &self.spec);
+        inner.state().note_slot(&self.lease, &self.spec);
         self.separate = (!shares?).then(|| self.spec.separate());
         Ok(())
     }

@@ -119,14 +119,14 @@ impl From<Error> for NotSent {
 
 impl DialogPool {
     pub(crate) fn lock_order(&self, destination: &Destination) -> LockOrder {
-        let shared = &self.shared;
+        let inner = &self.inner;
         let route = &destination.route;
         let names = route.identity();
         LockOrder {
             route: stable_hash(names.iter().map(String::as_str)).cast_signed(),
-            options: groups::slots_of(&route.spec(&shared.options)).destination,
-            slot: destination.order_key().map(|key| slot_of_key(key, shared.options.slots())),
-            pool: Arc::as_ptr(shared).addr(),
+            options: groups::slots_of(&route.spec(&inner.options)).destination,
+            slot: destination.order_key().map(|key| slot_of_key(key, inner.options.slots())),
+            pool: Arc::as_ptr(inner).addr(),
             names,
         }
     }
@@ -140,17 +140,17 @@ impl DialogPool {
         messages: &[&OutgoingMessage],
         locked: &[ConversationHandle],
     ) -> Result<DialogHold, NotSent> {
-        let shared = &self.shared;
-        shared.start_using(&destination.route, &shared.sessions.beside_transactions()).await?;
-        if let Some(table) = SharedTable::of(shared, destination) {
+        let inner = &self.inner;
+        inner.start_using(&destination.route, &inner.sessions.beside_transactions()).await?;
+        if let Some(table) = SharedTable::of(inner, destination) {
             let sent = table.send_in(transaction.session(), messages, false).await?;
             all_sent(sent.outcomes, sent.rolled_back, 0)?;
             return Ok(DialogHold { dialog: None, borrowed: None });
         }
-        if !shared.options.shares_slots() {
+        if !inner.options.shares_slots() {
             return self.send_on_borrowed(transaction.session(), destination, messages, locked).await;
         }
-        let mut slots = shared.candidates(destination);
+        let mut slots = inner.candidates(destination);
         let last = slots.pop().unwrap_or_default();
         let tries = slots.into_iter().map(|slot| (slot, LockWait::Commit));
         for (slot, wait) in tries.chain([(last, LockWait::SeveralCommits)]) {
@@ -172,14 +172,14 @@ impl DialogPool {
         destination: &Destination,
         is_checked_later: bool,
     ) -> Result<bool> {
-        let (shared, route) = (&self.shared, &destination.route);
-        let sharing = shared.sharing(destination);
-        shared.last_choice(route, sharing);
-        shared.start_using(route, &shared.sessions.beside_transactions()).await?;
-        if !is_checked_later && shared.is_rule_old(route) {
-            shared.read_rule(session, route).await?;
+        let (inner, route) = (&self.inner, &destination.route);
+        let sharing = inner.sharing(destination);
+        inner.last_choice(route, sharing);
+        inner.start_using(route, &inner.sessions.beside_transactions()).await?;
+        if !is_checked_later && inner.is_rule_old(route) {
+            inner.read_rule(session, route).await?;
         }
-        shared.needs_separate_dialogs(session, route, sharing).await
+        inner.needs_separate_dialogs(session, route, sharing).await
     }
 
     /// Sends each message on a dialog of its own, in the open transaction. That locks no shared dialog.
@@ -189,9 +189,9 @@ impl DialogPool {
         destination: &Destination,
         messages: &[&OutgoingMessage],
     ) -> Result<(), NotSent> {
-        self.shared.require_same_database(session).await?;
+        self.inner.require_same_database(session).await?;
         let answer =
-            self.shared.send_separately(session, Scope::Joined, &self.spec_of(destination), messages).await?;
+            self.inner.send_separately(session, Scope::Joined, &self.spec_of(destination), messages).await?;
         all_sent(answer.outcomes, answer.rolled_back, 0)
     }
 
@@ -204,30 +204,30 @@ impl DialogPool {
         messages: &[&OutgoingMessage],
         locked: &[ConversationHandle],
     ) -> Result<DialogHold, NotSent> {
-        let shared = &self.shared;
+        let inner = &self.inner;
         let route = &destination.route;
-        let spec = shared.options.slot_spec(route, index);
-        let known = shared.state().known_dialog(route, index, &shared.options, Instant::now());
+        let spec = inner.options.slot_spec(route, index);
+        let known = inner.state().known_dialog(route, index, &inner.options, Instant::now());
         let mut slot = Slot::with(known, Instant::now());
         if known.is_none() {
-            self.shared.require_same_database(session).await?;
+            self.inner.require_same_database(session).await?;
         }
         let mut in_use = SlotInUse {
             scope: Scope::Joined,
             lock_wait,
             locked,
-            sharing: shared.sharing(destination),
-            ..SlotInUse::new(shared, session, &mut slot, &spec)
+            sharing: inner.sharing(destination),
+            ..SlotInUse::new(inner, session, &mut slot, &spec)
         };
         let sent = in_use.send_all(messages).await;
         let dialog = in_use.keep_as_spare();
         if let Some(dialog) = dialog {
-            shared.state().note_use(route, index, dialog, Instant::now());
+            inner.state().note_use(route, index, dialog, Instant::now());
         }
         let sent = sent?;
         all_sent(sent.outcomes, sent.rolled_back, 0)?;
         if known.is_some() && dialog != known {
-            self.shared.require_same_database(session).await?;
+            self.inner.require_same_database(session).await?;
         }
         Ok(DialogHold { dialog, borrowed: None })
     }
@@ -247,7 +247,7 @@ impl DialogPool {
         let mut dead = None;
         let mut may_hold_lock = !locked.is_empty();
         // `Scope::Guest` first checks whether the dialog is dead. A SEND would lock it, and so delay its repair.
-        let scope = if self.shared.state().hides_dialogs { Scope::Joined } else { Scope::Guest };
+        let scope = if self.inner.state().hides_dialogs { Scope::Joined } else { Scope::Guest };
         for _ in 0..MAX_ATTEMPTS {
             let (dialog, mut borrowed) = match self.locked_dialog(destination, locked) {
                 Some(dialog) if Some(dialog) != dead => (dialog, None),
@@ -289,8 +289,8 @@ impl DialogPool {
         destination: &Destination,
         locked: &[ConversationHandle],
     ) -> Option<ConversationHandle> {
-        let candidates = (!locked.is_empty()).then(|| self.shared.candidates(destination))?;
-        let mut state = self.shared.state();
+        let candidates = (!locked.is_empty()).then(|| self.inner.candidates(destination))?;
+        let mut state = self.inner.state();
         let slots = state.routes.slots(&destination.route);
         let is_candidate = |it: &mut InSlot| candidates.iter().any(|slot| slots.is_lock_of(*slot, &it.lock));
         locked.iter().copied().find(|dialog| state.dialogs.in_slot(*dialog).is_some_and(is_candidate))

@@ -46,8 +46,8 @@ impl<'m> SlotMessages<'m> {
         messages: Vec<(usize, &'m OutgoingMessage)>,
         all_have_keys: bool,
     ) -> Self {
-        let sharing = if all_have_keys { Sharing::Required } else { pool.shared.sharing_without_key() };
-        let mut slots = pool.shared.candidates(destination);
+        let sharing = if all_have_keys { Sharing::Required } else { pool.inner.sharing_without_key() };
+        let mut slots = pool.inner.candidates(destination);
         slots.reverse();
         Self { pool, destination, sharing, messages, slots, dead: None, is_reused: true }
     }
@@ -57,7 +57,7 @@ impl<'m> SlotMessages<'m> {
     }
 
     fn is_rule_old(&self) -> bool {
-        self.pool.shared.is_rule_old(&self.destination.route)
+        self.pool.inner.is_rule_old(&self.destination.route)
     }
 
     fn can_move(&self) -> bool {
@@ -70,15 +70,15 @@ impl<'m> SlotMessages<'m> {
         transaction: &mut Session,
         may_prepare: bool,
     ) -> Result<Option<ConversationHandle>> {
-        let shared = &self.pool.shared;
+        let inner = &self.pool.inner;
         let route = &self.destination.route;
-        shared.start_using(route, &shared.sessions.beside_transactions()).await?;
-        let known = shared.state().known_dialog(route, self.slot(), &shared.options, Instant::now());
+        inner.start_using(route, &inner.sessions.beside_transactions()).await?;
+        let known = inner.state().known_dialog(route, self.slot(), &inner.options, Instant::now());
         let known = known.filter(|known| Some(*known) != self.dead);
         if known.is_some() || !may_prepare {
             return Ok(known);
         }
-        shared.require_same_database(transaction).await?;
+        inner.require_same_database(transaction).await?;
         self.is_reused = false;
         Ok(self.prepare().await.unwrap_or_else(|error| {
             tracing::debug!(%error, "a dialog could not be prepared outside its transaction");
@@ -89,10 +89,10 @@ impl<'m> SlotMessages<'m> {
     /// Begins or repairs the dialog on another connection. The server cannot see that the transaction waits for this,
     /// so every lock wait is short.
     async fn prepare(&mut self) -> Result<Option<ConversationHandle>> {
-        let shared = &self.pool.shared;
+        let inner = &self.pool.inner;
         let dead = self.dead.take();
-        let spec = shared.options.slot_spec(&self.destination.route, self.slot());
-        let mut session = shared.sessions.beside_transactions().get().await?;
+        let spec = inner.options.slot_spec(&self.destination.route, self.slot());
+        let mut session = inner.sessions.beside_transactions().get().await?;
         let mut slot = Slot::with(dead, Instant::now());
         if dead.is_some() {
             session.mark_altered();
@@ -101,7 +101,7 @@ impl<'m> SlotMessages<'m> {
         let lock_wait = LockWait::SeveralCommits;
         let sharing = self.sharing;
         let mut in_use =
-            SlotInUse { lock_wait, sharing, ..SlotInUse::new(shared, &mut session, &mut slot, &spec) };
+            SlotInUse { lock_wait, sharing, ..SlotInUse::new(inner, &mut session, &mut slot, &spec) };
         let prepared = async {
             if let Some(dead) = dead {
                 in_use.replace(dead).await?;
@@ -114,7 +114,7 @@ impl<'m> SlotMessages<'m> {
     }
 
     fn committed(&self, dialog: ConversationHandle) {
-        let mut state = self.pool.shared.state();
+        let mut state = self.pool.inner.state();
         state.note_use(&self.destination.route, self.slot(), dialog, Instant::now());
         if self.is_reused {
             state.dialogs.reused();
@@ -130,7 +130,7 @@ impl<'m> SlotMessages<'m> {
 impl DialogPool {
     /// Whether a transaction can send through this pool in the request of its commit.
     pub(crate) fn sends_with_commit(&self) -> bool {
-        self.shared.options.shares_slots()
+        self.inner.options.shares_slots()
     }
 }
 
@@ -161,7 +161,7 @@ pub(crate) async fn commit_with<T: TransactionSession>(
         // That, or preparing a dialog, may have shown that a target has become separate.
         if parts
             .iter()
-            .any(|part| part.pool.shared.last_choice(&part.destination.route, part.sharing) != Choice::Share)
+            .any(|part| part.pool.inner.last_choice(&part.destination.route, part.sharing) != Choice::Share)
         {
             return Ok(false);
         }
@@ -169,7 +169,7 @@ pub(crate) async fn commit_with<T: TransactionSession>(
         let check = checked.zip(spec.as_ref()).and_then(|(part, spec)| part.sharing.check(spec));
 
         let wait = if waits_long { longest_wait } else { Some(POOLED_WAIT) };
-        let sees_dialogs = parts.iter().all(|part| !part.pool.shared.state().hides_dialogs);
+        let sees_dialogs = parts.iter().all(|part| !part.pool.inner.state().hides_dialogs);
         let session = transaction.session();
         let completion = completion.as_deref();
         match conversation::send_and_commit(session, (&dialogs, sees_dialogs), wait, completion, check)
@@ -177,7 +177,7 @@ pub(crate) async fn commit_with<T: TransactionSession>(
         {
             CommitAttempt::Committed(mut rows) => {
                 if let Some((part, Ok(rule))) = checked.zip(rows.first().map(Rule::from_row)) {
-                    part.pool.shared.note_rule(&part.destination.route, rule);
+                    part.pool.inner.note_rule(&part.destination.route, rule);
                 }
                 rows.retain(|row| !Rule::is_in(row));
                 transaction.note_commit(rows);
@@ -223,9 +223,9 @@ async fn part_to_check<'p, 'm>(
     for part in parts {
         let route = &part.destination.route;
         let is_covered =
-            Arc::ptr_eq(&part.pool.shared, &checked.pool.shared) && *route == checked.destination.route;
+            Arc::ptr_eq(&part.pool.inner, &checked.pool.inner) && *route == checked.destination.route;
         if !is_covered && part.is_rule_old() {
-            part.pool.shared.read_rule(session, route).await?;
+            part.pool.inner.read_rule(session, route).await?;
         }
     }
     Ok(Some(checked))

@@ -21,7 +21,7 @@ const WRONG_TYPE: [u32; 4] = [
 impl DialogPool {
     /// Checks a message that a transaction will send at its commit, and waits for the pool's rate limit.
     pub(crate) async fn precheck(&self, destination: &Destination, message: &OutgoingMessage) -> Result<()> {
-        conversation::check_body_sizes(self.shared.sessions.options().max_body, [message])?;
+        conversation::check_body_sizes(self.inner.sessions.options().max_body, [message])?;
         self.rejection_of(destination, message).await?.map_or(Ok(()), Err)
     }
 
@@ -32,11 +32,11 @@ impl DialogPool {
         destination: &Destination,
         message: &OutgoingMessage,
     ) -> Result<Option<Error>> {
-        let shared = &self.shared;
+        let inner = &self.inner;
         let route = &destination.route;
         let message_type = &message.message_type;
-        let sessions = shared.sessions.beside_transactions();
-        if !shared.state().accepted_types.get(route).is_some_and(|types| types.contains(message_type)) {
+        let sessions = inner.sessions.beside_transactions();
+        if !inner.state().accepted_types.get(route).is_some_and(|types| types.contains(message_type)) {
             let mut session = sessions.get().await?;
             match self.try_send(&mut session, destination, Some(message_type)).await {
                 Err(error) if error.server_number().is_some_and(|number| WRONG_TYPE.contains(&number)) => {
@@ -47,7 +47,7 @@ impl DialogPool {
                 tried => tried?,
             }
             self.check_target(&mut session, destination).await?;
-            let accepted = &mut shared.state().accepted_types;
+            let accepted = &mut inner.state().accepted_types;
             let others = accepted.get(route).into_iter().flatten().filter(|other| *other != message_type);
             accepted.insert(route.clone(), others.chain([message_type]).cloned().collect());
         }
@@ -58,7 +58,7 @@ impl DialogPool {
                 checked => checked?,
             }
         }
-        shared.keep_pace(1).await;
+        inner.keep_pace(1).await;
         Ok(None)
     }
 
@@ -75,14 +75,14 @@ impl DialogPool {
             session.rollback_if_open().await?;
         }
         if tried?.first_row().is_some_and(|row| row.get::<i32>("is_visible").is_ok_and(|count| count == 0)) {
-            self.shared.state().hides_dialogs = true;
+            self.inner.state().hides_dialogs = true;
         }
         Ok(())
     }
 
     async fn check_target(&self, session: &mut Session, destination: &Destination) -> Result<()> {
         let spec = self.spec_of(destination);
-        if let Some(table) = SharedTable::of(&self.shared, destination) {
+        if let Some(table) = SharedTable::of(&self.inner, destination) {
             table.create_rows(session).await?;
         }
         if spec.broker_instance.as_deref().is_some_and(|it| !it.eq_ignore_ascii_case("CURRENT DATABASE")) {

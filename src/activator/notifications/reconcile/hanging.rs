@@ -126,7 +126,7 @@ mod tests {
     use super::{Backlog, Silence, Work, found, hanging};
     use crate::activator::config::Hang;
     use crate::activator::launch::LaunchId;
-    use crate::activator::watch::reconcile::findings::tests::{on, queue};
+    use crate::activator::notifications::reconcile::findings::tests::{on, queue};
     use crate::client::{Monitor, MonitorState, QueueState, Visible};
     use std::time::{Duration, Instant};
 

@@ -5,9 +5,9 @@ use crate::activator::config::Config;
 use crate::activator::connections::{Link, Links};
 use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::status::{Board, ListenerState, Looks};
+use crate::activator::notifications::reconcile::Reconcilers;
+use crate::activator::notifications::reenabling::Reenabling;
 use crate::activator::tasks::guarded;
-use crate::activator::watch::reconcile::Reconcilers;
-use crate::activator::watch::reenabling::Reenabling;
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
 /// How long the listeners may take to commit their in-flight notifications after everything else has stopped.
-const PATIENCE: Duration = Duration::from_secs(2);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The listener tasks. Dropping this stops them all, and their in-flight messages are delivered again.
 pub(crate) struct Listeners {
@@ -111,7 +111,7 @@ impl Listeners {
     pub(crate) async fn finish(mut self) {
         self.stop_all();
         let all = async { while self.tasks.join_next().await.is_some() {} };
-        if tokio::time::timeout(PATIENCE, all).await.is_err() {
+        if tokio::time::timeout(COMMIT_TIMEOUT, all).await.is_err() {
             tracing::warn!(target: "activator", "a listener did not stop and is abandoned");
         }
     }

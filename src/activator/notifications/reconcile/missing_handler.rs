@@ -12,7 +12,7 @@ use crate::client::{Backoff, MonitorState};
 use std::time::{Duration, Instant};
 
 /// How long to wait for a notification before it counts as lost, or for another activator to react.
-const PATIENCE: Duration = Duration::from_millis(700);
+const NOTIFICATION_TIMEOUT: Duration = Duration::from_millis(700);
 /// How long to wait for the server's own timer while a reader is active. It notifies after five seconds
 /// (specification 5.2).
 const READING: Duration = Duration::from_secs(8);
@@ -102,7 +102,7 @@ impl MissingHandler {
         let patience = match (std::mem::take(&mut self.has_taken_over), is_theirs) {
             (true, _) => Duration::ZERO,
             (false, true) => READING,
-            (false, false) => PATIENCE,
+            (false, false) => NOTIFICATION_TIMEOUT,
         };
         let due = (since + patience).max(self.not_before.unwrap_or(now));
         if due > now {
@@ -203,7 +203,8 @@ impl Look {
 #[cfg(test)]
 mod tests {
     use super::{
-        FIRST_PAUSE, LONGEST_BLIND_PAUSE, LONGEST_PAUSE, Look, MissingHandler, NextStep, PATIENCE, READING,
+        FIRST_PAUSE, LONGEST_BLIND_PAUSE, LONGEST_PAUSE, Look, MissingHandler, NOTIFICATION_TIMEOUT,
+        NextStep, READING,
     };
     use crate::activator::monitoring::status::Handlers;
     use crate::client::MonitorState;
@@ -223,7 +224,7 @@ mod tests {
         let mut judge = MissingHandler::default();
         let waits = Look { ready: Some(true), monitor: None };
         judge.judge(&waits, handlers(0, 0), now);
-        assert_eq!(judge.judge(&waits, handlers(0, 0), now + PATIENCE), NextStep::Launch);
+        assert_eq!(judge.judge(&waits, handlers(0, 0), now + NOTIFICATION_TIMEOUT), NextStep::Launch);
         assert!(!judge.is_lost());
     }
 
@@ -231,12 +232,12 @@ mod tests {
     fn messages_without_reader_start_a_handler_once_a_notification_would_have_come() {
         let now = Instant::now();
         let (mut judge, lost) = (MissingHandler::default(), look(true, MonitorState::Notified));
-        assert_eq!(judge.judge(&lost, handlers(0, 0), now), NextStep::LookAgain(now + PATIENCE));
-        assert_eq!(judge.judge(&lost, handlers(0, 0), now + PATIENCE), NextStep::Launch);
+        assert_eq!(judge.judge(&lost, handlers(0, 0), now), NextStep::LookAgain(now + NOTIFICATION_TIMEOUT));
+        assert_eq!(judge.judge(&lost, handlers(0, 0), now + NOTIFICATION_TIMEOUT), NextStep::Launch);
         assert!(judge.is_lost());
-        assert_eq!(judge.judge(&lost, handlers(1, 1), now + PATIENCE), NextStep::Fine);
+        assert_eq!(judge.judge(&lost, handlers(1, 1), now + NOTIFICATION_TIMEOUT), NextStep::Fine);
         let empty = look(false, MonitorState::Inactive);
-        assert_eq!(judge.judge(&empty, handlers(0, 1), now + PATIENCE), NextStep::Fine);
+        assert_eq!(judge.judge(&empty, handlers(0, 1), now + NOTIFICATION_TIMEOUT), NextStep::Fine);
         assert!(!judge.is_lost());
     }
 
@@ -262,8 +263,8 @@ mod tests {
         let now = Instant::now();
         let (mut judge, read) = (MissingHandler::default(), look(true, MonitorState::ReceivesOccurring));
         assert_eq!(judge.judge(&read, handlers(1, 1), now), NextStep::Fine);
-        assert_eq!(judge.judge(&read, handlers(0, 1), now), NextStep::LookAgain(now + PATIENCE));
-        assert_eq!(judge.judge(&read, handlers(0, 1), now + PATIENCE), NextStep::Launch);
+        assert_eq!(judge.judge(&read, handlers(0, 1), now), NextStep::LookAgain(now + NOTIFICATION_TIMEOUT));
+        assert_eq!(judge.judge(&read, handlers(0, 1), now + NOTIFICATION_TIMEOUT), NextStep::Launch);
         assert_eq!((judge.futile(), judge.is_lost()), (0, false));
     }
 
@@ -347,7 +348,7 @@ mod tests {
         assert_eq!(judge.judge(&unread(MonitorState::Inactive), handlers(0, 0), now), NextStep::Fine);
         judge.judge(&unread(MonitorState::Notified), handlers(0, 0), now);
         assert_eq!(
-            judge.judge(&unread(MonitorState::Notified), handlers(0, 0), now + PATIENCE),
+            judge.judge(&unread(MonitorState::Notified), handlers(0, 0), now + NOTIFICATION_TIMEOUT),
             NextStep::Launch
         );
         assert_eq!(MissingHandler::default().judge(&Look::default(), handlers(0, 0), now), NextStep::Fine);

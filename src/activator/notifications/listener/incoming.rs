@@ -4,9 +4,9 @@
 //! rollbacks in a row disable the queue.
 
 use crate::activator::notification::Notice;
+use crate::activator::notifications::reconcile::findings::CONTRACT;
 use crate::activator::supervisor::Event;
 use crate::activator::text::errors;
-use crate::activator::watch::reconcile::findings::CONTRACT;
 use crate::client::{ConversationHandle, Message, MessageKind};
 
 /// The message type of event notifications. The scheme is `http`, even though newer documentation shows otherwise.

@@ -7,8 +7,8 @@ use super::Parts;
 use super::watched::Watched;
 use crate::activator::inbox::Receipt;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::notifications::roster::Duty;
 use crate::activator::supervisor::AnyEvent;
-use crate::activator::watch::roster::Duty;
 use crate::client::{self, Broker};
 use std::time::{Duration, Instant};
 

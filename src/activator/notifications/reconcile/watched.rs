@@ -14,10 +14,10 @@ use crate::activator::launch::Target;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::monitoring::status::{Board, QueueStatus};
 use crate::activator::notification::{Notice, QueueEvent};
+use crate::activator::notifications::roster::Duty;
 use crate::activator::supervisor::Event;
 use crate::activator::text::errors;
 use crate::activator::text::nearest::nearest;
-use crate::activator::watch::roster::Duty;
 use crate::admin::queue_snapshot::SessionsOfPoll;
 use crate::client::{
     self, Broker, DatabaseState, Error, EventNotification, QueueDetails, QueueLocation, QueueName,

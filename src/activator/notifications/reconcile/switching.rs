@@ -3,7 +3,7 @@
 //! This is the only change that reconcile makes on a server. [`Reenabling`] decides, and this module executes and
 //! logs.
 //!
-//! [`Reenabling`]: crate::activator::watch::reenabling::Reenabling
+//! [`Reenabling`]: crate::activator::notifications::reenabling::Reenabling
 
 use super::Parts;
 use super::findings::bracketed;
@@ -12,9 +12,9 @@ use super::watched::Watched;
 use crate::activator::config::Reenable;
 use crate::activator::launch::Target;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::notifications::reenabling::Decision;
 use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
-use crate::activator::watch::reenabling::Decision;
 use crate::client::{Broker, Error, QueueState, Visible};
 use std::time::{Duration, Instant, SystemTime};
 

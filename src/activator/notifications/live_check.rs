@@ -7,9 +7,9 @@ use super::roster::{Duty, Roster};
 use super::{endpoint_check, permission_check};
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::notifications::reconcile::findings::{self, bracketed};
+use crate::activator::notifications::reconcile::{concerns_only, missing_queue, rights};
 use crate::activator::text::errors;
-use crate::activator::watch::reconcile::findings::{self, bracketed};
-use crate::activator::watch::reconcile::{concerns_only, missing_queue, rights};
 use crate::admin::queue_snapshot::SessionsOfPoll;
 use crate::client::{
     self, Broker, BrokerOptions, DatabaseState, Error, ErrorKind, QueueLocation, QueueName, QueueState,
