@@ -57,7 +57,7 @@ use raw::{Format, RawConfig};
 use std::path::{Path, PathBuf};
 
 /// A configuration and its warnings.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Eq)]
 #[non_exhaustive]
 pub struct Loaded {
     /// The configuration.
@@ -67,6 +67,13 @@ pub struct Loaded {
     pub warnings: Vec<Fault>,
     /// Whether the file is XML, which lacks some settings of `activator.toml`.
     pub(crate) is_xml: bool,
+}
+
+/// Two files that mean the same are equal, whatever their formats.
+impl PartialEq for Loaded {
+    fn eq(&self, other: &Self) -> bool {
+        self.config == other.config && self.warnings == other.warnings
+    }
 }
 
 /// Reads and validates the file at `path`, strictly.
