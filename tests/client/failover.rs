@@ -206,7 +206,6 @@ async fn a_login_follows_ten_redirects_that_name_an_instance_and_not_eleven() {
 /// One round of each kind, without a limit on time. The long form: `cargo run --release --example soak --
 /// l12-failover --minutes N`.
 #[cfg(feature = "cli")]
-#[cfg_attr(not(unix), ignore = "the handler is a shell script")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn l12_failovers_lose_nothing_and_end_no_sender_worker_or_feed() {

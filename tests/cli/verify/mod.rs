@@ -463,7 +463,7 @@ async fn the_checks_of_the_pump_and_of_other_users_and_databases_can_fail() {
         ("trigger-filter", "UPDATE dbo.t_1 SET [m.]"),
         ("pump-open-writer", "beside a writer"),
         // The pump reports this error, and starts again.
-        ("pump-error-log", "SELECT @next_due = (SELECT MIN(due)"),
+        ("pump-error-log", "SELECT @next_due = ("),
         ("two-databases", "_peer] ON QUEUE"),
     ];
     for (id, statement) in faults {

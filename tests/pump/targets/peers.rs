@@ -207,6 +207,8 @@ async fn assert_all_arrive(stage: &Stage, ways: &[Way], outside_reader: Option<&
     }
     orders(&stage.broker).flush().await.unwrap();
     stage.pass_minutes(1).await;
+    // An Error message that nobody reads keeps its dialog open for a day.
+    stage.sql("UPDATE ssbroker_internal.unread_errors SET noted = DATEADD(day, -1, noted);").await;
     stage.pass_minutes(10).await;
     stage.has(0, OPEN).await;
     stage.has(0, SEPARATE).await;
