@@ -80,3 +80,30 @@ async fn the_rows_of_a_receive_loop_are_found_too() {
         assert_eq!(shop.admin.forget_handled(&name("Orders"), Duration::ZERO, 2).await.unwrap(), expected);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_name_of_a_dropped_queue_deletes_no_row_of_the_job_queue_with_that_short_name() {
+    let shop = installed().await;
+    shop.run("CREATE QUEUE dbo.mail; CREATE SERVICE old_mail ON QUEUE dbo.mail ([DEFAULT]);").await;
+    for (number, service, queue) in [(1, "old_mail", "dbo.mail"), (2, "//mail/service", "dbo.mail_queue")] {
+        shop.admin.sender("web", service).send("DEFAULT", "x").await.unwrap();
+        let mut receiver = shop.admin.receive(queue).open().await.unwrap();
+        let mut batch = receiver.next_within(HOUR).await.unwrap().unwrap();
+        assert!(batch.note_handled(uuid::Uuid::from_u128(number)).await.unwrap());
+        let message = batch.take_messages().remove(0);
+        batch.dead_letter(message, 1, DeadLetterCause::Refused, "no").await.unwrap();
+        batch.commit().await.unwrap();
+    }
+    shop.run("DROP SERVICE old_mail; DROP QUEUE dbo.mail;").await;
+    tokio::time::sleep(Duration::from_secs(2)).await;
+
+    for (queue, rows) in [("mail", 0), ("dbo.mail", 1), ("mail", 1)] {
+        let queue = name(queue);
+        assert_eq!(
+            shop.admin.dead_letters().purge(Some(&queue), Duration::ZERO).await.unwrap(),
+            rows,
+            "{queue}"
+        );
+        assert_eq!(shop.admin.forget_handled(&queue, Duration::ZERO, 9).await.unwrap(), rows, "{queue}");
+    }
+}

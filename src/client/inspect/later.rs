@@ -61,7 +61,7 @@ pub(crate) async fn scheduled_retries(
 ) -> Result<Vec<ScheduledRetry>> {
     let mut session = sessions.get().await?;
     let mut rows = Vec::new();
-    for name in stored_names::filters(&mut session, queue).await? {
+    for name in stored_names::filters(&mut session, "retries", queue).await? {
         rows.extend(session.execute(&texts::retries(name.as_deref(), after, limit)).await?.into_rows());
     }
 

@@ -16,6 +16,15 @@ pub(crate) fn retries(queue: Option<&str>, after: i64, limit: u32) -> Statement<
     .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
 }
 
+/// Returns a row if this table of the library has one for a queue that was named without its schema, such as `[mail]`.
+pub(crate) fn has_rows_of<'a>(table: &'static str, queue: &'a str) -> Statement<'a> {
+    Statement::look(format!(
+        "SELECT TOP (1) 1 AS found FROM [ssbroker].[{table}] WITH (NOLOCK) \
+         WHERE queue_name IN (@queue, N'[dbo].' + @queue, QUOTENAME(SCHEMA_NAME()) + N'.' + @queue);"
+    ))
+    .bind("@queue", "nvarchar(300)", Argument::Text(queue))
+}
+
 /// Requests of all requesters that are not settled, the oldest first.
 pub(crate) fn remembered_requests(limit: u32) -> Statement<'static> {
     Statement::look(

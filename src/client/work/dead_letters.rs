@@ -78,7 +78,7 @@ impl DeadLetters {
     pub async fn list(&self, queue: Option<&QueueName>, after: i64, limit: u32) -> Result<Vec<DeadLetter>> {
         let mut session = self.sessions.get().await?;
         let mut rows = Vec::new();
-        for name in stored_names::filters(&mut session, queue).await? {
+        for name in stored_names::filters(&mut session, "dead_letters", queue).await? {
             let statement = statements::list_dead_letters(name.as_deref(), after, limit);
             rows.extend(session.execute(&statement).await?.into_rows());
         }
@@ -189,7 +189,7 @@ impl DeadLetters {
     /// # Errors
     /// As [`list`](Self::list); those removed so far stay removed. Cancelling stops between two statements.
     pub async fn purge(&self, queue: Option<&QueueName>, older_than: Duration) -> Result<u64> {
-        let names = stored_names::filters(&mut *self.sessions.get().await?, queue).await?;
+        let names = stored_names::filters(&mut *self.sessions.get().await?, "dead_letters", queue).await?;
         let mut removed = 0;
         for name in names {
             removed += self.purge_under_name(name.as_deref(), older_than).await?;

@@ -24,7 +24,7 @@ pub(crate) async fn forget_handled(
 ) -> Result<u64> {
     let mut session = sessions.get().await?;
     let mut forgotten = 0;
-    for name in stored_names::of_queue(&mut session, queue).await? {
+    for name in stored_names::of_queue(&mut session, "handled_messages", queue).await? {
         let left = most.saturating_sub(u32::try_from(forgotten).unwrap_or(u32::MAX));
         let results = session.execute(&statements::forget_handled(&name, older_than, left)).await;
         forgotten += results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>();
