@@ -1,0 +1,119 @@
+//! The warnings about the processes and feeds of one application.
+
+use super::AppBoard;
+use crate::activator::monitoring::status::board::polls::log_app_warnings;
+use crate::activator::monitoring::status::feed_totals::CONSUMER_FAILING;
+use crate::activator::monitoring::status::quotes::Audience;
+use crate::activator::monitoring::status::view::Warning;
+use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::text::moments::rfc3339;
+use std::time::{Instant, SystemTime};
+
+/// The id of the warning that a legacy handler keeps exiting with a code other than 0.
+const EXITS_WITH_ERROR: &str = "exits-with-error";
+/// How many such exits in a row raise it.
+const ERROR_EXITS_FOR_WARNING: u32 = 5;
+
+impl AppBoard {
+    /// Updates the warnings about its processes, and logs those that nothing else logs.
+    pub(super) fn warn(&mut self, now: SystemTime) {
+        let found = self.problems_of_processes(Audience::Operator);
+        let mut changes = self.own_warnings.replace(found, now);
+
+        changes.came.retain(|warning| [CONSUMER_FAILING, EXITS_WITH_ERROR].contains(&warning.id.as_str()));
+        // A pause takes the place of `consumer-failing` without resolving it.
+        changes.went.retain(|warning| {
+            warning.id == EXITS_WITH_ERROR
+                || (warning.id == CONSUMER_FAILING && self.totals().failures.is_none())
+        });
+        log_app_warnings(&self.app.name, changes);
+    }
+
+    fn problems_of_processes(&self, audience: Audience) -> Vec<Found> {
+        let mut found = Vec::new();
+        let obstacle = self.obstacle.as_ref().or(self.missing_program.as_ref());
+        found.extend(obstacle.map(|reason| self.cannot_launch(reason)));
+        if self.has_given_up {
+            found.push(self.given_up());
+        } else if self.failures > 1 && self.obstacle.is_none() {
+            found.push(self.crash_loop());
+        }
+        found.extend(self.exits_with_error());
+        found.extend(self.feed_warnings(audience));
+        found
+    }
+
+    fn feed_warnings(&self, audience: Audience) -> Vec<Found> {
+        let mut found = self.totals().warnings(&self.app, audience);
+        if !self.follows_dead_letter_table() {
+            found.extend(self.totals().recent_dead_letters(&self.app, Instant::now(), audience));
+        }
+        found
+    }
+
+    fn cannot_launch(&self, reason: &str) -> Found {
+        let name = &self.app.name;
+        let next = self.next_launch.map(|next| format!("; next attempt at {}", rfc3339(next)));
+        Found {
+            id: "cannot-launch",
+            text: format!("cannot launch {name}: {reason}{}", next.unwrap_or_default()),
+            cure: format!("fix the cause; the activator retries, or retry now with `activator kick {name}`"),
+        }
+    }
+
+    fn crash_loop(&self) -> Found {
+        let (name, failures) = (&self.app.name, self.failures);
+        let then = match self.next_launch {
+            Some(next) => format!("next launch at {}", rfc3339(next)),
+            None => "it has been launched again since".to_owned(),
+        };
+        Found {
+            id: "crash-loop",
+            text: format!("{name} failed {failures} times in a row; {then}"),
+            cure: format!(
+                "find the cause with `activator status --history {name}`; `activator kick {name}` launches it now"
+            ),
+        }
+    }
+
+    fn exits_with_error(&self) -> Option<Found> {
+        let (count, code) = self.error_exits.filter(|(count, _)| *count >= ERROR_EXITS_FOR_WARNING)?;
+        let name = &self.app.name;
+        (self.app.enabled && self.app.ignores_exit_code()).then(|| Found {
+            id: EXITS_WITH_ERROR,
+            text: format!(
+                "the legacy handler of {name} exited {count} times in a row with a code other than 0, most recently \
+                 {code}; if it receives without a transaction, each crash can lose a message"
+            ),
+            cure: format!(
+                "find the cause with `activator status --history {name}`; if the program always exits with this code \
+                 although it works, start it from a script that turns this code into 0"
+            ),
+        })
+    }
+
+    fn given_up(&self) -> Found {
+        let name = &self.app.name;
+        Found {
+            id: "given-up",
+            text: format!("{name} failed too often in a row and is no longer launched"),
+            cure: format!(
+                "find the cause with `activator status --history {name}`, then run `activator kick {name}`"
+            ),
+        }
+    }
+
+    pub(super) fn own_warnings_for(&self, audience: Audience) -> Vec<Warning> {
+        let active = self.own_warnings.list();
+        if audience == Audience::Operator {
+            return active.to_vec();
+        }
+
+        // The stored texts are the operator's, so only the time of each warning is taken from there.
+        let with_time = |Found { id, text, cure }| {
+            let since = active.iter().find(|warning| warning.id == id)?.since.clone();
+            Some(Warning { id: id.to_owned(), since, text, cure })
+        };
+        self.problems_of_processes(audience).into_iter().filter_map(with_time).collect()
+    }
+}
