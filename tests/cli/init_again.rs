@@ -168,3 +168,17 @@ async fn a_replaced_file_is_kept_and_both_have_its_mode() {
         assert_eq!(modes, [mode; 2], "{name}");
     }
 }
+
+#[tokio::test]
+async fn an_earlier_backup_is_kept_under_a_number() {
+    let project = Project::new().await;
+    project.run("init mail --language python", 0).await;
+
+    for edit in ["first", "second", "third"] {
+        project.write("activator.toml", edit);
+        project.run("init mail --language python --force", 0).await;
+    }
+
+    let backups = ["activator.toml.bak.1", "activator.toml.bak.2", "activator.toml.bak"];
+    assert_eq!(backups.map(|name| project.read(name)), ["first", "second", "third"]);
+}

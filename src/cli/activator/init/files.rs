@@ -73,8 +73,17 @@ pub(super) fn replace_at_once(path: &Path, text: &str) -> io::Result<()> {
     fs::rename(draft, target)
 }
 
+/// Copies a file to `.bak`. An earlier backup with other content may hold the user's edits, so it gets a number.
 fn back_up(path: &Path) -> io::Result<()> {
-    write_like(&with_suffix(path, ".bak"), &fs::read(path)?, path)
+    let (backup, bytes) = (with_suffix(path, ".bak"), fs::read(path)?);
+    if backup.exists() && !fs::read(&backup).is_ok_and(|earlier| earlier == bytes) {
+        let mut numbered = (1..=u32::MAX).map(|number| with_suffix(&backup, &format!(".{number}")));
+        let unused = numbered.find(|name| name.symlink_metadata().is_err());
+        let unused = unused.ok_or(io::ErrorKind::AlreadyExists)?;
+        fs::rename(&backup, &unused)?;
+        terminal::say(format_args!("renamed the earlier {} to {}", backup.display(), unused.display()));
+    }
+    write_like(&backup, &bytes, path)
 }
 
 /// Writes a new file with the permissions of `model`. Until it has them, only this user can read it.
