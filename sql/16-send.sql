@@ -416,7 +416,7 @@ BEGIN
             WHEN f.initiator_group LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%' THEN 1
             ELSE 0 END AS is_shared
     FROM @found AS f
-    LEFT JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) ON d.conversation_handle = f.initiator;
+    LEFT JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = f.initiator;
 END;
 GO
 -- Calls learn_from_end for a dialog of the library. Another replica may have ended a dialog that has vanished, so that counts only

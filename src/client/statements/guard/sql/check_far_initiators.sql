@@ -22,6 +22,7 @@ IF @reads_pump = 1 OR SCHEMA_ID(N'ssbroker_internal') IS NULL
     WHERE i.is_initiator = 1;
 
 IF @reads_pump = 1
-    UPDATE @found SET is_shared = 1
-    WHERE initiator IN (SELECT conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK));
+    UPDATE f SET is_shared = 1
+    FROM @found AS f
+    JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = f.initiator;
 SELECT DISTINCT handle, is_shared FROM @found;

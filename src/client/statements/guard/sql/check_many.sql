@@ -36,9 +36,11 @@ BEGIN
         JOIN sys.conversation_endpoints AS i WITH (NOLOCK) ON i.conversation_id = own.conversation_id
         WHERE i.is_initiator = 1;
 
+    -- A scan without locks can miss a row, so this seeks each one.
     IF @reads_pump = 1
-        UPDATE @checked SET is_shared = 1
-        WHERE initiator IN (SELECT conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK));
+        UPDATE c SET is_shared = 1
+        FROM @checked AS c
+        JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = c.initiator;
 END;
 
 -- Initiators in another database of the instance are read there, as in check_shared.sql.

@@ -75,8 +75,9 @@ BEGIN
         JOIN sys.conversation_endpoints AS i WITH (NOLOCK) ON i.conversation_id = own.conversation_id
         WHERE i.is_initiator = 1;
     IF @reads_pump = 1
-        UPDATE @checked SET is_shared = 1
-        WHERE initiator IN (SELECT conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK));
+        UPDATE c SET is_shared = 1
+        FROM @checked AS c
+        JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = c.initiator;
 END;
 IF @are_initiators = 0 AND LEFT(@far_broker, 8) <> @owner
 BEGIN
@@ -144,8 +145,9 @@ BEGIN
             JOIN sys.conversation_endpoints AS i WITH (NOLOCK) ON i.conversation_id = listed.conversation_id
             WHERE i.is_initiator = 1;
         IF @reads_pump = 1
-            UPDATE @found SET is_shared = 1
-            WHERE initiator IN (SELECT conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK));
+            UPDATE f SET is_shared = 1
+            FROM @found AS f
+            JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = f.initiator;
         SELECT DISTINCT handle, is_shared FROM @found;', N'@conversations varbinary(max)', @conversations;
     END TRY
     BEGIN CATCH
