@@ -349,6 +349,8 @@ BEGIN
     INSERT INTO @without_target (handle) SELECT DISTINCT handle FROM @due WHERE target IS NULL;
     IF @@ROWCOUNT > 0 EXEC [ssbroker_internal].[store_targets] @without_target, @skips_ended = 1;
 
+    -- The sweep's time begins after the search. A slow search would otherwise be repeated for each dialog.
+    DECLARE @started datetime2(3) = SYSUTCDATETIME();
     DECLARE due_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT handle, DATEDIFF(second, begun, @now)
         FROM @due
@@ -374,7 +376,7 @@ BEGIN
         END CATCH;
 
         SELECT @checked += 1, @kept += 1 - @is_closing;
-        SET @more_at = [ssbroker_internal].[pause_sweep_until](@now, SYSUTCDATETIME(), @checked, @kept);
+        SET @more_at = [ssbroker_internal].[pause_sweep_until](@started, SYSUTCDATETIME(), @checked, @kept);
     END;
 END;
 GO

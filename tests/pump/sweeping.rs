@@ -48,6 +48,23 @@ async fn slow_checks_of_a_backlog_delay_no_other_message_and_go_on_under_load() 
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_slow_search_for_the_targets_leaves_the_checks_their_time() {
+    const DIALOGS: usize = 30;
+    let stage = Stage::start().await;
+    stage
+        .sql(
+            "ALTER PROCEDURE ssbroker_internal.store_targets
+                 @dialogs ssbroker_internal.dialog_handles READONLY, @skips_ended bit
+             AS WAITFOR DELAY '00:00:00.120';",
+        )
+        .await;
+    with_backlog(&stage, DIALOGS).await;
+
+    sleep(Duration::from_secs(20)).await;
+    assert_eq!(stage.count(&format!("{SEPARATE} WHERE check_at > DATEADD(second, 1, begun)")).await, DIALOGS);
+}
+
+#[tokio::test(start_paused = true)]
 async fn quiet_dialogs_are_closed_without_the_pause_of_a_backlog() {
     const DIALOGS: usize = 30;
     let stage = Stage::start().await;
