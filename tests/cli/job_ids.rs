@@ -184,6 +184,7 @@ async fn a_dead_job_runs_again_by_its_id_and_a_cancelled_one_does_not() {
 
     for (line, code, text) in [
         ("jobs run --all --yes", 0, "Skipped 1 dead job"),
+        ("jobs run --all", 0, "include the dead letters of ordered messages"),
         ("jobs run --containing bob", 0, "`ssbroker dlq requeue --all --containing=bob`"),
         ("jobs run 2 --queue dbo.Other", 1, "there is no job 2 in [dbo].[Other]"),
         ("jobs run 1", 1, "job 1 was cancelled; `ssbroker dlq requeue 2`"),

@@ -41,9 +41,13 @@ pub(super) async fn skipped_dead_jobs(broker: &Broker, selector: &Selector) -> O
         // With `=`, the value may begin with a hyphen.
         command.extend(value.as_ref().map(|value| format!(" --{option}={}", shell_word(value))));
     }
+    let others = match selector.queue {
+        Some(_) => "",
+        None => " Without --queue, the count and that command include the dead letters of ordered messages.",
+    };
     match broker.admin().count_selected(&Place::DeadLetters, &selector.only_failed()).await {
         Ok(count @ 1..) => Some(format!(
-            "Skipped {}. To run a dead job, give its id, or use `ssbroker {command}`.",
+            "Skipped {}. To run a dead job, give its id, or use `ssbroker {command}`.{others}",
             counted(count, "dead job")
         )),
         none_or_error => note(none_or_error, "dead job", &command),
