@@ -116,11 +116,17 @@ BEGIN TRY
         FROM sys.security_predicates WHERE target_object_id IN (SELECT id FROM @ours));
     SET @problem = N'The security policy ' + REPLACE(@name, N'%', N'%%') + N' can hide messages. Remove it from the tables of ssbroker first.';
     IF @name IS NOT NULL THROW 50000, @problem, 1;
-    DECLARE @dialogs TABLE (handle uniqueidentifier NOT NULL PRIMARY KEY);
+    -- @handles is the query for the pump's dialogs. Earlier versions lack some of these tables.
+    DECLARE @handles nvarchar(max) = N'SELECT CAST(NULL AS uniqueidentifier) WHERE 1 = 0';
     IF OBJECT_ID(N'ssbroker_internal.dialogs', N'U') IS NOT NULL
-        INSERT INTO @dialogs SELECT conversation_handle FROM [ssbroker_internal].[dialogs] WITH (TABLOCKX) WHERE to_service_name <> N'//ssbroker/pump';
+        SET @handles += N' UNION SELECT conversation_handle FROM [ssbroker_internal].[dialogs] WITH (TABLOCKX)
+            WHERE to_service_name <> N''//ssbroker/pump''';
     IF OBJECT_ID(N'ssbroker_internal.separate_dialogs', N'U') IS NOT NULL
-        INSERT INTO @dialogs SELECT conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (TABLOCKX);
+        SET @handles += N' UNION SELECT conversation_handle FROM [ssbroker_internal].[separate_dialogs] WITH (TABLOCKX)';
+    IF OBJECT_ID(N'ssbroker_internal.unread_errors', N'U') IS NOT NULL
+        SET @handles += N' UNION SELECT conversation_handle FROM [ssbroker_internal].[unread_errors] WITH (TABLOCKX)';
+    DECLARE @dialogs TABLE (handle uniqueidentifier NOT NULL PRIMARY KEY);
+    INSERT INTO @dialogs EXEC (@handles);
     DECLARE @count bigint, @places nvarchar(max), @messages bigint = (SELECT COUNT_BIG(*) FROM sys.transmission_queue
         WHERE conversation_handle IN (SELECT handle FROM @dialogs) AND is_end_of_dialog = 0 AND is_conversation_error = 0);
     IF @messages > 0 SET @places = CONCAT(@messages, N' pending in sys.transmission_queue');
@@ -129,11 +135,15 @@ BEGIN TRY
         WHERE LOWER(name) IN (N'ssbroker.dead_letters', N'ssbroker.unsent', N'ssbroker.delayed_messages', N'ssbroker.waiter_messages', N'ssbroker.retries',
             N'ssbroker.work_items', N'ssbroker_internal.outgoing', N'ssbroker_internal.scheduled', N'ssbroker_internal.schedules')
         UNION ALL
-        -- Ending a dialog deletes its unread replies. The statuses 0 and 3 are retained copies.
+        -- Ending a dialog deletes its unread replies, and an application's Error message, whose code is positive. The statuses 0 and 3
+        -- are retained copies.
         SELECT QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name) COLLATE DATABASE_DEFAULT,
-            N' WHERE status NOT IN (0, 3) AND message_type_name NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%''
-                AND conversation_handle IN (SELECT conversation_handle FROM ' + list.quoted + N')'
-        FROM sys.service_queues AS q JOIN @ours AS list ON list.name IN (N'ssbroker_internal.dialogs', N'ssbroker_internal.separate_dialogs')
+            N' WHERE status NOT IN (0, 3)
+                AND (message_type_name NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%''
+                    OR message_type_name = N''http://schemas.microsoft.com/SQL/ServiceBroker/Error''
+                        AND CAST(message_body AS nvarchar(max)) NOT LIKE N''%<Code>-%'')
+                AND conversation_handle IN (' + @handles + N')'
+        FROM sys.service_queues AS q
         WHERE q.object_id NOT IN (SELECT id FROM @ours) AND q.object_id IN (
             SELECT s.service_queue_id FROM @dialogs AS d JOIN sys.conversation_endpoints AS e WITH (NOLOCK) ON e.conversation_handle = d.handle
             JOIN sys.services AS s ON s.service_id = e.service_id);

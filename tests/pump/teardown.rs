@@ -1,5 +1,7 @@
 //! The teardown changes everything or nothing, and neither breaks the application nor deletes its messages.
 
+use super::other_readers::with_message;
+use super::rejections::reject;
 use super::stage::{Stage, send};
 
 const OURS: &str = "(SELECT SCHEMA_NAME(schema_id) FROM sys.objects UNION ALL SELECT name FROM sys.schemas
@@ -107,6 +109,22 @@ async fn it_stops_at_pending_messages_and_replies_and_ends_its_dialogs_behind_th
         assert_eq!((stage.count(OURS).await, stage.count(OPEN_DIALOGS).await), (0, 0));
         assert_eq!(stage.count("dbo.Inbox WHERE message_type_name LIKE N'%/EndDialog'").await, 1);
         assert_eq!(stage.receive("dbo.Inbox", 1).await, ["order"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn it_stops_at_an_unread_error_and_ends_its_dialog_once_that_is_read() {
+    for dialogs in ["shared", "separate"] {
+        let stage = with_message(dialogs).await;
+        reject(&stage, "dbo.Inbox", "declined").await;
+        stage.has(1, "ssbroker_internal.unread_errors").await;
+        let error = tear_down(&stage).await.unwrap_err();
+        assert!(error.contains("1 in [dbo].[Replies]"), "{dialogs}: {error}");
+
+        stage.sql("DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Replies;").await;
+        tear_down(&stage).await.unwrap();
+        let open = "sys.conversation_endpoints WHERE far_service = N'orders' AND state <> 'CD'";
+        assert_eq!(stage.count(open).await, 0, "{dialogs}");
     }
 }
 
