@@ -140,6 +140,24 @@ async fn the_teardown_of_two_services_keeps_the_first_if_the_second_has_messages
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_teardown_of_two_services_stops_at_an_unread_error() {
+    let stage = with_message("separate").await;
+    reject(&stage, "dbo.Inbox", "declined").await;
+    stage.has(1, "ssbroker_internal.unread_errors").await;
+    let print = "setup print teardown --from web --from-queue Replies --to orders --to-queue Inbox";
+    let script = stage.succeed(&Vec::from_iter(print.split(' '))).await;
+    let error = String::from_utf8(stage.run_with(&["setup", "run", "-"], &script).await.stderr).unwrap();
+    assert!(error.contains("1 messages of the service web"), "{error}");
+
+    // Dropping the first service sends the broker's own error to the second, which is no obstacle.
+    stage.sql("DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Replies;").await;
+    stage.sql(&send("order", "")).await;
+    stage.receive("dbo.Inbox", 1).await;
+    assert!(stage.run_with(&["setup", "run", "-"], &script).await.status.success());
+    assert_eq!(stage.count("sys.services WHERE name IN (N'web', N'orders')").await, 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn no_security_policy_hides_a_message_from_it() {
     let stage = Stage::start().await;
     let owner = ssbroker::Broker::connect(&stage.login("keeper").await).await.unwrap();

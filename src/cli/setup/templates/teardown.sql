@@ -22,7 +22,10 @@
         WHERE from_service_name = {{ side.service|text }} AND is_end_of_dialog = 0 AND is_conversation_error = 0);
     IF OBJECT_ID({{ side.queue|queue|text }}, N'SQ') IS NOT NULL
         SET @messages += (SELECT COUNT_BIG(*) FROM {{ side.queue|queue }}
-            WHERE message_type_name NOT LIKE N'http://schemas.microsoft.com/SQL/ServiceBroker/%');
+            WHERE message_type_name NOT LIKE N'http://schemas.microsoft.com/SQL/ServiceBroker/%'
+                -- An application's Error message has a positive code.
+                OR message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                    AND CAST(message_body AS nvarchar(max)) NOT LIKE N'%<Code>-%');
     SET @error = CONCAT(N'The teardown would delete ', @messages, N' messages of the service ',
         REPLACE({{ side.service|text }}, N'%', N'%%'), N'. Handle them first, or set @delete_messages = 1 in this script.');
     IF @messages > 0 AND @delete_messages = 0 THROW 50000, @error, 1;
