@@ -12,7 +12,7 @@ use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
 
 use super::{
     jobs_and_servers, pump_and_watches, recorded_targets, schedules_and_history, separate_dialogs,
-    stored_rejections, subscribers_and_console,
+    stored_rejections, subscribers_and_console, unread_errors,
 };
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
@@ -145,6 +145,12 @@ async fn an_upgrade_from_version_6_ends_with_the_objects_of_a_new_installation()
 #[ignore = "slow, portable"]
 async fn an_upgrade_from_version_7_ends_with_the_objects_of_a_new_installation() {
     assert_upgrade_equals_installation(&stored_rejections::SCRIPTS).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
+async fn an_upgrade_from_version_8_ends_with_the_objects_of_a_new_installation() {
+    assert_upgrade_equals_installation(&unread_errors::SCRIPTS).await;
 }
 
 async fn assert_upgrade_equals_installation(scripts: &[&str]) {

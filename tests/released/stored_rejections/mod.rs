@@ -11,9 +11,9 @@ const RELEASE: Release = Release("stored_rejections");
 /// `dbo.Prices`.
 pub(super) const SCRIPTS: [&str; 5] = [
     include_str!("written/objects.sql"),
-    include_str!("../../../src/cli/verify/checks/version_7/tables.sql"),
-    include_str!("../../../src/cli/verify/checks/version_7/watch-orders.sql"),
-    include_str!("../../../src/cli/verify/checks/version_7/subscribe-search.sql"),
+    include_str!("written/sql/tables.sql"),
+    include_str!("written/sql/watch-orders.sql"),
+    include_str!("written/sql/subscribe-search.sql"),
     include_str!("written/sql/watch-prices.sql"),
 ];
 

@@ -1,0 +1,26 @@
+#!/usr/bin/env python3
+"""Has the program of commit 17e6fa89 write the files in this folder: write.py PROGRAM"""
+
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+from jobs_and_servers.written import write as previous
+from pump_and_watches.written.write import wait_until
+from recording import check_commands, server, sql, write_findings, write_options
+
+HERE = Path(__file__).resolve().parent
+VERSION_8 = HERE / "../../../../src/cli/verify/checks/version_8"
+
+if __name__ == "__main__":
+    write_options(HERE)
+    scripts = previous.write_scripts(HERE)
+    with server([*scripts, HERE / "errors.sql"]):
+        wait_until(lambda: previous.rows("SELECT COUNT(*) FROM ssbroker_internal.unread_errors") == [["2"]])
+        sql("ALTER QUEUE dbo.Invoices WITH STATUS = OFF;")
+        write_findings(HERE)
+    with server(scripts):
+        check_commands(HERE)
+
+    for name in ("tables.sql", "watch-orders.sql", "subscribe-search.sql"):
+        (HERE / "sql" / name).replace(VERSION_8 / name)
