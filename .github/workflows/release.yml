@@ -188,7 +188,8 @@ jobs:
     needs: publish
     if: vars.PUBLISH_NPM == 'true'
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    # The script waits up to an hour for the scan of the platforms, and again for that of the launcher.
+    timeout-minutes: 140
     environment: release
     permissions:
       contents: read

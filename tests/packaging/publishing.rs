@@ -19,6 +19,28 @@ case $1 in
     echo "$2" ;;
 esac"#;
 
+/// A registry that shows a version only after `SCAN` seconds, and rejects it with E409 until then.
+const SCANNING_NPM: &str = r#"#!/bin/sh
+registry=$(dirname "$0")
+read -r now <"$registry/clock"
+case $1 in
+  view)
+    read -r since integrity <"$registry/$(echo "$3" | sed 's/^@//; s/[@/]/-/g').tgz.accepted" || exit 1
+    [ "$now" -ge $((since + SCAN)) ] && echo "$integrity" ;;
+  publish)
+    if [ -e "$registry/$2.accepted" ]; then echo 'npm error code E409' >&2; exit 1; fi
+    echo "$now sha512-$(openssl dgst -sha512 -binary "$2" | openssl base64 -A)" >"$registry/$2.accepted"
+    echo "$2" ;;
+esac"#;
+
+/// Advances the clock of [`SCANNING_NPM`] without waiting.
+const SLEEP: &str = r#"#!/bin/sh
+read -r now <"${0%/*}/clock"
+echo $((now + $1)) >"${0%/*}/clock""#;
+
+const PLATFORMS: [&str; 6] =
+    ["linux-x64", "linux-arm64", "darwin-x64", "darwin-arm64", "win32-x64", "win32-arm64"];
+
 /// A script of `packaging`, which finds the tools in `folder` first.
 fn script(name: &str, folder: &Path) -> Command {
     let mut command = Command::new(root().join("packaging").join(name));
@@ -53,8 +75,7 @@ fn publishing_to_npm_can_be_repeated_and_publishes_the_launcher_last() {
     write_tool(&folder.join("npm"), NPM);
     let publish = || published(script("publish-npm", folder).arg(folder).arg("1.0.0").output().unwrap());
 
-    let platforms = ["linux-x64", "linux-arm64", "darwin-x64", "darwin-arm64", "win32-x64", "win32-arm64"];
-    let mut files = platforms.map(|platform| format!("./ssbroker-{platform}-1.0.0.tgz")).to_vec();
+    let mut files = PLATFORMS.map(|platform| format!("./ssbroker-{platform}-1.0.0.tgz")).to_vec();
     for file in &files {
         write_package(folder, file, "a program");
     }
@@ -76,6 +97,30 @@ fn publishing_to_npm_can_be_repeated_and_publishes_the_launcher_last() {
 
     write_package(folder, &files[0], "another program");
     assert_eq!(publish(), (false, Vec::new()), "the registry has another file under this name");
+}
+
+#[test]
+#[ignore = "slow"]
+fn publishing_to_npm_waits_an_hour_for_the_scan_and_can_be_repeated_during_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    write_tool(&folder.join("npm"), SCANNING_NPM);
+    write_tool(&folder.join("sleep"), SLEEP);
+    fs::write(folder.join("clock"), "0\n").unwrap();
+    let files = PLATFORMS.map(|platform| format!("./ssbroker-{platform}-1.0.0.tgz"));
+    let launcher = "./ssbroker-1.0.0.tgz".to_owned();
+    for file in files.iter().chain([&launcher]) {
+        write_package(folder, file, "a program");
+    }
+    let publish = |scan: &str| {
+        published(script("publish-npm", folder).arg(folder).arg("1.0.0").env("SCAN", scan).output().unwrap())
+    };
+
+    assert_eq!(publish("3700"), (false, files.to_vec()));
+    assert_eq!(fs::read_to_string(folder.join("clock")).unwrap(), "3600\n");
+
+    assert_eq!(publish("3700"), (false, vec![launcher]), "npm does not show the launcher yet");
+    assert_eq!(publish("3700"), (true, Vec::new()));
 }
 
 #[test]
