@@ -2,19 +2,22 @@
 
 import json
 import os
+import signal
+import socket
 import sys
 import time
 from http.client import HTTPConnection
 
 import pytest
-from conftest import DEADLINE_SECONDS, Desk, Terminal, blocks_under
+from conftest import DEADLINE_SECONDS, Desk, Terminal, blocks_under, until
 
 PYTHON_HANDLER = """
-import json, sys, time
+import json, os, sys, time
 from pathlib import Path
 from ssbroker_runtime import Reject, answer_request
 
 SECRET = Path("webhook.secret").read_text()
+Path("pid").write_text(str(os.getpid()))
 
 def handle(message_id, text):
     name = json.loads(text)["name"]
@@ -34,6 +37,43 @@ ROUTE
 uvicorn.run(app, host="127.0.0.1", port=PORT)
 """
 
+# The handler and the route /echo share a connection, which works only on the event loop that has opened it.
+ASYNC_FASTAPI = """
+import asyncio, contextlib, fastapi, uvicorn
+
+async def serve_echo(reader, writer):
+    while line := await reader.readline():
+        await asyncio.sleep(0.05)
+        writer.write(line)
+
+@contextlib.asynccontextmanager
+async def lifespan(app):
+    peer = await asyncio.start_server(serve_echo, "127.0.0.1", 0)
+    app.state.client = await asyncio.open_connection(*peer.sockets[0].getsockname())
+    app.state.turn = asyncio.Lock()
+    yield
+    app.state.client[1].close()
+
+app = fastapi.FastAPI(lifespan=lifespan)
+
+@app.get("/echo")
+async def echo():
+    reader, writer = app.state.client
+    async with app.state.turn:
+        writer.write(b"echo\\n")
+        return (await reader.readline()).decode()
+
+decide = handle
+
+async def handle(message_id, text):
+    await echo()
+    await asyncio.to_thread(decide, message_id, text)
+    await echo()
+
+ROUTE
+uvicorn.run(app, host="127.0.0.1", port=PORT)
+"""
+
 DJANGO = """
 from django.conf import settings
 from django.core.management import execute_from_command_line
@@ -46,22 +86,45 @@ execute_from_command_line(["app", "runserver", "--noreload", "127.0.0.1:PORT"])
 """
 
 FASTIFY = """
-import { existsSync, readFileSync } from 'node:fs';
+import dns from 'node:dns';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
+import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import fastify from 'fastify';
 import { Reject, finishOnSigterm, requestListener } from './ssbroker_runtime.mjs';
 
+// On many machines, localhost has two addresses.
+const { lookup } = dns;
+const addresses = [{ address: '::1', family: 6 }, { address: '127.0.0.1', family: 4 }];
+dns.lookup = (host, options, done = options) => {
+  if (host !== 'localhost') return lookup(host, options === done ? {} : options, done);
+  process.nextTick(() => (options.all ? done(null, addresses) : done(null, '::1', 6)));
+};
+
+const peer = createServer((socket) => socket.pipe(socket)).listen(0, '127.0.0.1');
+await once(peer, 'listening');
+const client = connect(peer.address().port, '127.0.0.1');
+const lines = createInterface({ input: client })[Symbol.asyncIterator]();
+async function echo() {
+  client.write('echo\\n');
+  return (await lines.next()).value;
+}
+
 const secret = readFileSync('webhook.secret', 'utf8');
+writeFileSync('pid', String(process.pid));
 async function runJob(text) {
   const { name } = JSON.parse(text);
   console.log(`handling ${name}`);
   while (name === 'slow' && !existsSync('go-on')) await setTimeout(50);
+  await echo();
   if (name === 'failing') throw new Error('no paper');
   if (name === 'rejected') throw new Reject('no such user');
 }
 const app = fastify();
+app.get('/echo', echo);
 ROUTE
-await app.listen({ host: '127.0.0.1', port: PORT });
 console.log('listening on 127.0.0.1:PORT');
 """
 
@@ -74,32 +137,38 @@ def start_application(desk: Desk, framework: str, port: str) -> Terminal:
     else:
         language, program, file = "python", f"{sys.executable} -u", "app.py"
         fastapi, django = blocks_under("python", "FastAPI and Django")
-        frame, route = (FASTAPI, fastapi) if framework == "FastAPI" else (DJANGO, django)
-        source = PYTHON_HANDLER + frame
+        route = django if framework == "Django" else fastapi
+        source = PYTHON_HANDLER + {"FastAPI": FASTAPI, "FastAPI-async": ASYNC_FASTAPI, "Django": DJANGO}[framework]
 
     desk.run(f"ssbroker init mail --jobs --language {language} --url http://127.0.0.1:{port}/jobs")
     desk.run("ssbroker setup run setup.sql")
-    desk.write(file, source.replace("PORT", port).replace("\nROUTE\n", f"\n{route}"))
+    desk.write(file, source.replace("PORT", port).replace("\nROUTE\n", f"\n{route.replace('8000', port)}"))
     application = desk.start(f"{program} {file}")
     application.expect(f"127.0.0.1:{port}")
     return application
 
 
-@pytest.mark.parametrize("framework", ["FastAPI", "Django", "Fastify"])
+def add_job(desk: Desk, name: str) -> None:
+    desk.run("ssbroker jobs add mail -", json.dumps({"name": name}))
+
+
+def is_listening(port: str) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", int(port))) == 0
+
+
+@pytest.mark.parametrize("framework", ["FastAPI", "FastAPI-async", "Django", "Fastify"])
 def test_a_route_reports_each_outcome(desk: Desk, framework: str) -> None:
     desk.start_emulator()
     port = desk.reserve_port()
     application = start_application(desk, framework, port)
     desk.start("ssbroker activator run")
 
-    def add(name: str) -> None:
-        desk.run("ssbroker jobs add mail -", json.dumps({"name": name}))
-
     # A slow job blocks no other request.
-    add("slow")
+    add_job(desk, "slow")
     application.expect("handling slow")
     for name in ["good", "failing", "rejected"]:
-        add(name)
+        add_job(desk, name)
     desk.expect("ssbroker jobs list --state finished", "good")
     desk.expect("ssbroker jobs list --containing failing", "no paper")
     desk.expect("ssbroker jobs list --state dead", "no such user")
@@ -113,3 +182,41 @@ def test_a_route_reports_each_outcome(desk: Desk, framework: str) -> None:
     desk.expect("ssbroker jobs list --state finished", "slow")
     runs = [application.text().count(f"handling {name}") for name in ["slow", "good", "rejected", "forged"]]
     assert runs == [1, 1, 1, 0]
+
+
+@pytest.mark.parametrize("framework", ["FastAPI-async", "Fastify"])
+def test_a_handler_shares_a_client_with_another_route(desk: Desk, framework: str) -> None:
+    desk.start_emulator()
+    port = desk.reserve_port()
+    application = start_application(desk, framework, port)
+    desk.start("ssbroker activator run")
+
+    names = [f"job-{number}" for number in range(10)]
+    for name in names:
+        add_job(desk, name)
+        user = HTTPConnection("127.0.0.1", int(port), timeout=DEADLINE_SECONDS)
+        user.request("GET", "/echo")
+        assert user.getresponse().status == 200, application.text()
+
+    until(lambda: all(f"handling {name}" in application.text() for name in names), application.text)
+    desk.expect("ssbroker jobs list --state finished", *names)
+    assert application.text().count("handling job-") == len(names)
+    assert "Error" not in application.text()
+
+
+@pytest.mark.parametrize("framework", ["FastAPI", "FastAPI-async", "Fastify"])
+def test_a_running_job_finishes_at_a_stop(desk: Desk, framework: str) -> None:
+    desk.start_emulator()
+    port = desk.reserve_port()
+    application = start_application(desk, framework, port)
+    desk.start("ssbroker activator run")
+    add_job(desk, "slow")
+    application.expect("handling slow")
+
+    os.kill(int((desk.folder / "pid").read_text()), signal.SIGTERM)
+    until(lambda: not is_listening(port), application.text)
+    desk.write("go-on", "")
+
+    desk.expect("ssbroker jobs list --state finished", "slow")
+    application.process.wait(DEADLINE_SECONDS)
+    assert application.text().count("handling slow") == 1
