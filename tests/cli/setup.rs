@@ -275,6 +275,18 @@ async fn a_topology_can_be_a_file() {
 }
 
 #[tokio::test]
+async fn a_backslash_in_double_quotes_of_a_topology_gets_a_hint() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let path = file.path().to_str().unwrap();
+    for login in [r"CORP\tom", r"CORP\ann"] {
+        std::fs::write(path, format!("[activator]\nlogin = \"{login}\"\n")).unwrap();
+        let refused = ended(&mut without_server(&["setup", "print", "grants", "--topology", path])).await;
+        assert_eq!(refused.code, Some(2));
+        assert!(refused.err.contains("line 2") && refused.err.contains("single quotes"), "{refused:?}");
+    }
+}
+
+#[tokio::test]
 async fn what_is_missing_or_wrong_is_told_before_anything_is_printed() {
     for (arguments, part) in [
         (&["objects", "--from", "web"][..], "--from-queue, --to, --to-queue"),

@@ -3,6 +3,7 @@
 //! Independent of the file format. A reader never stops at the first error, so that users can fix all errors at once.
 
 use crate::activator::text::file::NotText;
+use std::collections::HashMap;
 use std::error::Error;
 use std::fmt;
 use std::io;
@@ -102,13 +103,21 @@ pub(crate) struct Report {
     file: PathBuf,
     faults: Vec<Fault>,
     warnings: Vec<Fault>,
+    /// The likely cause of any error on a line.
+    hints: HashMap<u32, &'static str>,
     lenient: bool,
 }
 
 impl Report {
     /// An empty report on `file`.
     pub(crate) fn new(file: &Path) -> Self {
-        Self { file: file.to_owned(), faults: Vec::new(), warnings: Vec::new(), lenient: false }
+        Self {
+            file: file.to_owned(),
+            faults: Vec::new(),
+            warnings: Vec::new(),
+            hints: HashMap::new(),
+            lenient: false,
+        }
     }
 
     /// From now on, treats deviations from the format as warnings.
@@ -126,9 +135,15 @@ impl Report {
         }
     }
 
+    /// From now on, ends each error of this line with a hint.
+    pub(crate) fn add_to_errors_of(&mut self, line: u32, hint: &'static str) {
+        self.hints.insert(line, hint);
+    }
+
     /// Records an error, which makes the configuration unusable.
     pub(crate) fn fault(&mut self, line: u32, message: impl Into<String>) {
-        list(&mut self.faults, &self.file, line, message.into());
+        let hint = self.hints.get(&line).map(|hint| format!("; {hint}")).unwrap_or_default();
+        list(&mut self.faults, &self.file, line, format!("{}{hint}", message.into()));
     }
 
     /// Records a warning about something that is allowed, but probably unintended.

@@ -24,6 +24,8 @@ mod validate;
 pub(crate) mod watch;
 mod xml;
 
+#[cfg(all(feature = "cli", feature = "emulator"))]
+pub(crate) use self::toml::quoting;
 pub use crate::activator::text::command_line::{join_command_line, split_command_line};
 pub use crate::activator::text::file::NotText;
 pub(crate) use argument::Piece;

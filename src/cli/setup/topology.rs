@@ -2,14 +2,15 @@
 //!
 //! Names are checked here and quoted where they are written into a script.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::activator::config::MAX_CONFIGURATION;
+use crate::activator::config::{MAX_CONFIGURATION, quoting};
 use crate::activator::text::LineIndex;
 use crate::cli::exit::CliError;
 use crate::cli::input::{InputArguments, excerpt};
+use crate::cli::terminal;
 use crate::client::{ContractName, MessageTypeName, QueueName, ServiceName};
 
 /// Longest name of a database, user, login or instance.
@@ -137,15 +138,11 @@ pub(super) struct TopologyArguments {
 impl TopologyArguments {
     /// Reads the topology file, overrides it with the options, and validates the result.
     pub(super) fn topology(&self) -> Result<Topology, CliError> {
-        let mut topology = match &self.topology {
-            None => Topology::default(),
+        let (mut topology, misread_line) = match &self.topology {
+            None => (Topology::default(), None),
             Some(path) => {
                 let text = self.input.read(path, MAX_CONFIGURATION)?;
-                toml::from_str(&text).map_err(|error: toml::de::Error| {
-                    let line = LineIndex::new(&text).line(error.span().map_or(0, |span| span.start));
-                    CliError::usage(format!("cannot understand {}", path.display()))
-                        .because(format!("line {line}: {}", excerpt(error.message())))
-                })?
+                (parse(path, &text)?, first_misread_line(&text))
             }
         };
         let said = |option: &Option<String>, place: &mut Option<String>| {
@@ -180,9 +177,33 @@ impl TopologyArguments {
                 kept.clone_from(given);
             }
         }
-        topology.check()?;
+        topology.check().map_err(|error| match misread_line {
+            Some(line) => CliError::usage(format!(
+                "{}; see line {line}: {}",
+                terminal::chain(&error),
+                quoting::USE_SINGLE_QUOTES
+            )),
+            None => error,
+        })?;
         Ok(topology)
     }
+}
+
+fn parse(path: &Path, text: &str) -> Result<Topology, CliError> {
+    toml::from_str(text).map_err(|error: toml::de::Error| {
+        let offset = error.span().map_or(0, |span| span.start);
+        let line = LineIndex::new(text).line(offset);
+        let hint = quoting::syntax_hint(text, offset).map(|hint| format!("; {hint}")).unwrap_or_default();
+        CliError::usage(format!("cannot understand {}", path.display()))
+            .because(format!("line {line}: {}{hint}", excerpt(error.message())))
+    })
+}
+
+/// The first line on which a backslash has become a control character, which no name or address may contain.
+fn first_misread_line(text: &str) -> Option<u32> {
+    let document = toml::de::DeTable::parse(text).ok()?;
+    let first = quoting::misread_strings(text, document.get_ref()).iter().map(|it| it.span.start).min()?;
+    Some(LineIndex::new(text).line(first))
 }
 
 impl Topology {
@@ -258,7 +279,7 @@ pub(in crate::cli) fn check_address(address: &str) -> Result<(), CliError> {
 pub(in crate::cli) fn check_name(name: &str) -> Result<(), CliError> {
     if name.is_empty() || name.encode_utf16().count() > LONGEST_NAME || name.chars().any(char::is_control) {
         return Err(CliError::usage(format!(
-            "{name:?} is not a valid name: it needs 1 to {LONGEST_NAME} characters"
+            "{name:?} is not a valid name: it needs 1 to {LONGEST_NAME} characters, and no control character"
         )));
     }
     Ok(())

@@ -276,7 +276,8 @@ async fn adding_keeps_the_bytes_of_the_configuration_and_rejects_a_duplicate() {
         Body::utf16(&windows),
         Body::utf8(written),
     ];
-    for (number, before) in files.map(Body::into_bytes).iter().enumerate() {
+    let big_endian = Vec::from_iter(windows.encode_utf16().flat_map(u16::to_be_bytes));
+    for (number, before) in files.map(Body::into_bytes).iter().chain([&big_endian]).enumerate() {
         fs::write(&path, before).unwrap();
         assert!(user.error("activator init orders --add -- true").await.contains("would be invalid"));
         assert_eq!(&fs::read(&path).unwrap(), before);

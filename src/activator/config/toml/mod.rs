@@ -4,6 +4,7 @@
 
 mod comments;
 mod process;
+pub(crate) mod quoting;
 mod table;
 
 use super::fault::Report;
@@ -15,6 +16,7 @@ use super::raw::{
 };
 use crate::activator::text::LineIndex;
 use comments::has_comments;
+use quoting::{Misread, USE_SINGLE_QUOTES};
 use std::net::SocketAddr;
 use table::Table;
 use toml::de::DeTable;
@@ -33,9 +35,19 @@ pub(crate) fn read(text: &str, report: &mut Report) -> Option<RawConfig> {
     for error in &errors {
         let offset = error.span().map_or(0, |span| span.start);
         let message = bare_word(text, offset).unwrap_or_else(|| one_line(error.message()));
-        report.fault(lines.line(offset), format!("not valid TOML: {message}"));
+        let hint = quoting::syntax_hint(text, offset).map(|hint| format!("; {hint}")).unwrap_or_default();
+        report.fault(lines.line(offset), format!("not valid TOML: {message}{hint}"));
     }
     let document = document?;
+
+    for Misread { span, deserves_warning } in quoting::misread_strings(text, document.get_ref()) {
+        let line = lines.line(span.start);
+        report.add_to_errors_of(line, USE_SINGLE_QUOTES);
+        if deserves_warning {
+            report.warn(line, format!("a value has a control character, such as a tab: {USE_SINGLE_QUOTES}"));
+        }
+    }
+
     let mut root = Table::root(document.get_ref(), &lines);
     Some(RawConfig { has_comments: has_comments(text), ..config(&mut root, report) })
 }

@@ -30,8 +30,9 @@ impl Existing {
     pub(super) fn read(bytes: Vec<u8>, script: &[u8]) -> Result<Self, CliError> {
         let unusable = |reason: &str| CliError::usage(format!("cannot add to {CONFIGURATION}: {reason}"));
         let text = file::decode(&bytes, None).map_err(|error| unusable(&error.to_string()))?.text;
-        let is_used = |charset: &Charset| charset.read(&bytes).is_some_and(|read| read.text == text);
-        let charset = Charset::ALL.into_iter().find(is_used).ok_or_else(|| unusable("save it as UTF-8"))?;
+        // A byte order mark can make the charset of the result differ from the one that was tried.
+        let read = Charset::ALL.into_iter().filter_map(|it| it.read(&bytes)).find(|read| read.text == text);
+        let charset = read.ok_or_else(|| unusable("save it as UTF-8"))?.charset;
         let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| text.contains(end)).unwrap_or("\n");
         let ends_with_line_end = text.ends_with(['\r', '\n']);
         let is_minimal = text.contains(MINIMAL_NOTE)
