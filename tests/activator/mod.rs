@@ -79,4 +79,5 @@ mod stopping;
 mod stored_messages;
 #[cfg(unix)]
 mod stuck_log;
+mod taken_watch;
 mod tenants;

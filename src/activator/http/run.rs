@@ -17,8 +17,8 @@ use crate::activator::launch::LaunchId;
 use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::guarded;
-use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
+use crate::activator::text::{commands, errors};
 use crate::client::engine::Engine;
 use crate::client::{self, Error, ErrorKind, QueueName, as_in_catalog, random_fraction};
 use std::collections::HashSet;
@@ -150,7 +150,8 @@ impl Run {
         }
         self.signals.stop.cancel();
         let app = self.app.name.clone();
-        tracing::warn!(target: "activator", app, "pausing {app} until `activator resume` because {reason}");
+        let resume = commands::resume(&app);
+        tracing::warn!(target: "activator", app, "pausing {app} until `{resume}` because {reason}");
         progress.set_gone(Some(reason.to_owned()));
         self.resources.events.report(Event::Paused { app }, Receipt::none()).await;
     }

@@ -8,6 +8,7 @@ use super::{endpoint_check, permission_check};
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::notifications::reconcile::findings::{self, bracketed};
+use crate::activator::notifications::reconcile::taken_watch::{TakenWatch, withhold_set_up};
 use crate::activator::notifications::reconcile::{concerns_only, missing_queue, rights};
 use crate::activator::text::errors;
 use crate::admin::queue_snapshot::SessionsOfPoll;
@@ -282,6 +283,7 @@ impl Check<'_> {
             busy_seconds: 0,
         };
         let snapshot = broker.admin().snapshot_of_queue(&state, sessions).await?;
+        let first_finding = self.findings.len();
         let all = findings::of_queue(&app.on, &state, &snapshot, &watcher);
         for found in all.into_iter().filter(|found| findings::concerns(app, found)) {
             let is_needed = found.id == "disabled-unheard" && watcher.reenables;
@@ -305,6 +307,10 @@ impl Check<'_> {
             && let Some(found) = permission_check::hidden_dead_letters(service, app).await?
         {
             self.add(Severity::Warning, &app.name, found);
+        }
+        if let Some(taken) = TakenWatch::find(app, &state, &known_services) {
+            self.findings[first_finding..].iter_mut().for_each(|found| withhold_set_up(&mut found.cure));
+            self.add(Severity::Warning, &app.name, taken.warning(&snapshot, false));
         }
         match &app.kind {
             Kind::Feed(settings) => self.feed(service, app, &state, settings).await,

@@ -2,6 +2,7 @@
 //!
 //! Plain values. A log of events explains any run, because the code that executes actions makes no decisions.
 
+use super::added_watches::WatchInspected;
 use super::feeds::FeedEvent;
 use super::record::Record;
 use crate::activator::config::{Application, Config};
@@ -126,6 +127,7 @@ pub enum Event {
 pub(crate) enum AnyEvent {
     General(Event),
     Feed(FeedEvent),
+    WatchInspected(WatchInspected),
     /// [`Event::Adopted`], with the notification service and the queue that the process was launched for.
     Adopted {
         launch: LaunchId,

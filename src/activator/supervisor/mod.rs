@@ -5,6 +5,7 @@
 //! `routing` finds the application, and `stopping` handles the shutdown. `operator` has the operator's commands,
 //! `takeover` the processes of an earlier daemon, and `feeds` the rules for feed-mode handlers.
 
+mod added_watches;
 mod event;
 mod exit_policy;
 mod feeds;
@@ -24,6 +25,7 @@ mod state;
 mod stopping;
 mod takeover;
 
+pub(crate) use added_watches::WatchInspected;
 pub(crate) use event::AnyEvent;
 pub use event::{Action, Event, LaunchOrder};
 pub(crate) use feeds::FeedEvent;
@@ -133,6 +135,7 @@ impl Supervisor {
         match event {
             AnyEvent::General(event) => return self.handle(event, now),
             AnyEvent::Feed(event) => return self.handle_feed_event(event, now),
+            AnyEvent::WatchInspected(seen) => self.watch_inspected(&seen, now, &mut actions),
             AnyEvent::Adopted { launch, app, pid, service, target } => {
                 self.adopted(launch, app, pid, now, &mut actions);
                 self.restore_source(launch, &service, target);

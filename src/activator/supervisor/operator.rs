@@ -54,6 +54,8 @@ pub struct AppCount<'a> {
     pub failures_until: Option<Instant>,
     /// End of the pause after the last failure, if it has not passed.
     pub next_launch: Option<Instant>,
+    /// Whether a reload has added its queue, and that is a watch's.
+    pub(crate) has_added_watch: bool,
 }
 
 impl AppCount<'_> {
@@ -68,6 +70,7 @@ impl AppCount<'_> {
             failures,
             failures_until,
             next_launch,
+            has_added_watch,
         } = self;
         AppCount {
             app: "",
@@ -78,6 +81,7 @@ impl AppCount<'_> {
             failures,
             failures_until,
             next_launch,
+            has_added_watch,
         }
     }
 }
@@ -115,6 +119,7 @@ impl Supervisor {
             failures: state.policy.standing_failures(),
             failures_until: state.policy.told_until(),
             next_launch: state.policy.pause_until(),
+            has_added_watch: state.added_watch.is_some(),
         })
     }
 

@@ -14,6 +14,7 @@ impl Supervisor {
         let mut actions = Vec::new();
         if self.stage == Stage::StandingBy {
             self.stage = Stage::Running;
+            self.forget_watch_inspections();
             let services = self.config.notifications.iter().enumerate();
             let enabled = services.filter(|(_, service)| service.enabled);
             actions.extend(enabled.map(|(listener, _)| Action::Listen { listener }));

@@ -4,6 +4,7 @@
 
 use crate::activator::config::{LogLevel, write_duration};
 use crate::activator::launch::LaunchId;
+use crate::activator::text::commands;
 use crate::client::counted;
 use std::fmt;
 use std::time::Duration;
@@ -156,8 +157,9 @@ impl fmt::Display for ProcessRecord {
             }
             Self::GaveUp { app, failures } => write!(
                 f,
-                "ALERT: {app} failed {failures} times in a row and is no longer restarted; `activator kick`, a \
-                 changed configuration or a restart tries again"
+                "ALERT: {app} failed {failures} times in a row and is no longer restarted; `{}`, a changed \
+                 configuration or a restart tries again",
+                commands::kick(app)
             ),
             Self::InPause { app, left } => {
                 write!(f, "{app} failed; the notification is acted on in {}", write_duration(*left))
@@ -170,7 +172,11 @@ impl fmt::Display for ProcessRecord {
                 )
             }
             Self::IsGivenUp { app } => {
-                write!(f, "{app} is no longer restarted; the notification is kept until `activator kick`")
+                write!(
+                    f,
+                    "{app} is no longer restarted; the notification is kept until `{}`",
+                    commands::kick(app)
+                )
             }
             Self::KeepingAlive { app, starting, wanted } => {
                 write!(f, "{app} needs {}: starting {starting}", counted(wanted, "handler"))

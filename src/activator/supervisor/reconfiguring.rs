@@ -21,12 +21,14 @@ impl Supervisor {
             return;
         }
         let Plan { config, changes } = plan(&self.config, config.clone());
+        let served_watches = self.served_watches();
         self.config = Arc::new(config);
         out.push(Action::UseConfig(Arc::clone(&self.config)));
         for change in changes {
             out.push(Action::Log(Record::Reconfigured { change: change.clone() }));
             self.act_on_change(change, now, out);
         }
+        self.mark_added_watches(&served_watches);
         self.routes =
             Routes::new(self.apps.iter().map(|state| (!state.is_retired).then(|| Arc::clone(&state.app))));
         for launch in self.ids_of_launches() {

@@ -2,6 +2,7 @@
 //!
 //! It has only the rules that concern a single application. The parent module changes it.
 
+use super::added_watches::AddedWatch;
 use super::record::Record;
 use crate::activator::config::Application;
 use crate::activator::launch::{ImageStamp, Source, Target};
@@ -26,6 +27,8 @@ pub(super) struct AppState {
     job_limit: Option<u32>,
     /// Whether it was removed from the configuration. Its remaining processes are being stopped.
     pub(super) is_retired: bool,
+    /// Set if a reload has given this activator the application's queue, and that is a watch's.
+    pub(super) added_watch: Option<AddedWatch>,
     /// Mismatched server names that have already been logged.
     pub(super) strange_servers: HashSet<String>,
 }
@@ -107,6 +110,7 @@ impl AppState {
             paused: false,
             job_limit: None,
             is_retired: false,
+            added_watch: None,
             strange_servers: HashSet::new(),
         }
     }
@@ -121,9 +125,12 @@ impl AppState {
         self.app.on.is_queue_of(queue)
     }
 
-    /// Whether an operator has paused the application, or the jobs of its queue.
+    /// Whether an operator has paused the application, or the jobs of its queue, or whether the queue may be another
+    /// activator's.
     pub(super) fn is_held(&self) -> bool {
-        self.paused || self.job_limit == Some(0)
+        self.paused
+            || self.job_limit == Some(0)
+            || self.added_watch.as_ref().is_some_and(AddedWatch::must_wait)
     }
 
     pub(super) fn limit_jobs(&mut self, limit: Option<u32>) {

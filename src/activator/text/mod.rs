@@ -3,6 +3,7 @@
 //! They are independent of the rest of the activator.
 
 pub(crate) mod command_line;
+pub(crate) mod commands;
 pub(crate) mod errors;
 pub(crate) mod file;
 pub(crate) mod lines;

@@ -142,6 +142,11 @@ pub struct QueueAddress {
 }
 
 impl QueueAddress {
+    /// Whether it is the queue of a watch, or of a watch's subscriber.
+    pub(crate) fn is_of_watch(&self) -> bool {
+        self.schema.eq_ignore_ascii_case(crate::client::WATCH_SCHEMA)
+    }
+
     /// Whether `target` names this queue, on any server and without regard to case.
     pub(crate) fn is_queue_of(&self, target: &Target) -> bool {
         let name = format!("{}.{}.{}", target.database, target.schema, target.queue);

@@ -90,7 +90,8 @@ impl Judge<'_> {
         ];
         for (key, line) in keys.into_iter().filter_map(|(key, line)| Some((key, line?))) {
             let limits_jobs = key == "rate" && process.jobs.as_ref().is_some_and(|jobs| jobs.value);
-            let advice = if limits_jobs { "; limit jobs with `ssbroker jobs set QUEUE --rate`" } else { "" };
+            let advice =
+                if limits_jobs { "; limit jobs with `ssbroker jobs set QUEUE --rate 100/m`" } else { "" };
             let text =
                 format!("'{key}' cannot be used with kind = \"http\", which starts no process{advice}");
             self.report.fault(line, text);

@@ -67,7 +67,7 @@ impl Judge<'_> {
             self.report.warn(batch.line, "'batch' has no effect with jobs = true");
         }
         if let Some(rate) = raw.rate.as_ref().filter(|_| kind == RawKind::Feed) {
-            let text = "'rate' limits the launches of processes, not jobs; limit jobs with `ssbroker jobs set QUEUE --rate`";
+            let text = "'rate' limits the launches of processes, not jobs; limit jobs with `ssbroker jobs set QUEUE --rate 100/m`";
             self.report.warn(rate.line, text);
         }
         Some(JobSettings {

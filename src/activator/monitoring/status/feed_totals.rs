@@ -9,11 +9,11 @@ use super::view::BlockingMessage;
 use super::warnings::{DEAD_LETTERS, Found};
 use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
+use crate::activator::text::commands;
 use crate::activator::text::lines::readable;
 use crate::activator::text::moments::rfc3339;
 use crate::client::engine::{Blocker, Engine, describe_pause, ways_out};
 use crate::client::{CREATE_TABLES, MessageKey, QueueName, counted};
-use crate::printable::{shell_command, shell_word};
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -263,7 +263,8 @@ impl FeedTotals {
                     .to_owned(),
             };
         }
-        let queue = QueueName::in_schema(&*on.schema, &*on.queue).map_or("QUEUE".to_owned(), shell_word);
+        let queue =
+            QueueName::in_schema(&*on.schema, &*on.queue).map_or("QUEUE".to_owned(), |it| it.to_string());
         let (state, handler) = match is_http {
             true => (format!("messages for the endpoint of {app} wait"), "endpoint"),
             false => {
@@ -314,19 +315,20 @@ impl FeedTotals {
                 "the endpoint of {app} has asked with Retry-After for no requests until {end}, so its messages wait{}",
                 outage.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default()
             ),
-            cure: format!("wait, or end the wait with `{}`", shell_command("activator resume", &[app], "")),
+            cure: format!("wait, or end the wait with `{}`", commands::resume(app)),
         });
         let paused = outage.map(|reason| self.pause_warning(application, &reason));
         let gone = self.gone.as_ref().filter(|_| is_http).map(shown).map(|reason| Found {
             id: "endpoint-gone",
             text: format!("{app} is paused because {reason}"),
-            cure: format!("restore the endpoint or change http.url, then run `activator resume {app}`"),
+            cure: format!("restore the endpoint or change http.url, then run `{}`", commands::resume(app)),
         });
         let feed_error = self.feed_error.as_ref().map(shown);
         let unreadable = self.unreadable.values().next().map(shown).or(feed_error).map(|reason| Found {
             id: "cannot-receive",
             text: format!("cannot receive messages for {app}: {reason}"),
-            cure: "find the cause with `activator check --live`; the activator keeps trying".to_owned(),
+            cure: "find the cause with `ssbroker activator check --live`; the activator keeps trying"
+                .to_owned(),
         });
         let blocked = self.blocked.as_ref().map(shown).map(|reason| Found {
             id: "consumer-blocked",

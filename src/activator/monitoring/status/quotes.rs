@@ -73,6 +73,7 @@ const WITHOUT_QUOTES: &[&str] = &[
     "queue-without-service",
     "reenable-given-up",
     "reenable-untold",
+    "watch-queue-taken",
     // Its notifications.
     "contract-missing",
     "disabled-unheard",

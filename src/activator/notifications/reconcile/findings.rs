@@ -7,9 +7,10 @@ use super::missing_handler::MissingHandler;
 use super::rights;
 use crate::activator::config::{Application, QueueAddress};
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::text::commands;
 use crate::client::counted;
 use crate::client::inspect::Snapshot;
-use crate::client::{QueueName, QueueState, ServiceState, WATCH_SCHEMA};
+use crate::client::{QueueName, QueueState, ServiceState};
 use crate::diagnosis::Finding;
 use crate::diagnosis::watching::Watcher;
 
@@ -80,7 +81,7 @@ pub(crate) fn concerns(app: &Application, found: &Found) -> bool {
 
 /// The warning for an application that runs the changes of a watch as jobs.
 pub(crate) fn jobs_on_watch(app: &Application) -> Option<Found> {
-    (app.kind.runs_jobs() && app.on.schema.eq_ignore_ascii_case(WATCH_SCHEMA)).then(|| Found {
+    (app.kind.runs_jobs() && app.on.is_of_watch()).then(|| Found {
         id: "jobs-on-watch",
         text: format!("jobs run in no order, but the changes in {} need the order of their rows", app.on),
         cure: "remove `jobs = true`, unless the handler does not depend on the order".to_owned(),
@@ -126,9 +127,9 @@ pub(super) fn explain_launch(warned: &[&str], judge: &MissingHandler) -> bool {
 }
 
 /// What is wrong with the handlers of a queue, or with its notifications.
-pub(super) fn of_handlers(on: &QueueAddress, judge: &MissingHandler, sees_monitor: bool) -> Vec<Found> {
+pub(super) fn of_handlers(app: &Application, judge: &MissingHandler, sees_monitor: bool) -> Vec<Found> {
     let mut found = Vec::new();
-    let queue = quoted(on);
+    let (queue, history) = (quoted(&app.on), commands::history(&app.name));
     if judge.futile() > 0 && sees_monitor {
         found.push(Found {
             id: "exits-without-receive",
@@ -137,10 +138,7 @@ pub(super) fn of_handlers(on: &QueueAddress, judge: &MissingHandler, sees_monito
                  waiting, and the server sends no further notification",
                 counted(judge.futile(), "time")
             ),
-            cure:
-                "find out why it exits with `activator status --history`; it is restarted with exponential \
-                 backoff"
-                    .to_owned(),
+            cure: format!("find out why it exits with `{history}`; it is restarted with exponential backoff"),
         });
     } else if judge.futile() > 2 {
         found.push(Found {
@@ -149,7 +147,7 @@ pub(super) fn of_handlers(on: &QueueAddress, judge: &MissingHandler, sees_monito
                 "the handler exited {} times in a row and left messages in {queue}",
                 judge.futile()
             ),
-            cure: "check that it receives until the queue is empty (`activator status --history`)".to_owned(),
+            cure: format!("check that it receives until the queue is empty (`{history}`)"),
         });
     }
     found

@@ -2,7 +2,7 @@
 
 use super::super::missing_handler::{Look, MissingHandler};
 use super::{of_handlers, of_queue, of_service};
-use crate::activator::config::QueueAddress;
+use crate::activator::config::{Application, QueueAddress};
 use crate::activator::monitoring::status::Handlers;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::client::inspect::Snapshot;
@@ -83,12 +83,13 @@ fn a_database_that_is_not_online_and_a_queue_with_its_own_procedure_are_named() 
 #[test]
 fn a_handler_that_leaves_messages_is_named_where_the_monitor_cannot_be_seen() {
     let (mut judge, mut now) = (MissingHandler::new(0, false), Instant::now());
+    let app = Application::unconfigured("orders");
     let waits = Look { ready: Some(true), monitor: None };
     for launches in 1..=3 {
         judge.judge(&waits, Handlers { launches, ..Handlers::default() }, now);
-        assert_eq!(ids(&of_handlers(&on(), &judge, false)).len(), usize::from(launches == 3));
+        assert_eq!(ids(&of_handlers(&app, &judge, false)).len(), usize::from(launches == 3));
         now += Duration::from_secs(60);
     }
-    assert_eq!(ids(&of_handlers(&on(), &judge, false)), ["messages-left"]);
-    assert_eq!(ids(&of_handlers(&on(), &judge, true)), ["exits-without-receive"]);
+    assert_eq!(ids(&of_handlers(&app, &judge, false)), ["messages-left"]);
+    assert_eq!(ids(&of_handlers(&app, &judge, true)), ["exits-without-receive"]);
 }

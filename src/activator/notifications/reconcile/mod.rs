@@ -32,6 +32,8 @@ mod stall;
 mod stored;
 mod sweep;
 mod switching;
+pub(crate) mod taken_watch;
+mod watch_guard;
 mod watched;
 
 pub(crate) use set::Reconcilers;

@@ -61,7 +61,7 @@ impl Counts {
 
     /// The warning that a count of this queue is unknown. A feed without RECEIVE has the warning `right-receive`.
     fn warning(&self, queue: &Watched) -> Option<Found> {
-        let is_hidden = self.hides(queue) && queue.app.kind.feed().is_none();
+        let is_hidden = self.hides(queue) && queue.app.kind.feed().is_none() && !queue.is_taken;
         self.unseen.clone().or_else(|| is_hidden.then(|| rights::hidden_rows(&queue.app.on, &queue.login)))
     }
 

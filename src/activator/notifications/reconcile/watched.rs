@@ -27,8 +27,8 @@ use crate::diagnosis::watching::{Watcher, time_until_late};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The time between two inspections of a queue that is gone, so that a new one is noticed within ten seconds.
-const WHILE_MISSING: Duration = Duration::from_secs(8);
+/// The time between two inspections of a queue that is gone or taken, so that a change is noticed within ten seconds.
+pub(super) const WHILE_MISSING: Duration = Duration::from_secs(8);
 
 /// A queue that is polled.
 #[derive(Debug)]
@@ -55,6 +55,8 @@ pub(super) struct Watched {
     held: Held,
     /// The ids of the warnings at the last inspection.
     pub(super) warned: Vec<&'static str>,
+    /// Whether it is a watch's queue that only another activator serves.
+    pub(super) is_taken: bool,
     /// Whether the login has ever seen the queue's definition.
     was_visible: bool,
     can_select: bool,
@@ -91,6 +93,7 @@ impl Watched {
             progress: QueueProgress::default(),
             held: Held::default(),
             warned: Vec::new(),
+            is_taken: false,
             was_visible: false,
             can_select: false,
             can_receive: false,
@@ -110,8 +113,10 @@ impl Watched {
     pub(super) fn is_idle(&self, board: &Board) -> bool {
         let has_processes = self.app.kind.http().is_none();
         let is_paused = board.job_limit(&self.app.name) == Some(0);
+        let is_waiting = self.is_taken && board.handlers(&self.app.name).has_added_watch;
         has_processes
             && self.target.is_some()
+            && !is_waiting
             && !is_paused
             && MissingHandler::is_idle(board.handlers(&self.app.name))
     }
@@ -155,7 +160,9 @@ impl Watched {
         sessions: &mut SessionsOfPoll,
     ) -> client::Result<Option<Instant>> {
         let looked_at = Instant::now();
-        let Some(state) = self.inspect(broker, parts, here).await? else { return Ok(None) };
+        let state = self.inspect(broker, parts, here).await?;
+        self.report_watch(parts, state.as_ref(), known_services).await;
+        let Some(state) = state else { return Ok(None) };
         if state.details == Visible::Known(None) {
             self.stop_polling();
             self.availability.lose();
@@ -189,7 +196,7 @@ impl Watched {
         // A queue that holds its jobs back stays notified, because nobody receives.
         found.retain(|found| found.id != "stuck-notified" || parts.board.job_limit(&self.app.name).is_none());
         self.follow_availability(parts, &found).await;
-        found.extend(findings::of_handlers(&self.app.on, &self.missing_handler, self.monitor.is_some()));
+        found.extend(findings::of_handlers(&self.app, &self.missing_handler, self.monitor.is_some()));
         if self.missing_handler.is_lost() && self.missing_handler.futile() == 0 {
             found.extend(findings::lost(&self.app.on, &snapshot, &watcher, &found));
         }
@@ -205,6 +212,7 @@ impl Watched {
         }
         found.extend(self.attend_to_hanging(parts, unread_since).await);
         found.extend(self.held.poll(broker, &parts.board, &self.app, (&self.location, &state)).await?);
+        self.warn_of_taken_watch(parts, (&state, &snapshot), known_services, &mut found);
         let status = QueueStatus { held: self.held.seconds(), ..status(&state, &watcher) };
         // A new warning is checked again before it becomes an alert, because a deployment causes brief ones.
         let has_news = found.iter().any(|found| !self.warned.contains(&found.id));

@@ -13,9 +13,9 @@ use crate::activator::launch::{LaunchId, Outcome, Target};
 use crate::activator::monitoring::readiness::OF_HANDLERS;
 use crate::activator::supervisor::AppCount;
 use crate::activator::text::moments::rfc3339;
-use crate::client::counted;
 use crate::client::inspect::snapshot::Jobs;
-use crate::printable::shell_word;
+use crate::client::{counted, quote};
+use crate::printable::{shell_option, shell_word};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
@@ -132,6 +132,8 @@ pub(crate) struct Handlers {
     pub(crate) pending: bool,
     /// Whether an operator has paused the application.
     pub(crate) paused: bool,
+    /// Whether a reload has added its queue, and that is a watch's. It then waits while another activator has the queue.
+    pub(crate) has_added_watch: bool,
     /// The number of launches so far.
     pub(crate) launches: u64,
     /// Whether launches wait for the backoff after a failure.
@@ -182,6 +184,7 @@ impl AppBoard {
         self.handlers.is_backing_off = count.next_launch.is_some();
         (self.handlers.running, self.handlers.pending) = (count.running, count.is_pending);
         self.handlers.paused = count.is_paused;
+        self.handlers.has_added_watch = count.has_added_watch;
         self.has_given_up = count.has_given_up;
         (self.failures, self.failures_until) = (count.failures, count.failures_until);
         self.next_launch = count.next_launch.map(|next| now + next.saturating_duration_since(at));
@@ -308,15 +311,17 @@ impl AppBoard {
     fn has_dead_letters(&self, count: u64) -> Found {
         let on = &self.app.on;
         let letters = if count == 1 { "dead letter" } else { "dead letters" };
-        let is_watch = on.schema.eq_ignore_ascii_case(crate::client::WATCH_SCHEMA);
-        let after_purge =
-            if is_watch { "; after a purge, the watch is stale until `ssbroker watch reload`" } else { "" };
+        let queue = shell_option("queue", format!("{}.{}", quote(&on.schema), quote(&on.queue)));
+        let after_purge = match on.is_of_watch() {
+            true => "; after a purge the watch is stale, and the warning watch-stale names the repair",
+            false => "",
+        };
         Found {
             id: DEAD_LETTERS,
             text: format!("queue {on} has {count} {letters} in ssbroker.dead_letters"),
             cure: format!(
-                "see why with `ssbroker dlq list --cause failed` in database {}, then run `ssbroker dlq requeue` or \
-                 `ssbroker dlq purge`{after_purge}",
+                "see why with `ssbroker dlq list --cause failed {queue}` in database {}, then run `ssbroker dlq requeue \
+                 --all {queue}` or `ssbroker dlq purge --cause failed {queue}`{after_purge}",
                 on.database
             ),
         }

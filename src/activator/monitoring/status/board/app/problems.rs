@@ -6,6 +6,7 @@ use crate::activator::monitoring::status::feed_totals::CONSUMER_FAILING;
 use crate::activator::monitoring::status::quotes::Audience;
 use crate::activator::monitoring::status::view::Warning;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::text::commands::{history, kick};
 use crate::activator::text::moments::rfc3339;
 use std::time::{Instant, SystemTime};
 
@@ -57,7 +58,7 @@ impl AppBoard {
         Found {
             id: "cannot-launch",
             text: format!("cannot launch {name}: {reason}{}", next.unwrap_or_default()),
-            cure: format!("fix the cause; the activator retries, or retry now with `activator kick {name}`"),
+            cure: format!("fix the cause; the activator retries, or retry now with `{}`", kick(name)),
         }
     }
 
@@ -70,9 +71,7 @@ impl AppBoard {
         Found {
             id: "crash-loop",
             text: format!("{name} failed {failures} times in a row; {then}"),
-            cure: format!(
-                "find the cause with `activator status --history {name}`; `activator kick {name}` launches it now"
-            ),
+            cure: format!("find the cause with `{}`; `{}` launches it now", history(name), kick(name)),
         }
     }
 
@@ -86,8 +85,9 @@ impl AppBoard {
                  {code}; if it receives without a transaction, each crash can lose a message"
             ),
             cure: format!(
-                "find the cause with `activator status --history {name}`; if the program always exits with this code \
-                 although it works, start it from a script that turns this code into 0"
+                "find the cause with `{}`; if the program always exits with this code \
+                 although it works, start it from a script that turns this code into 0",
+                history(name)
             ),
         })
     }
@@ -97,9 +97,7 @@ impl AppBoard {
         Found {
             id: "given-up",
             text: format!("{name} failed too often in a row and is no longer launched"),
-            cure: format!(
-                "find the cause with `activator status --history {name}`, then run `activator kick {name}`"
-            ),
+            cure: format!("find the cause with `{}`, then run `{}`", history(name), kick(name)),
         }
     }
 
