@@ -5,13 +5,14 @@
 
 use std::ffi::OsString;
 
+use clap::CommandFactory;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use crate::client::may_contain_secret;
 
 const HIDDEN: &str = "(hidden)";
 const ADVICE: &str = "a value is hidden because it may contain a password; a connection string belongs in \
-                      SSBROKER_CONNECTION, or in quotes after --connection";
+                      SSBROKER_CONNECTION";
 
 /// The words of a command line.
 #[derive(Default)]
@@ -46,13 +47,13 @@ impl Words {
             _ => text(ContextKind::InvalidSubcommand),
         };
         if unexpected.is_some_and(|word| self.may_be_secret(word)) {
-            return format!("error: unexpected argument {HIDDEN}\n\n  tip: {ADVICE}");
+            return format!("error: unexpected argument {HIDDEN}\n\n  tip: {}", self.advice());
         }
         if value.is_some_and(|value| self.may_be_secret(value)) {
             // A reason with quotes repeats the value or a part of it.
             let reason = std::error::Error::source(error).map(ToString::to_string);
             let reason = reason.filter(|reason| !reason.contains(['\'', '"', '`']));
-            let tip = reason.map_or_else(|| ADVICE.to_owned(), |reason| self.hide_in(reason));
+            let tip = reason.map_or_else(|| self.advice(), |reason| self.hide_in(reason));
             return format!(
                 "error: invalid value {HIDDEN} for '{}'\n\n  tip: {tip}",
                 argument.unwrap_or("...")
@@ -64,6 +65,20 @@ impl Words {
         match value.filter(|_| is_positional).and_then(|word| super::guesses::queue_tip(&self.0, word)) {
             Some(tip) => format!("{}\n\n  tip: {tip}", message.lines().next().unwrap_or_default()),
             None => message,
+        }
+    }
+
+    /// Names `--connection` only for a command that has it.
+    fn advice(&self) -> String {
+        let program = super::Arguments::command();
+        let mut command = &program;
+        for word in &self.0 {
+            let Some(subcommand) = command.find_subcommand(word) else { break };
+            command = subcommand;
+        }
+        match command.get_arguments().any(|argument| argument.get_long() == Some("connection")) {
+            true => format!("{ADVICE}, or in quotes after --connection"),
+            false => ADVICE.to_owned(),
         }
     }
 

@@ -22,8 +22,8 @@ const GUESSES: &[(&str, &[&str], &str)] = &[
     ("", &["requeue"], "dlq requeue"),
     ("", &["cron"], "schedule add"),
     ("", &["search"], "find"),
-    ("", &["stats"], "queues"),
-    ("", &["health"], "doctor"),
+    ("", &["stats", "count", "ping"], "queues"),
+    ("", &["health", "diagnose"], "doctor"),
     ("", &["dashboard", "ui", "web"], "console"),
     ("", &["install"], "setup print tables | ssbroker setup run -"),
     ("", &["migrate", "upgrade"], "setup upgrade"),
@@ -43,6 +43,7 @@ const GUESSES: &[(&str, &[&str], &str)] = &[
     ("jobs", &["schedule"], "schedule add"),
     ("queues", &["list", "ls"], "queues"),
     ("queues", &["add", "create"], "init"),
+    ("queues", &["peek"], "peek"),
     ("queues", &["pause"], "jobs pause"),
     ("queues", &["resume"], "jobs resume"),
     ("dlq", &["get"], "dlq show"),
@@ -56,16 +57,44 @@ const GUESSES: &[(&str, &[&str], &str)] = &[
     ("watch", &["delete"], "watch remove"),
 ];
 
+const HOW_TO_EMPTY: &str = "`ssbroker jobs cancel --all --queue QUEUE` cancels jobs, `ssbroker receive QUEUE` removes \
+    other messages, and `ssbroker dlq purge --all` deletes dead letters";
+
+/// The guesses for which no single command does the same, each with its tip.
+const EXPLAINED_GUESSES: &[(&str, &[&str], &str)] = &[
+    ("", &["purge", "clear"], HOW_TO_EMPTY),
+    ("queues", &["purge", "clear"], HOW_TO_EMPTY),
+    (
+        "queues",
+        &["enable"],
+        "`ssbroker doctor` prints the statement that enables a disabled queue, and `ssbroker jobs resume QUEUE` ends a pause",
+    ),
+    (
+        "",
+        &["sql"],
+        "`ssbroker setup run FILE` runs a T-SQL script, and `ssbroker setup run -` reads it from stdin",
+    ),
+    (
+        "activator",
+        &["stop"],
+        "press Ctrl+C, send SIGTERM, or stop its service; `ssbroker activator pause` only stops launching handlers",
+    ),
+];
+
 /// The error for a command line that begins with such a guess.
 pub(super) fn correction(words: &[String]) -> Option<String> {
-    GUESSES.iter().find_map(|(parent, guesses, command)| {
+    let renamed = GUESSES
+        .iter()
+        .map(|(parent, guesses, command)| (parent, guesses, format!("use `ssbroker {command}`")));
+    let explained =
+        EXPLAINED_GUESSES.iter().map(|(parent, guesses, tip)| (parent, guesses, (*tip).to_owned()));
+    renamed.chain(explained).find_map(|(parent, guesses, tip)| {
         let typed = words.get(..if parent.is_empty() { 1 } else { 2 })?;
         let (last, before) = typed.split_last()?;
         // `queue create` means the same as `queues create`.
         let has_parent = before.iter().all(|word| word.trim_end_matches('s') == parent.trim_end_matches('s'));
-        (has_parent && guesses.contains(&last.as_str())).then(|| {
-            format!("error: there is no command '{}'\n\n  tip: use `ssbroker {command}`", typed.join(" "))
-        })
+        (has_parent && guesses.contains(&last.as_str()))
+            .then(|| format!("error: there is no command '{}'\n\n  tip: {tip}", typed.join(" ")))
     })
 }
 
@@ -85,7 +114,7 @@ pub(super) fn queue_tip(words: &[String], word: &str) -> Option<String> {
 mod tests {
     use clap::Parser;
 
-    use super::GUESSES;
+    use super::{EXPLAINED_GUESSES, GUESSES, correction};
 
     fn exists(command: &str) -> bool {
         let line = format!("ssbroker {command} --help");
@@ -94,11 +123,31 @@ mod tests {
 
     #[test]
     fn each_tip_is_a_command_and_no_guess_is_one() {
-        for (parent, guesses, command) in GUESSES {
+        for (_, _, command) in GUESSES {
             assert!(command.split("| ssbroker").all(exists), "{command}");
+        }
+        for (parent, guesses, _) in GUESSES.iter().chain(EXPLAINED_GUESSES) {
             for guess in *guesses {
                 assert!(!exists(&format!("{parent} {guess}")), "{parent} {guess}");
             }
+        }
+    }
+
+    #[test]
+    fn a_guess_gets_the_tip_for_what_it_means() {
+        for (line, tip) in [
+            ("purge mail", "dlq purge"),
+            ("queue clear mail", "jobs cancel"),
+            ("queue enable mail", "doctor"),
+            ("queue peek mail", "peek"),
+            ("diagnose", "doctor"),
+            ("count mail", "queues"),
+            ("ping", "queues"),
+            ("sql SELECT", "setup run"),
+            ("activator stop", "activator pause"),
+        ] {
+            let message = correction(&Vec::from_iter(line.split(' ').map(str::to_owned))).unwrap();
+            assert!(message.contains(&format!("`ssbroker {tip}")), "{message}");
         }
     }
 }

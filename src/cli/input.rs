@@ -62,8 +62,18 @@ pub(super) fn open(path: &Path) -> Result<File, CliError> {
 
 /// The content of a file, or of stdin for `-`.
 pub(super) fn read_bytes(path: &Path, limit: u64) -> Result<Vec<u8>, CliError> {
-    let read = file::read_at_most(open(path)?, limit).map_err(|error| failed(path, error))?;
-    read.ok_or_else(|| cannot_read(path).because(format!("it is {}", over_limit(limit))))
+    read_at_most(path, limit)?
+        .ok_or_else(|| cannot_read(path).because(format!("it is {}", over_limit(limit))))
+}
+
+/// Like `read_bytes`, for a command without `--max-input`.
+pub(super) fn read_within_fixed_limit(path: &Path, limit: u64) -> Result<Vec<u8>, CliError> {
+    let too_large = || cannot_read(path).because(format!("it is larger than {}", write_size(limit)));
+    read_at_most(path, limit)?.ok_or_else(too_large)
+}
+
+fn read_at_most(path: &Path, limit: u64) -> Result<Option<Vec<u8>>, CliError> {
+    file::read_at_most(open(path)?, limit).map_err(|error| failed(path, error))
 }
 
 /// The error for a failed system call on the file.

@@ -10,7 +10,7 @@ use super::terminal;
 use crate::admin::{Place, Selector};
 use crate::client::{Broker, Error, ErrorKind, JobNames, QueueLocation, QueueName};
 use crate::diagnosis::nearest::nearest;
-use crate::printable::shell_word;
+use crate::printable::{shell_command, shell_word};
 
 const PUMP_SERVICE: &str = "//ssbroker/pump";
 /// Returns a row from schema version 7 on, unless the login is denied VIEW DEFINITION.
@@ -155,7 +155,8 @@ pub(super) async fn suggest_adding(broker: &Broker, words: &[&str]) {
     let mut names = words.iter().filter_map(|word| ShortName::parse(word).ok());
     if let Some(ShortName { name, .. }) = names.find(|it| known.contains(&it.name)) {
         terminal::remark(format_args!(
-            "tip: `send` takes services; to add a job, use `ssbroker jobs add {name} BODY`"
+            "tip: `send` takes services; to add a job, use `{}`",
+            shell_command("jobs add", &[&name, "BODY"], "")
         ));
     }
 }

@@ -99,7 +99,7 @@ const REASONS: &[Reason] = &[
         "DNS error 11001",
         &["DNS lookup failed"],
         "the server cannot resolve the host name of the route",
-        "Correct the host in the route's ADDRESS, or add it to DNS. ssbroker routes explain shows the route.",
+        "Correct the host in the route's ADDRESS, or add it to DNS. ssbroker routes explain FROM TO shows the route.",
     ),
     because(
         "held-broker-off",
@@ -113,7 +113,7 @@ const REASONS: &[Reason] = &[
         "9750",
         &["No route matches"],
         "no route leads to the service",
-        "Create a route to the service. ssbroker routes explain shows which routes apply.",
+        "Create a route to the service. ssbroker routes explain FROM TO shows which routes apply.",
     ),
     because(
         "held-no-service",
@@ -264,7 +264,7 @@ const REASONS: &[Reason] = &[
         &["received an error message on this conversation"],
         "the conversation has failed, so the server does not send its remaining messages",
         with_safe_order!(
-            "Read the Error in the sender's queue with ssbroker peek and fix its cause. Send the pending messages on \
+            "Read the Error in the sender's queue with ssbroker peek QUEUE and fix its cause. Send the pending messages on \
              a new dialog, then end this one"
         ),
     ),

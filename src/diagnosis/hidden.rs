@@ -61,7 +61,9 @@ pub(crate) fn not_visible(snapshot: &Snapshot) -> Vec<NotVisible> {
     hide(
         full > AT_MOST,
         &format!("the messages of {} more queues", full.saturating_sub(AT_MOST)),
-        format!("only the first {AT_MOST} queues with messages are read; use ssbroker peek for the others"),
+        format!(
+            "only the first {AT_MOST} queues with messages are read; use ssbroker peek QUEUE for the others"
+        ),
     );
     hide(
         snapshot.counts_dead_letters && snapshot.is_of_a_team(),

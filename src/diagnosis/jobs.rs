@@ -180,7 +180,7 @@ pub(super) fn running_long(facts: &Facts<'_>, found: &mut Sightings) {
             format!("ssbroker.work_items.started, {} under a lease", counted(it.running, "job")),
             list(facts, it,
                 " --state running",
-                "This shows where it runs. If it hangs, stop it with ssbroker jobs cancel, and set a time limit.",
+                "This shows where it runs. If it hangs, stop it with ssbroker jobs cancel ID, and set a time limit.",
             ),
         );
     }

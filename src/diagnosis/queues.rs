@@ -125,8 +125,8 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
                 facts.queue(queue),
                 format!("a message has waited for {}, and the queue has no activation", age(seconds)),
                 format!("{} ready, no row in sys.dm_broker_queue_monitors", counted(contents.ready, "message")),
-                facts.seen.watch_queues.iter().find(|it| it.id == queue.id).map_or(
-                    "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator.",
+                facts.seen.watch_queues.iter().find(|it| it.id == queue.id).map_or_else(
+                    || "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator.".to_owned(),
                     watch_queues::unread_advice,
                 ),
             );

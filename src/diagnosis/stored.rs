@@ -11,7 +11,7 @@ use crate::printable::shell_word;
 /// A retry is overdue this many seconds after it became due.
 const OVERDUE_SECONDS: i64 = 60;
 /// The advice that follows a command that lists dead letters.
-const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use ssbroker dlq requeue.";
+const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use";
 
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
     let (_, is_complete) = facts.seen.dead_letter_total();
@@ -19,7 +19,10 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.dead_letters.iter().filter(|it| it.count > 0 && !facts.is_of_another_team(&it.queue))
     {
         let is_of_watch = it.queue.to_lowercase().starts_with(&quote(WATCH_SCHEMA));
-        let advice = if is_of_watch { watch_queues::REQUEUE_EVENTS } else { REQUEUE };
+        let advice = match is_of_watch {
+            true => watch_queues::requeue_advice(facts, &it.queue),
+            false => format!("{REQUEUE} ssbroker dlq requeue --all --queue {}", shell_word(&it.queue)),
+        };
         found.add(
             facts.queue_by_name(&it.queue),
             format!(
@@ -28,7 +31,7 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
                 age(it.seconds)
             ),
             "rows of ssbroker.dead_letters",
-            fix::command(&format!("ssbroker dlq list --queue {}", shell_word(&it.queue)), advice),
+            fix::command(&format!("ssbroker dlq list --queue {}", shell_word(&it.queue)), &advice),
         );
     }
     watch_queues::dead_letters(facts, found);
@@ -40,7 +43,7 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
             facts.database(),
             format!("the dead-letter queue holds {}", counted(count, "failed message")),
             "the row count of ssbroker.dead_letters",
-            fix::command("ssbroker dlq list", REQUEUE),
+            fix::command("ssbroker dlq list", &format!("{REQUEUE} ssbroker dlq requeue NUMBER")),
         );
     }
 }
@@ -130,7 +133,7 @@ pub(super) fn unsent(facts: &Facts<'_>, found: &mut Sightings) {
             evidence,
             fix::command(
                 "ssbroker unsent list",
-                "This shows why. Fix the cause, then use ssbroker unsent resend.",
+                "This shows why. Fix the cause, then use ssbroker unsent resend --all",
             ),
         );
     }

@@ -191,7 +191,7 @@ impl Remains<'_> {
             letters.into_iter().chain(of_jobs).map(|table| self.delete(table)).collect();
         after_note(
             "This deletes them. If another queue has replaced this one, set their queue_name instead, and repeat the \
-             settings with `ssbroker jobs set` and `jobs pause`.",
+             settings with `ssbroker jobs set QUEUE` and `ssbroker jobs pause QUEUE`.",
             &facts.sql(&statements.join(" ")),
         )
     }

@@ -37,7 +37,7 @@ pub(super) fn object_missing(facts: &Facts<'_>, found: &mut Sightings) {
             "its queue exists but its definition was deleted, as when a test suite empties all tables",
             "ssbroker_internal.watches has no row for it",
             format!(
-                "Run its `ssbroker watch add` or `ssbroker watch subscribe` command again, which keeps the queue. \
+                "Run the command that added the watch or its subscriber again, which keeps the queue. \
                  `{}` removes it instead.",
                 shell_command("watch remove", &[&queue.name], "")
             ),
@@ -102,7 +102,10 @@ pub(super) fn without_queue(facts: &Facts<'_>, found: &mut Sightings) {
             "ssbroker_internal.watch_queues has no row for it",
             fix::command(
                 &shell_command("watch subscribe", &[&watch.name, "SUBSCRIBER"], "--yes"),
-                "Or run its `ssbroker watch add` command with --with-queue.",
+                &format!(
+                    "Or replace --no-queue with --with-queue in the command that `{}` prints.",
+                    shell_command("watch show", &[&watch.name], "")
+                ),
             ),
         );
     }
@@ -160,11 +163,14 @@ pub(super) fn partitioned(facts: &Facts<'_>, found: &mut Sightings) {
         let (seen, advice) = match watch.capture.as_str() {
             "trigger" => (
                 "a SWITCH or the TRUNCATE of a partition sends no events",
-                "Run `ssbroker watch reload` after each.",
+                format!("Run `{}` after each.", shell_command("watch reload", &[&watch.name], "--yes")),
             ),
             _ => (
                 "change tracking makes SQL Server reject a SWITCH",
-                "Disable change tracking on the table for the SWITCH, and then run `ssbroker watch refresh`.",
+                format!(
+                    "Disable change tracking on the table for the SWITCH, and then run `{}`.",
+                    shell_command("watch refresh", &[&watch.name], "--yes")
+                ),
             ),
         };
         found.add(subject(watch), format!("its table is partitioned, and {seen}"), "sys.partitions", advice);

@@ -11,12 +11,8 @@ use super::jobs::explains_backlog;
 use super::sessions::is_stalled;
 use crate::client::inspect::snapshot::WatchQueue;
 use crate::client::{WATCH_SCHEMA, counted, quote};
-use crate::printable::shell_word;
+use crate::printable::{shell_command, shell_word};
 
-/// The advice that follows a command that lists the dead letters of a watch.
-pub(super) const REQUEUE_EVENTS: &str = "This shows why each event failed. Fix the handler, then use ssbroker dlq requeue, \
-     also for cancelled jobs. The events then arrive late, so a copy must compare their seq. If it does not, or if you delete \
-     them, also run ssbroker watch reload.";
 /// An event counts as unread after this many seconds.
 const UNREAD_SECONDS: i64 = 600;
 /// The shorter limit that applies if the server has notified an activator that has not begun to read.
@@ -61,16 +57,32 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-pub(super) fn unread_advice(queue: &WatchQueue) -> &'static str {
-    match queue.subscriber {
-        Some(_) => {
-            "Start the subscriber's consumer. If it has none, `ssbroker watch unsubscribe` deletes its events."
-        }
-        None => {
-            "Start the watch's consumer. If only subscribers need the events, `ssbroker watch add` with --no-queue deletes \
-             this queue."
-        }
+pub(super) fn unread_advice(queue: &WatchQueue) -> String {
+    let watch = queue.watch.as_deref().unwrap_or(&queue.name);
+    match &queue.subscriber {
+        Some(subscriber) => format!(
+            "Start the subscriber's consumer. If it has none, `{}` deletes its events.",
+            shell_command("watch unsubscribe", &[watch, subscriber], "--yes")
+        ),
+        None => format!(
+            "Start the watch's consumer. If only subscribers need the events, add --no-queue to the command that `{}` \
+             prints. That deletes this queue.",
+            shell_command("watch show", &[watch], "")
+        ),
     }
+}
+
+/// The advice that follows a command that lists the dead letters of the watch's queue with this quoted name.
+pub(super) fn requeue_advice(facts: &Facts<'_>, queue: &str) -> String {
+    let known = facts.seen.watch_queues.iter().find(|it| full_name(it).eq_ignore_ascii_case(queue));
+    let watch = known.and_then(|it| it.watch.as_deref()).unwrap_or("WATCH");
+    format!(
+        "This shows why each event failed. Fix the handler, then use `ssbroker dlq requeue --all --queue {}`, and with \
+         --cause cancelled for cancelled jobs. The events then arrive late, so a copy must compare their seq. If it does \
+         not, or if you delete them, also run `{}`.",
+        shell_word(queue),
+        shell_command("watch reload", &[watch], "")
+    )
 }
 
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
@@ -85,7 +97,10 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
                 age(it.dead_seconds)
             ),
             "ssbroker.dead_letters, as ssbroker.watch_states counts it",
-            fix::command(&format!("ssbroker dlq list --queue {}", quoted(it)), REQUEUE_EVENTS),
+            fix::command(
+                &format!("ssbroker dlq list --queue {}", quoted(it)),
+                &requeue_advice(facts, &full_name(it)),
+            ),
         );
     }
 }

@@ -7,6 +7,7 @@ mod scripts;
 mod source;
 mod sql_rules;
 pub(crate) mod statements;
+mod suggestions;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -174,6 +175,7 @@ const ABSENCES: &[Absence] = &[
             "src/activator/notifications/reconcile/missing_handler.rs",
             "src/activator/notifications/reconcile/findings.rs",
             "src/activator/notifications/reconcile/rights.rs",
+            "src/activator/notifications/reconcile/taken_watch.rs",
             "src/activator/notifications/reenabling/guard.rs",
             "src/activator/notifications/roster.rs",
             "src/activator/pair/terms.rs",

@@ -301,9 +301,9 @@ async fn a_second_application_of_a_watch_is_led_to_a_subscription() {
             .await;
         project.run(&format!("setup run {name}/setup.sql"), code).await
     };
-    for _ in 0..2 {
-        assert_eq!(set_up("labels", "--watch Parcels", 0).await, "");
-    }
+    assert_eq!(set_up("labels", "--watch Parcels", 0).await, "");
+    let again = set_up("labels", "--watch Parcels", 0).await;
+    assert!(again.contains("only for a replica") && again.contains("-- Parcels SUBSCRIBER`"), "{again}");
 
     for source in ["--watch Parcels", "--queue ssbroker_watch.Parcels"] {
         let printed = set_up("bills", source, 1).await;

@@ -182,3 +182,35 @@ async fn an_earlier_backup_is_kept_under_a_number() {
     let backups = ["activator.toml.bak.1", "activator.toml.bak.2", "activator.toml.bak"];
     assert_eq!(backups.map(|name| project.read(name)), ["first", "second", "third"]);
 }
+
+#[tokio::test]
+async fn a_new_queue_gets_its_history_although_a_consumer_was_first_and_a_repeated_script_keeps_none() {
+    let project = Project::new().await;
+    project.init("--jobs --minimal").await;
+    project.run("init reports --jobs --add -- true", 0).await;
+    let row = "INSERT ssbroker.job_queues (queue_name, consumer_seen) VALUES (N'[dbo].[reports_queue]', SYSUTCDATETIME())";
+    project.server.batch(row).await;
+
+    project.run("setup run reports-setup.sql", 0).await;
+    assert_eq!(project.count("ssbroker.job_queues WHERE keep_seconds = 86400").await, 2);
+
+    project.run("jobs set reports --keep none", 0).await;
+    project.run("setup run reports-setup.sql", 0).await;
+    assert_eq!(project.count("ssbroker.job_queues WHERE keep_seconds = 86400").await, 1);
+}
+
+#[tokio::test]
+async fn no_error_of_init_names_an_option_that_it_lacks() {
+    let project = Project::new().await;
+    project.run("init mail --language python", 0).await;
+    for (file, size, line) in
+        [("ssbroker_runtime.py", 65, "init --update-runtime"), ("activator.toml", 17, "init b --add -- true")]
+    {
+        fs::File::create(project.folder.path().join(file)).unwrap().set_len(size << 20).unwrap();
+        let printed = project.run(line, 2).await;
+        assert!(printed.contains("is larger than") && !printed.contains("--max-input"), "{printed}");
+    }
+
+    let printed = project.run("init mail 'Server=x;Password=y' --language python", 2).await;
+    assert!(printed.contains("SSBROKER_CONNECTION") && !printed.contains("--connection"), "{printed}");
+}

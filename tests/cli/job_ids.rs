@@ -184,8 +184,8 @@ async fn a_dead_job_runs_again_by_its_id_and_a_cancelled_one_does_not() {
 
     for (line, code, text) in [
         ("jobs run --all --yes", 0, "Skipped 1 dead job"),
-        ("jobs run --all", 0, "include the dead letters of ordered messages"),
-        ("jobs run --containing bob", 0, "`ssbroker dlq requeue --all --containing=bob`"),
+        ("jobs run --all", 0, "`ssbroker dlq requeue --all --queue '[dbo].[OrderQueue]'`"),
+        ("jobs run --containing bob", 0, "--all --queue '[dbo].[OrderQueue]' --containing bob`"),
         ("jobs run 2 --queue dbo.Other", 1, "there is no job 2 in [dbo].[Other]"),
         ("jobs run 1", 1, "job 1 was cancelled; `ssbroker dlq requeue 2`"),
     ] {
@@ -199,6 +199,20 @@ async fn a_dead_job_runs_again_by_its_id_and_a_cancelled_one_does_not() {
     assert_eq!(json!([requeued["state"], requeued["body"]["text"]]), json!(["due", "bob"]));
     assert_eq!(show(&server, "sa", 1).await["state"], "cancelled");
     assert!(expect(&server, "sa", "jobs run 2", 1).await.err.contains("job 2 is now job "));
+}
+
+#[tokio::test]
+async fn the_dead_letter_of_an_ordered_queue_is_not_called_a_dead_job() {
+    let server = start_with_jobs().await;
+    kill_and_cancel(&server).await;
+    server
+        .batch("CREATE QUEUE dbo.Ordered; UPDATE ssbroker.dead_letters SET queue_name = N'[dbo].[Ordered]'")
+        .await;
+
+    for line in ["jobs run --all", "jobs run --all --queue dbo.Ordered"] {
+        let ended = expect(&server, "sa", line, 0).await;
+        assert!(!ended.err.contains("dead job") && !ended.err.contains("requeue"), "{line}: {ended:?}");
+    }
 }
 
 #[tokio::test]

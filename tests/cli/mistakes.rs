@@ -64,6 +64,11 @@ async fn a_dialog_that_fails_for_another_cause_reports_its_error_message() {
 }
 
 #[tokio::test]
+async fn a_body_in_place_of_the_target_gets_the_order_of_the_arguments() {
+    expect(&start().await, "send orders teapot", 0, &["FROM TO [BODY]"]).await;
+}
+
+#[tokio::test]
 #[ignore = "slow, portable"]
 async fn every_form_of_send_warns_of_an_unknown_target_and_names_the_nearest() {
     let server = start().await;

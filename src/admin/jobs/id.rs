@@ -46,7 +46,9 @@ impl FromStr for JobId {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         const INVALID: &str = "an id looks like 12, retries-12, requeued-12, sql-12 or lib-12";
         if WebhookId::parse(text).is_some() {
-            return Err("this is a webhook-id; `ssbroker jobs show` takes it, and prints the id of its job");
+            return Err(
+                "this is a webhook-id; `ssbroker jobs show ID` takes it, and prints the id of its job",
+            );
         }
         let (place, number) = match text.split_once('-') {
             None => (Place::Jobs, text),

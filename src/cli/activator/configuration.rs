@@ -34,7 +34,7 @@ pub(super) fn find(named: Option<&Path>) -> Result<&Path, CliError> {
     named.or_else(|| LOCAL_FILES.into_iter().map(Path::new).find(|file| file.exists())).ok_or_else(|| {
         CliError::usage(
             "this folder has no activator.toml or EAService.config; name the configuration with --config, or write \
-             one with `ssbroker init`",
+             one with `ssbroker init NAME --language python`",
         )
     })
 }

@@ -17,7 +17,9 @@ pub(super) fn split(cure: &str) -> Advice<'_> {
     let is_sql =
         keyword.len() > 1 && keyword.bytes().all(|byte| byte.is_ascii_uppercase()) && rest.contains(';');
     let comment = match keyword {
-        "ssbroker" if !rest.contains('`') => comment_in(rest, " # ", false),
+        "ssbroker" if !rest.contains('`') || comment_in(rest, " # ", false).is_some() => {
+            comment_in(rest, " # ", false)
+        }
         _ if is_sql => comment_in(rest, " -- ", true),
         _ => return Advice { before: sentence(before), code: None, after: sentence(rest) },
     };
@@ -78,6 +80,7 @@ mod tests {
                 None,
             ),
             ("PRINT 'it''s -- x'; -- it's done", None, Some("PRINT 'it''s -- x';"), Some("It's done.")),
+            ("ssbroker doctor  # See `x`.", None, Some("ssbroker doctor"), Some("See `x`.")),
             ("", None, None, None),
         ] {
             let advice = split(cure);

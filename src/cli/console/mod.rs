@@ -32,7 +32,7 @@ use tokio::net::TcpListener;
 
 use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
-use super::input::InputArguments;
+use super::input;
 use super::server::ServerArguments;
 use super::stop::StopSignals;
 use super::terminal;
@@ -100,7 +100,10 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
 }
 
 fn read_token(file: &Path) -> Result<String, CliError> {
-    let token = InputArguments::default().read(file, TOKEN_FILE_LIMIT)?.trim().to_owned();
+    let bytes = input::read_within_fixed_limit(file, TOKEN_FILE_LIMIT)?;
+    let decoded = crate::activator::text::file::decode(&bytes, None)
+        .map_err(|error| input::cannot_read(file).because(error.suggesting("save it as UTF-8")))?;
+    let token = decoded.text.trim().to_owned();
     access::check_token(&token)
         .map_err(|problem| CliError::usage(format!("the token in {} {problem}", file.display())))?;
     Ok(token)

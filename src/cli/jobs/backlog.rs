@@ -85,7 +85,9 @@ fn advice(jobs: &Jobs) -> String {
     } else if jobs.consumer_seconds.is_some() {
         format!("run `ssbroker jobs pause {}` and repeat the command", shell_word(&jobs.queue))
     } else {
-        "that needs a pause (`ssbroker jobs pause`) and a queue on which a consumer of jobs has been seen"
-            .to_owned()
+        format!(
+            "that needs a pause (`ssbroker jobs pause {}`) and a queue on which a consumer of jobs has been seen",
+            shell_word(&jobs.queue)
+        )
     }
 }

@@ -178,9 +178,9 @@ pub(super) async fn list(
     found.note_more("jobs", "a larger --max");
     if !rows.is_empty() {
         terminal::remark(if selector.cause == Some(DeadLetterCause::Cancelled) {
-            "`ssbroker dlq requeue` runs a cancelled job again, and takes the number of its dead letter"
+            "`ssbroker dlq requeue NUMBER` runs a cancelled job again, and takes the number of its dead letter"
         } else {
-            "`ssbroker jobs run ID` runs a dead job again; `ssbroker dlq requeue` takes the number of its dead letter"
+            "`ssbroker jobs run ID` runs a dead job again; `ssbroker dlq requeue NUMBER` takes the number of its dead letter"
         });
     }
     status

@@ -14,6 +14,7 @@ use crate::cli::find;
 use crate::cli::selector::LISTED;
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::{Broker, CREATE_TABLES, Error, counted};
+use crate::printable::shell_command;
 
 /// A message that was just sent is pending or locked for a moment. This is how often that is checked again, and after
 /// what pause.
@@ -157,7 +158,7 @@ impl Incoming<'_> {
             }
         }
         if !is_for_jobs(self.jobs) && !matches.delayed.is_empty() {
-            let advice = "it is not known as a job queue, so use `ssbroker schedule remove`";
+            let advice = "it is not known as a job queue, so use `ssbroker schedule remove NAME`";
             report.failures.push(self.left(matches.delayed.len(), "delayed message", advice));
             matches.delayed.clear();
         }
@@ -168,8 +169,9 @@ impl Incoming<'_> {
         for name in &matches.recurring {
             report.notes.push(format!(
                 "The recurring schedule \"{name}\" matches and is kept, so it will send further jobs to {}. Its sender \
-                 can stop it with `ssbroker schedule pause`.",
-                self.jobs.queue
+                 can stop it with `{}`.",
+                self.jobs.queue,
+                shell_command("schedule pause", &[name], "")
             ));
         }
         if matches.pending > 0 {

@@ -89,7 +89,7 @@ fn parse_id(text: &str) -> Result<AnyId, &'static str> {
 fn reject_delayed(id: &JobId) -> Result<(), CliError> {
     if id.is_delayed() {
         return Err(CliError::usage(format!(
-            "{id} is a delayed message, which `ssbroker find --json` shows"
+            "{id} is a delayed message, which `ssbroker find TEXT --json` shows"
         )));
     }
     Ok(())
@@ -139,8 +139,8 @@ pub(super) async fn list(
         true => "no finished job; a queue has a history only after `ssbroker jobs set QUEUE --keep 1d`",
         false if !notes.is_empty() => "nothing is running or waiting for an attempt",
         false => {
-            "no job; `ssbroker peek` shows the messages that are still in their queue, `ssbroker dlq list` the failed \
-             ones, and `ssbroker find` searches both"
+            "no job; `ssbroker peek QUEUE` shows the messages that are still in their queue, `ssbroker dlq list` the failed \
+             ones, and `ssbroker find TEXT` searches both"
         }
     };
     let status = print(&found.items, arguments.json, nothing);

@@ -78,7 +78,7 @@ fn no_such_job(id: &JobId, queue: Option<&str>) -> CliError {
     let fate = if id.is_delayed() {
         "have been sent, be locked, or not be for a job queue"
     } else {
-        "have finished or become a dead letter, which `ssbroker jobs show` reports"
+        "have finished or become a dead letter, which `ssbroker jobs show ID` reports"
     };
     CliError::failed(format!("there is no job {id}{place}; it may {fate}"))
 }

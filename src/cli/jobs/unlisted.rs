@@ -3,7 +3,7 @@
 use super::backlog::is_for_jobs;
 use crate::admin::{Place, Selector};
 use crate::client::{Broker, DeadLetterCause, Error, ErrorKind, counted};
-use crate::printable::shell_word;
+use crate::printable::{shell_option, shell_word};
 
 /// One line for each place that has matching jobs, or that cannot be read.
 pub(super) async fn notes(broker: &Broker, selector: &Selector) -> Vec<String> {
@@ -32,26 +32,36 @@ pub(super) async fn notes(broker: &Broker, selector: &Selector) -> Vec<String> {
     notes
 }
 
-/// Counts the dead jobs that match a selection of `jobs run`, and names the command that selects the same ones.
-pub(super) async fn skipped_dead_jobs(broker: &Broker, selector: &Selector) -> Option<String> {
-    let mut command = "dlq requeue --all".to_owned();
-    for (option, value) in
-        [("queue", &selector.queue), ("containing", &selector.containing), ("error", &selector.error)]
-    {
-        // With `=`, the value may begin with a hyphen.
-        command.extend(value.as_ref().map(|value| format!(" --{option}={}", shell_word(value))));
-    }
-    let others = match selector.queue {
-        Some(_) => "",
-        None => " Without --queue, the count and that command include the dead letters of ordered messages.",
+/// Counts the dead jobs that match a selection of `jobs run`, and names for each job queue the command that selects
+/// the same ones. Requeuing the dead letters of another queue would change the order of its messages.
+pub(super) async fn skipped_dead_jobs(broker: &Broker, selector: &Selector) -> Vec<String> {
+    let queues = match job_queues(broker, selector).await {
+        Ok(queues) => queues,
+        Err(error) => return Vec::from_iter(note(Err(error), "dead job", "dlq list")),
     };
-    match broker.admin().count_selected(&Place::DeadLetters, &selector.only_failed()).await {
-        Ok(count @ 1..) => Some(format!(
-            "Skipped {}. To run a dead job, give its id, or use `ssbroker {command}`.{others}",
-            counted(count, "dead job")
-        )),
-        none_or_error => note(none_or_error, "dead job", &command),
+
+    let mut notes = Vec::new();
+    for queue in queues {
+        let mut command = format!("ssbroker dlq requeue --all {}", shell_option("queue", &queue));
+        for (option, value) in [("containing", &selector.containing), ("error", &selector.error)] {
+            command.extend(value.as_ref().map(|value| format!(" {}", shell_option(option, value))));
+        }
+        let dead = Selector { queue: Some(queue.clone()), ..selector.only_failed() };
+        notes.extend(match broker.admin().count_selected(&Place::DeadLetters, &dead).await {
+            Ok(count @ 1..) => Some(format!(
+                "Skipped {} of {queue}. To run a dead job, give its id, or use `{command}`.",
+                counted(count, "dead job")
+            )),
+            none_or_error => note(none_or_error, "dead job", "dlq list"),
+        });
     }
+    notes
+}
+
+/// The selected queues that are known to have jobs.
+async fn job_queues(broker: &Broker, selector: &Selector) -> Result<Vec<String>, Error> {
+    let all = broker.admin().job_queues().await?.into_iter().filter(is_for_jobs).map(|it| it.queue);
+    Ok(all.filter(|queue| selector.queue.as_ref().is_none_or(|it| it.eq_ignore_ascii_case(queue))).collect())
 }
 
 /// The queues whose messages can match.
@@ -63,7 +73,7 @@ async fn queues(broker: &Broker, selector: &Selector) -> Result<Vec<String>, Err
     if let Some(queue) = &selector.queue {
         return Ok(vec![queue.clone()]);
     }
-    Ok(broker.admin().job_queues().await?.into_iter().filter(is_for_jobs).map(|it| it.queue).collect())
+    job_queues(broker, selector).await
 }
 
 fn note(count: Result<u64, Error>, noun: &str, command: &str) -> Option<String> {

@@ -99,6 +99,10 @@ pub(super) async fn of_destination(
         return Ok(None);
     }
 
+    // A user who leaves out FROM makes the body the target.
+    if is_unknown || !(target.is_known || target.sees_all) {
+        parts.push("the arguments of `send` are FROM TO [BODY]".to_owned());
+    }
     let meant = if is_unknown { admin.meant_target(destination).await? } else { None };
     parts.push(
         meant.map_or_else(|| "see `ssbroker doctor`".to_owned(), |name| format!("did you mean \"{name}\"?")),

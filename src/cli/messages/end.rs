@@ -250,7 +250,7 @@ fn warn_of_pending(pending: Option<u64>) {
 fn needs_yes(conversation: ConversationHandle, losses: Losses) -> CliError {
     CliError::failed(format!(
         "conversation {conversation} was not ended, because that would delete {losses}; take them with \
-         `ssbroker receive`, or add --yes to delete them"
+         `ssbroker receive QUEUE --conversation {conversation}`, or add --yes to delete them"
     ))
 }
 

@@ -111,7 +111,9 @@ fn check_keys(fields: &Fields<'_>) -> Result<(), String> {
     // `dlq list` prints the length of a body in place of the body.
     let length = fields.value("length").filter(|_| has_conversation);
     if !has_body && length.is_some_and(|length| length != "0") {
-        return Err("it has no \"body\"; `dlq show ID` prints a dead letter with its body".to_owned());
+        return Err(
+            "it has no \"body\"; `ssbroker dlq show NUMBER` prints a dead letter with its body".to_owned()
+        );
     }
     let is_printed = has_body || length.is_some();
     for (index, (key, _)) in fields.0.iter().enumerate() {

@@ -187,7 +187,7 @@ async fn retire_all(broker: &Broker, decided: &[(&PooledDialog, Decision)]) -> R
                 }
                 "unread" => keep(
                     dialog,
-                    "take its unread replies with `ssbroker receive`, and run this command again",
+                    "take its unread replies with `ssbroker receive QUEUE`, and run this command again",
                 ),
                 "disabled" => keep(dialog, "enable the queue of that service, and run this command again"),
                 "locked" => keep(dialog, "an open transaction is using it; run this command again"),

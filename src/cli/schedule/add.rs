@@ -16,6 +16,7 @@ use crate::cli::short_name::ShortName;
 use crate::cli::terminal;
 use crate::client::sending::Schedule;
 use crate::client::{Body, Broker, Error};
+use crate::printable::{shell_command, shell_option};
 
 const EXAMPLES: &str = r"Examples:
   ssbroker schedule add digest --queue mail ann@example.com --cron '0 2 * * MON-FRI'
@@ -188,9 +189,10 @@ async fn print_next_runs(broker: &Broker, subject: Subject<'_>) -> Result<(), Er
     let runs = broker.execute(NEXT_RUNS, &values).await?.into_rows();
     match runs.first().map(|row| row.get("is_paused")).transpose()? {
         None => terminal::remark("the schedule was saved, and no longer waits"),
-        Some(true) => terminal::remark(
-            "the schedule is saved and stays paused; `ssbroker schedule resume` continues it",
-        ),
+        Some(true) => terminal::remark(format_args!(
+            "the schedule is saved and stays paused; `{}` continues it",
+            shell_command("schedule resume", &[subject.name], &shell_option("from", subject.from))
+        )),
         Some(false) => {
             terminal::remark("the schedule is saved, and runs next at:");
             for row in &runs {

@@ -6,6 +6,7 @@ use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, progress, short_name, terminal};
 use crate::client::{ConversationHandle, DeadLetters, QueueName, counted};
+use crate::printable::shell_word;
 
 pub(super) const ADD_EXAMPLES: &str = "Examples:
   ssbroker dlq add dbo.OrderQueue \"$CONVERSATION\" 0
@@ -55,7 +56,8 @@ pub(super) async fn add(arguments: &AddArguments, environment: &Environment) -> 
             true => Ok(ExitStatus::Done),
             false => Err(CliError::failed(format!(
                 "message {sequence} is not the first waiting message of conversation {conversation} in queue {queue}; \
-                 `ssbroker peek` shows which one is"
+                 `ssbroker peek {}` shows which one is",
+                shell_word(queue)
             ))),
         },
         None if arguments.yes => move_failing(&letters, queue, arguments.max).await,

@@ -311,7 +311,7 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
         if let count @ 1.. = broker.admin().selected_ids(&Place::DeadLetters, &requeued).await?.len() {
             let letters = counted(count, "requeued letter");
             terminal::remark(format_args!(
-                "skipping {letters}; cancel such a letter first, with `ssbroker jobs cancel`"
+                "skipping {letters}; cancel such a letter first, with `ssbroker jobs cancel ID`"
             ));
         }
     }

@@ -80,7 +80,9 @@ pub(in crate::cli) async fn retries(
         "no message will be tried again",
     );
     if !json && !jobs.is_empty() {
-        terminal::remark("`ssbroker jobs` shows the bodies of the jobs, and runs or cancels them");
+        terminal::remark(
+            "`ssbroker jobs list` shows the bodies of the jobs, and the ids by which to run or cancel them",
+        );
     }
     found.note_next_page("retries", |retry| retry.id);
     status

@@ -196,7 +196,7 @@ pub(super) async fn orphan(broker: &Broker, name: &str) -> Result<Option<String>
     let Some(row) = results.first_row() else { return Ok(None) };
     if row.get::<bool>(1)? {
         return Err(CliError::failed(format!(
-            "there is no watch {name}, but a subscriber has a queue with that name; `ssbroker watch unsubscribe` removes it"
+            "there is no watch {name}, but a subscriber has a queue with that name; `ssbroker watch unsubscribe WATCH SUBSCRIBER` removes it"
         )));
     }
     Ok(row.get(0)?)

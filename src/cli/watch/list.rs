@@ -207,7 +207,7 @@ pub(super) async fn list(broker: &Broker, arguments: &ListArguments) -> Result<E
 }
 
 fn print(rows: &[ShownWatch], orphans: &[Finding], is_json: bool) -> Result<(), CliError> {
-    let nothing = "no watch; `ssbroker watch add` creates one";
+    let nothing = "no watch; `ssbroker watch add TABLE --capture tracking` creates one";
     if is_json {
         orphans.iter().for_each(|it| terminal::remark(format_args!("warning: {}: {}", it.subject, it.seen)));
         return inspect::show(true, rows, [], |_| [], nothing).map(drop);

@@ -91,7 +91,8 @@ pub(in crate::cli) async fn definition_lines(
 
 /// The command that would create the watch.
 fn command(watch: &Watch) -> String {
-    let (table, name) = (typed(&watch.schema, &watch.table), shell_option("as", &watch.name));
+    let table = typed(&watch.schema, &watch.table);
+    let name = shell_option("as", &watch.name);
     let start =
         format!("ssbroker watch add {} {name} --capture {}", shell_word(&table), watch.capture.word());
     [vec![start], options(watch)].concat().join(" ")

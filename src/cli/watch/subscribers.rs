@@ -38,15 +38,17 @@ pub(super) async fn subscribe(
         } else {
             terminal::remark(format_args!(
                 "the subscriber gets the events from now on; `{}` sends the existing rows to every queue of the watch. If its \
-                 consumer has an older copy, use `watch reload` instead",
-                shell_command("watch refresh", &[&watch.name], "--backfill --yes")
+                 consumer has an older copy, use `{}` instead",
+                shell_command("watch refresh", &[&watch.name], "--backfill --yes"),
+                shell_command("watch reload", &[&watch.name], "")
             ));
         }
         if watch.has_queue {
-            terminal::remark(
-                "the watch's own queue still gets every event; if nothing reads it, run `ssbroker watch add` again with \
-                 --no-queue",
-            );
+            terminal::remark(format_args!(
+                "the watch's own queue still gets every event; if nothing reads it, add --no-queue to the command that \
+                 `{}` prints",
+                shell_command("watch show", &[&watch.name], "")
+            ));
         }
     }
     if has_run {

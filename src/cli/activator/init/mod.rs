@@ -42,7 +42,7 @@ const EXAMPLES: &str = "Examples:
   ssbroker init mail --jobs --language python --dir mail
   ssbroker init orders --url http://127.0.0.1:8080/orders --dir orders
   ssbroker init reports --jobs --dir reports -- python3 handler.py
-  ssbroker init changes --watch Orders --url http://127.0.0.1:8080/changes --dir changes
+  ssbroker init shipping-labels --watch Orders --url http://127.0.0.1:8080/labels --dir labels
   ssbroker init bills --add --language node --kind http --dir mail
   ssbroker init shop --queue dbo.OrderQueue --kind launch --dir shop -- ./order-reader
   ssbroker init --update-runtime --dir mail";
@@ -262,9 +262,9 @@ fn read_existing(path: &Path) -> Result<Existing, CliError> {
             path.display()
         )));
     }
-    let bytes = input::read_bytes(path, input::InputLimit::default().or(config::MAX_CONFIGURATION))?;
+    let bytes = input::read_within_fixed_limit(path, config::MAX_CONFIGURATION)?;
     check(&bytes, &format!("cannot add to {}", path.display()), Fault::to_string)?;
-    let script = input::read_bytes(&path.with_file_name(plan::SCRIPT), input::TEXT_LIMIT);
+    let script = input::read_within_fixed_limit(&path.with_file_name(plan::SCRIPT), input::TEXT_LIMIT);
     Existing::read(bytes, &script.unwrap_or_default())
 }
 

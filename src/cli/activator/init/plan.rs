@@ -394,7 +394,7 @@ impl Plan<'_> {
         if self.objects.is_minimal() {
             let names = JobNames::of(self.name);
             return format!(
-                "Send a message from another terminal (afterwards, give the conversation that it prints to `ssbroker end`):\n  {}",
+                "Send a message from another terminal (afterwards, end the conversation that it prints with `ssbroker end CONVERSATION`):\n  {}",
                 shell_command("send", &[&names.client, &names.service, body], "")
             );
         }

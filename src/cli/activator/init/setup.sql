@@ -1,11 +1,11 @@
-{% from "shared" import allow_reenable, append_rows, check_owner, fail, in_database, user, owner %}
+{% from "shared" import allow_reenable, append_rows, check_owner, fail, in_database, owner, shell_word, user %}
 {% set owns_queue = not is_watch and not is_existing %}
 {% macro require_free(service, queue) %}
 IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }})
     AND EXISTS (SELECT 1 FROM sys.services WHERE service_queue_id = OBJECT_ID({{ queue|queue|text }}))
 BEGIN
     RAISERROR({{ ("The queue " ~ queue ~ " already belongs to another service. Choose another name, or serve an existing queue with "
-        ~ "`ssbroker init --queue`. To share the queue on purpose, create the service " ~ service ~ " on it first.")|replace("%", "%%")|text }}, 16, 1);
+        ~ "the option --queue of init. To share the queue on purpose, create the service " ~ service ~ " on it first.")|replace("%", "%%")|text }}, 16, 1);
     SET NOEXEC ON;
 END;
 {% endmacro %}
@@ -48,7 +48,7 @@ GO
 {% endif %}
 {% if is_watch %}
 IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
-    THROW 50000, N'The watch does not exist, or has no queue of its own. Create it with `ssbroker watch add`, or see `ssbroker watch list`.', 1;
+    THROW 50000, N'The watch does not exist, or has no queue of its own. Create it with `ssbroker watch add TABLE --capture MODE`, or see `ssbroker watch list`.', 1;
 GO
 {% endif %}
 {% if is_existing %}
@@ -75,16 +75,19 @@ GO
 {% if subscription %}
 -- Each event of a watch's queue reaches only one consumer, so a second application needs a subscription.
 {{ find_others("1 = 1") }}
-DECLARE @fix nvarchar(max) = {{ subscription|text }};
+DECLARE @fix nvarchar(max) = {{ subscription|text }}, @watch nvarchar(max) = {{ queue|bare|text }};
 IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
-    SELECT @fix = CONCAT(N'It belongs to a subscriber of the watch ', watch_name, N'. Add another subscriber with ',
-        N'`ssbroker watch subscribe`, and run init again with --force and the name of the new queue in --watch.')
+    SELECT @watch = watch_name
     FROM [ssbroker_internal].[subscribers]
     WHERE queue_name = {{ queue|bare|text }};
+DECLARE @subscribe nvarchar(max) = CONCAT(N'`ssbroker watch subscribe --yes -- ', {{ shell_word("@watch") }}, N' SUBSCRIBER`');
+IF @watch <> {{ queue|bare|text }}
+    SET @fix = CONCAT(N'It belongs to a subscriber of the watch ', @watch, N'. Add another subscriber with ', @subscribe,
+        N', and run init again with --force and the name of the new queue in --watch.');
 DECLARE @problem nvarchar(max) = CONCAT(N'The queue ', {{ queue|queue|text }},
     N' notifies another service. If another activator serves it, each application misses the events that the other gets. ',
 {% if is_added %}
-    N'Remove the new application from activator.toml now, because a running activator starts it without this script. ',
+    N'Remove the new application from activator.toml now, because an activator that starts runs it without this script. ',
 {% endif %}
     @fix, N' To replace the other activator instead, run this and then this script again:', @drops);
 -- An application that is already set up only gets a warning. So does one beside a service that may only monitor the queue.
@@ -100,6 +103,12 @@ BEGIN
 END
 ELSE IF @drops <> N''
     PRINT CONCAT(N'Warning: ', @problem);
+ELSE IF EXISTS (SELECT 1
+{{ from_notifications("IN") }}
+    )
+    PRINT CONCAT(N'The queue ', {{ queue|queue|text }}, N' already has the event notifications of this configuration. ',
+        N'That is right only for a replica of the same program, or if you have run its script before. Another program ',
+        N'would miss the events that the first one gets, so give it another name and a queue of its own: ', @subscribe, N'.');
 GO
 {% endif %}
 {% if owns_queue %}
@@ -108,19 +117,29 @@ GO
 {{ require_free(client, client_queue) }}
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND service_queue_id <> ISNULL(OBJECT_ID({{ queue|queue|text }}), 0))
     PRINT {{ ("Warning: the service " ~ service ~ " is on another queue than " ~ queue ~ ", so the handlers get none of its messages. "
-        ~ "Choose another name, or serve that queue with `ssbroker init --queue`.")|text }};
+        ~ "Choose another name, or serve that queue with the option --queue of init.")|text }};
 DECLARE @namesake nvarchar(300) = (
     SELECT CONCAT(QUOTENAME(SCHEMA_NAME(schema_id)), N'.', QUOTENAME(name))
     FROM sys.service_queues
     WHERE object_id = OBJECT_ID({{ name|name|text }}));
 IF @namesake IS NOT NULL
-    PRINT CONCAT(N'Warning: the queue ', @namesake, {{ (" has the same short name. `jobs add " ~ name ~ "` sends to " ~ queue
-        ~ ", but `jobs pause " ~ name ~ "` and the other commands act on that other queue. "
+    PRINT CONCAT(N'Warning: the queue ', @namesake, {{ (" has the same short name. `ssbroker jobs add " ~ name ~ "` sends to " ~ queue
+        ~ ", but `ssbroker jobs pause " ~ name ~ "` and the other commands act on that other queue. "
         ~ "Choose another name, or always give them the full name.")|text }});
 GO
 -- The service that gets the messages.
+{% if runs_jobs %}
+DECLARE @is_new bit = CASE WHEN OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL THEN 1 ELSE 0 END;
+{% endif %}
 IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
     CREATE QUEUE {{ queue|queue }};
+{% if runs_jobs %}
+-- Finished jobs are kept for a day, unless the queue has run jobs before. `ssbroker jobs set` changes that.
+-- A running activator can add the row of a new queue first, so that row says nothing about the history.
+IF NOT EXISTS (SELECT 1 FROM [ssbroker].[job_queues]
+               WHERE OBJECT_ID(queue_name) = OBJECT_ID({{ queue|queue|text }}) AND (@is_new = 0 OR keep_seconds IS NOT NULL))
+    EXEC [ssbroker].[set_jobs] @queue = {{ queue|queue|text }}, @keep_seconds = 86400;
+{% endif %}
 GO
 IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }})
     CREATE SERVICE {{ service|name }} ON QUEUE {{ queue|queue }} ([DEFAULT]);
@@ -163,12 +182,6 @@ GO
 -- The activator keeps dialogs open, so senders can share them until another reader ends one. A setting of the service stays.
 IF OBJECT_ID(N'ssbroker_internal.record_reader', N'P') IS NOT NULL
     EXEC [ssbroker_internal].[record_reader] {{ queue|queue|text }};
-GO
-{% endif %}
-{% if runs_jobs and owns_queue %}
--- Finished jobs are kept for a day, unless the queue has run jobs before. `ssbroker jobs set` changes that.
-IF NOT EXISTS (SELECT 1 FROM [ssbroker].[job_queues] WHERE OBJECT_ID(queue_name) = OBJECT_ID({{ queue|queue|text }}))
-    EXEC [ssbroker].[set_jobs] @queue = {{ queue|queue|text }}, @keep_seconds = 86400;
 GO
 {% endif %}
 {% if not is_added %}

@@ -33,7 +33,7 @@ pub(super) fn run(dir: &Path, is_forced: bool) -> Result<ExitStatus, CliError> {
         let path = dir.join(name);
         if !path.exists() {
             write(&path, text.as_bytes(), Access::Umask)?;
-        } else if input::read_bytes(&path, input::TEXT_LIMIT)? == text.as_bytes() {
+        } else if input::read_within_fixed_limit(&path, input::TEXT_LIMIT)? == text.as_bytes() {
             terminal::say(format_args!("{} is up to date", path.display()));
         } else {
             replace_at_once(&path, &text).map_err(cannot_write(&path))?;
@@ -66,6 +66,6 @@ fn modules_in(dir: &Path) -> Vec<Runtime> {
 
 /// A file that is not text counts as old, so that it can be replaced.
 fn version_of(path: &Path) -> Result<Ordering, CliError> {
-    let bytes = input::read_bytes(path, input::TEXT_LIMIT)?;
+    let bytes = input::read_within_fixed_limit(path, input::TEXT_LIMIT)?;
     Ok(file::decode(&bytes, None).map_or(Ordering::Less, |module| compare_version(&module.text)))
 }

@@ -49,7 +49,7 @@ pub(super) fn finished(queue: &QueueView) -> Markup {
     html! {
         @match queue.jobs().map(|jobs| jobs.finished_last_minute) {
             Some(Some(count)) => (number(count)),
-            Some(None) => span.muted title="Set --keep with ssbroker jobs set" { "no history" },
+            Some(None) => span.muted title="Enable it with ssbroker jobs set QUEUE --keep 1d" { "no history" },
             None => "–",
         }
     }

@@ -46,7 +46,7 @@ pub(super) fn table(visit: &Visit) -> Markup {
     html! {
         @if seen.queues.is_empty() {
             (empty("No queues", &html! {
-                "This database has none, or this login may not see them. " code { "ssbroker init" } " writes a first one."
+                "This database has none, or this login may not see them. " code { "ssbroker init NAME --language python" } " writes a first one."
             }))
         } @else if rows.is_empty() {
             (empty("No queue has this name", &html! { a href=(visit.to("/")) { "Show all queues" } }))

@@ -54,7 +54,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
                 p {
                     (consequence)
                     @if running > 0 { " This includes " (counted(number(running), "running job")) ". A worker or feed-mode handler is interrupted within ten seconds, but an HTTP endpoint may finish its job." }
-                    @if change == JobChange::Cancel { " Messages that are delayed or waiting to be sent are not included; " code { "ssbroker jobs cancel" } " covers them." }
+                    @if change == JobChange::Cancel { " Messages that are delayed or waiting to be sent are not included; " code { "ssbroker jobs cancel --all --queue QUEUE" } " covers them." }
                     @if *has_more { " There are more, which need another round." }
                 }
                 (summary(&visit, rows, sample))

@@ -76,7 +76,10 @@ fn selection(visit: &Visit, parameter: &str) -> Selection<'static> {
 fn named_list(visit: &Visit, entries: &Entries) -> Markup {
     if entries.total == 0 {
         let title = if visit.query.text("q").is_empty() { "No schedules" } else { "No name matches" };
-        return empty(title, &html! { "Add a schedule with " code { "ssbroker schedule add" } "." });
+        return empty(
+            title,
+            &html! { "Add a schedule with " code { "ssbroker schedule add NAME --queue QUEUE --cron EXPRESSION" } "." },
+        );
     }
     let row = |entry: &Entry| {
         let (action, label) =

@@ -70,7 +70,7 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
         } @else if can_change {
             p.muted {
                 "A body above " (indicatif::HumanBytes(body::EDITABLE_BYTES as u64)) " cannot be edited here."
-                @if store == Store::DeadLetters { " Use " code { "ssbroker dlq edit " (id) " --file FILE" } "." }
+                @if store == Store::DeadLetters { " Use " code { (format!("ssbroker dlq edit {id} --file FILE")) } "." }
             }
         }
     };

@@ -150,12 +150,18 @@ GO
 
 {% macro is_at(location) %}address = {{ location.address|text }} AND ISNULL(mirror_address, N'') = {{ (location.mirror or "")|text }} AND ISNULL(broker_instance, N'') = {{ (location.broker or "")|text }}{% endmacro %}
 
+{# An expression for the text of a variable as one word for a POSIX shell, in quotes unless it needs none. #}
+{% macro shell_word(variable) -%}
+CASE WHEN {{ variable|word }} COLLATE Latin1_General_BIN2 LIKE N'%[^-A-Za-z0-9_./:]%'
+        THEN N'''' + REPLACE({{ variable|word }}, N'''', N'''\''''') + N'''' ELSE {{ variable|word }} END
+{%- endmacro %}
+
 {# Makes the senders of this database follow the routes to @service. It needs the variables of the macro `route`. #}
 {% macro retire_idle_dialogs() %}
 -- A dialog stays with the broker that has acknowledged it, so the idle dialogs of senders are retired if that broker may be gone.
 IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 AND @report <> N''
     SET @report += CONCAT(N'Senders keep their open dialogs. If their broker is gone, run as a member of db_owner: ssbroker reroute ',
-        @service, NCHAR(10));
+        {{ shell_word("@service") }}, NCHAR(10));
 {% include "pooled" %}
 
 DECLARE @handle uniqueidentifier, @is_stale bit, @retired int = 0, @left int = 0;
@@ -182,7 +188,8 @@ DEALLOCATE pooled_dialogs;
 IF @retired > 0 SET @report += CONCAT(N'Idle dialogs of senders that were retired: ', @retired, N'.', NCHAR(10));
 IF @left > 0
     SET @report += CONCAT(N'Dialogs of senders that are still in use: ', @left,
-        N'. If their broker is gone, their messages wait until you run: ssbroker reroute ', @service, NCHAR(10));
+        N'. If their broker is gone, their messages wait until you run: ssbroker reroute ',
+        {{ shell_word("@service") }}, NCHAR(10));
 {% endmacro %}
 
 {# The script's own routes are named after the service, with a number. It removes those that are not wanted, and reports all others. #}

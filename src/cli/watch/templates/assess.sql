@@ -24,7 +24,7 @@ IF @problem IS NULL SELECT @problem = MIN(c.name) FROM sys.columns AS c WHERE c.
     AND NOT EXISTS (SELECT 1 FROM @columns AS v WHERE c.name = v.name COLLATE CATALOG_DEFAULT);
 {% endif %}
 SET @problem = N'The column ' + REPLACE(@problem, N'%', N'%%') + N' is new, missing, or has another type or collation than where this '
-    + N'script was printed. Print it again with `ssbroker watch add`, from a database that has the table as it is here.';
+    + N'script was printed. Print it again with the same watch add command, from a database that has the table as it is here.';
 IF @problem IS NOT NULL THROW 50000, @problem, 1;
 {% endif %}
 

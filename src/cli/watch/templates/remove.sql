@@ -5,7 +5,7 @@ DECLARE @name nvarchar(100) = {{ name|text }}, @owns_table bit, @owns_database b
     @sql nvarchar(max);
 IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @name)
-        THROW 50000, N'This is the name of a subscriber''s queue. Remove it with `ssbroker watch unsubscribe`.', 1;
+        THROW 50000, N'This is the name of a subscriber''s queue. Remove it with `ssbroker watch unsubscribe WATCH SUBSCRIBER`.', 1;
 {{ begin_settings() }}
 BEGIN TRANSACTION;
 EXEC [ssbroker_internal].[lock_pump] 'Exclusive';
