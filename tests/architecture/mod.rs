@@ -204,6 +204,7 @@ const ABSENCES: &[Absence] = &[
             "src/client/engine/failure/decision.rs",
             "src/client/engine/failure/deferrals.rs",
             "src/client/engine/failure/last_attempt.rs",
+            "src/client/engine/failure/lost_transactions.rs",
             "src/client/engine/failure/outage.rs",
             "src/client/engine/failure/rollbacks.rs",
             "src/client/connect/login_pace.rs",

@@ -2,10 +2,13 @@
 
 use tokio::sync::watch;
 
+use super::failure::RepeatedMessage;
+use super::in_flight::first_of_each_conversation;
 use super::shared::Engine;
 use crate::client::error::Error;
 use crate::client::receive::Connectivity;
 use crate::client::runtime::Instant;
+use crate::client::values::Message;
 
 /// The state of a worker at one moment, for a readiness probe. [`WorkerHandle::health`](crate::client::WorkerHandle::health)
 /// returns it.
@@ -86,6 +89,38 @@ impl Engine {
                 "the queue is disabled, so no message can be received; to enable it and keep rollbacks from disabling \
                  it, run: ALTER QUEUE {queue} WITH STATUS = ON, POISON_MESSAGE_HANDLING (STATUS = OFF);"
             );
+        }
+    }
+
+    /// A message whose transaction keeps losing its connection, if there is one.
+    pub(crate) fn repeated_message(&self) -> Option<RepeatedMessage> {
+        let state = self.state();
+        state.lost_transactions.worst(|key| state.in_flight.contains(key), Instant::now())
+    }
+
+    /// Records that a transaction has lost its connection after the handlers of these messages were called.
+    pub(super) fn note_lost_transaction(&self, messages: &[Message]) {
+        let has_warned = self.repeated_message().is_some();
+        for key in first_of_each_conversation(messages) {
+            self.state().lost_transactions.add(key, Instant::now());
+        }
+        if let Some(RepeatedMessage { message: (conversation, sequence), losses }) = self.repeated_message()
+            && !has_warned
+        {
+            tracing::warn!(
+                queue = &*self.queue, %conversation, sequence,
+                "a message has lost its connection {losses} times after its handler was called, and runs again each time; \
+                 a proxy, gateway or firewall may have an idle limit that is shorter than the handler, so raise that \
+                 limit, or run these messages as jobs, which keep no transaction open while they run"
+            );
+        }
+    }
+
+    /// Records that a transaction with these messages was committed.
+    pub(super) fn note_committed_transaction(&self, messages: &[Message]) {
+        let has_recovered = self.state().lost_transactions.committed(messages.iter().map(Message::key));
+        if has_recovered {
+            tracing::info!(queue = &*self.queue, "the message that kept losing its connection was committed");
         }
     }
 

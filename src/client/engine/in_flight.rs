@@ -62,7 +62,7 @@ impl Engine {
     }
 }
 
-fn first_of_each_conversation(messages: &[Message]) -> Vec<MessageKey> {
+pub(super) fn first_of_each_conversation(messages: &[Message]) -> Vec<MessageKey> {
     messages.chunk_by(|left, right| left.conversation == right.conversation).map(|run| run[0].key()).collect()
 }
 

@@ -7,7 +7,9 @@ use uuid::Uuid;
 
 use super::absent_requesters::AbsentRequesters;
 use super::endings::Endings;
-use super::failure::{Admission, Deferrals, FailedMessages, LastAttempts, Outage, Probe, Rollbacks};
+use super::failure::{
+    Admission, Deferrals, FailedMessages, LastAttempts, LostTransactions, Outage, Probe, Rollbacks,
+};
 use super::health::Connections;
 use super::jobs::Slowdown;
 use super::parallelism::Parallelism;
@@ -29,6 +31,7 @@ pub(super) struct State {
     /// The first message of each conversation in a batch. The later messages cannot be redelivered without it.
     pub(super) in_flight: HashSet<MessageKey>,
     pub(super) failed: FailedMessages,
+    pub(super) lost_transactions: LostTransactions,
     pub(super) outage: Outage,
     pub(super) last_attempts: LastAttempts,
     pub(super) rollbacks: Rollbacks,

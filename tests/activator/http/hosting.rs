@@ -1,11 +1,12 @@
 //! An endpoint inside an ordinary web application, with fallback pages, proxies and deployments.
 
+use ssbroker_emulator::{Fault, Trigger};
 use tokio_util::sync::CancellationToken;
 
 use super::jobs::stage;
 use super::stage::{APP, stop};
 use crate::activator::endpoint::{Answer, Endpoint};
-use crate::activator::site::{until, warning};
+use crate::activator::site::{cured, until, warning};
 use crate::support::eventually;
 
 const ONE_ATTEMPT: &str = "jobs = true\nmax = 4\nhttp.attempts = 1\nhttp.retry = '10ms'";
@@ -47,6 +48,25 @@ async fn expect_one_warning(mode: &str) {
     stop(activator).await;
     let log = std::fs::read_to_string(stage.path("log")).unwrap();
     assert_eq!(log.matches("with an HTML page").count(), 1, "{log}");
+}
+
+#[tokio::test]
+#[ignore = "slow, portable"]
+async fn a_message_whose_commit_is_always_cut_raises_a_warning_until_it_is_committed() {
+    let stage = stage().await;
+    stage.site.run("ALTER QUEUE dbo.Hooks WITH POISON_MESSAGE_HANDLING (STATUS = OFF);").await;
+    let endpoint = Endpoint::start(|_| Answer::status(204));
+    stage.send(&["slow"]).await;
+    let cuts = stage.site.embedded.emulator.faults().plan(Trigger::commit().always(), Fault::CutBefore);
+    let daemon = stage.daemon(&endpoint.url(), "");
+
+    let cure = warning(&stage.state(), APP, "transaction-lost").await.cure;
+    assert!(cure.contains("idle limit") && cure.contains("jobs = true"), "{cure}");
+    assert!(endpoint.texts().len() >= 3);
+    cuts.end();
+    cured(&stage.state(), APP, "transaction-lost").await;
+    daemon.stop().await;
+    assert_eq!((stage.rows("dbo.Hooks").await, stage.dead_letters().await.len()), (0, 0));
 }
 
 #[tokio::test]

@@ -151,3 +151,50 @@ async fn only_an_ordered_worker_lowers_the_number_of_attempts_and_logs_that() {
         "{warnings:?}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_message_that_keeps_losing_its_connection_raises_one_warning_and_uses_no_attempt() {
+    const WARNING: &str = "idle limit";
+    // The first request after the handler's pause is the commit, its reply, or the end of its conversation.
+    for last_step in ["commit", "reply", "end"] {
+        let (shop, embedded) = emulated_shop(DEAD_LETTERS).await;
+        let off = format!("ALTER QUEUE [{}] WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.target_queue);
+        shop.broker.batch(&off).await.unwrap();
+        let link = Link::to(&embedded.emulator).await;
+        let broker = Broker::connect(&link.route(&embedded.connection_string())).await.unwrap();
+        let log = Log::capture();
+        let (started, mut starts) = tokio::sync::mpsc::unbounded_channel();
+        let reply = shop.reply.clone();
+        let worker = broker.worker(shop.queue(), move |delivery: Delivery| {
+            let (started, reply) = (started.clone(), reply.clone());
+            async move {
+                let (finish, finished) = tokio::sync::oneshot::channel::<()>();
+                started.send(finish).unwrap();
+                let _ = finished.await;
+                match last_step {
+                    "reply" => delivery.reply(&*reply, "done").await,
+                    "end" => delivery.end().await,
+                    _ => Ok(()),
+                }
+            }
+        });
+        shop.backlog(1).await;
+
+        let gateway = async {
+            for losses in 0..8 {
+                let _running = starts.recv().await.unwrap();
+                assert_eq!(log.lines_with(WARNING).len(), usize::from(losses >= 3), "{last_step}, {losses}");
+                sleep(Duration::from_secs(100)).await;
+                link.cut();
+                sleep(Duration::from_millis(10)).await;
+                link.restore();
+            }
+            drop(starts.recv().await);
+            until("the commit", || !log.lines_with("kept losing its connection was committed").is_empty())
+                .await;
+        };
+        worker.run_until(gateway).await.unwrap();
+        assert!(log.lines_with(WARNING)[0].contains("as jobs"));
+        assert_eq!(shop.count("SELECT COUNT(*) AS n FROM ssbroker.dead_letters").await, 0, "{last_step}");
+    }
+}

@@ -299,6 +299,22 @@ impl FeedTotals {
         })
     }
 
+    fn lost_transaction_warning(&self, app: &str) -> Option<Found> {
+        let repeated = self.engines().find_map(|engine| engine.repeated_message())?;
+        let (conversation, sequence) = repeated.message;
+        Some(Found {
+            id: "transaction-lost",
+            text: format!(
+                "{app} has lost its connection {} times after it had passed message {sequence} of conversation \
+                 {conversation} to its handler, and runs that message again each time",
+                repeated.losses
+            ),
+            cure: "a proxy, gateway or firewall may have an idle limit that is shorter than the handler; raise that \
+                   limit, or set jobs = true if the messages need no order, because a job keeps no transaction open"
+                .to_owned(),
+        })
+    }
+
     /// The warnings about the feeds of `app`.
     pub(super) fn warnings(&self, application: &Application, audience: Audience) -> Vec<Found> {
         let (app, is_http) = (&application.name, application.kind.http().is_some());
@@ -340,7 +356,8 @@ impl FeedTotals {
         });
         let stalled = held.or(paused).or_else(|| self.failure_warning(application, audience));
         let web_page = self.web_page_warning(application, Instant::now());
-        stalled.into_iter().chain(blocked).chain(gone).chain(unreadable).chain(web_page).collect()
+        let repeated = self.lost_transaction_warning(app);
+        [stalled, blocked, gone, repeated, unreadable, web_page].into_iter().flatten().collect()
     }
 }
 

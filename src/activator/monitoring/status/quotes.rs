@@ -34,6 +34,7 @@ const WITHOUT_QUOTES: &[&str] = &[
     "dead-letters",
     "endpoint-gone",
     "html-response",
+    "transaction-lost",
     // Messages that wait.
     "delayed-overdue",
     "delivery-stalled",

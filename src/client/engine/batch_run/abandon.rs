@@ -16,6 +16,9 @@ impl BatchRun<'_> {
     pub(super) async fn abandon(&mut self, batch: Batch, error: Error) -> Result<()> {
         let is_lost = error.is_connection_lost() || error.kind() == ErrorKind::Closed;
         let is_rolled_back = batch.has_timed_out() || (batch.is_over() && !is_lost);
+        if is_lost && !is_rolled_back {
+            self.note_lost_connection();
+        }
         let held = self.held;
         self.not_committed();
         if is_rolled_back && self.undecided.is_some() {
@@ -35,6 +38,9 @@ impl BatchRun<'_> {
     /// Handles a failed commit. If the handlers left the transaction unusable and the batch had only one message, the
     /// failure is counted against that message.
     pub(super) async fn commit_failed(&mut self, error: Error) -> Result<()> {
+        if error.is_connection_lost() {
+            self.note_lost_connection();
+        }
         let held = self.held;
         let handled = self.handled;
         self.not_committed();
@@ -53,6 +59,12 @@ impl BatchRun<'_> {
         }
         self.note_failure(0, error.into());
         self.count_rollback().await
+    }
+
+    /// Each call of a handler has a ticket. A handler that fails counts too, because its reply may have been the first
+    /// request to find the connection closed.
+    fn note_lost_connection(&self) {
+        self.engine.note_lost_transaction(&self.messages[..self.tickets.len()]);
     }
 
     /// It is unknown which of these messages caused the failure, so none is counted and each is handled alone next.

@@ -357,6 +357,7 @@ impl BatchRun<'_> {
         let engine = self.engine;
         if self.held > 0 {
             engine.state().failed.committed(self.messages[..self.held].iter().map(Message::key));
+            engine.note_committed_transaction(&self.messages[..self.held]);
             if is_from_queue(self.selection) {
                 engine.state().rollbacks.committed(self.handled_at);
             }

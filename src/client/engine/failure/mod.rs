@@ -4,7 +4,8 @@
 //! decides whether the message or a dependency caused the failure, and `decision.rs` combines both into a verdict.
 //! `last_attempt.rs` lets the attempts outlast a short outage, and `rollbacks.rs` keeps them from disabling the queue.
 //! `circuit.rs` paces the probes during a pause. `failed_messages.rs` and `deferrals.rs` remember the result, and
-//! `advice.rs` describes a pause. None of these does I/O; `batch_run` carries out the decision.
+//! `advice.rs` describes a pause. `lost_transactions.rs` notices a message that keeps losing its connection. None of
+//! these does I/O; `batch_run` carries out the decision.
 
 mod advice;
 #[cfg(feature = "anyhow")]
@@ -16,6 +17,7 @@ mod deferrals;
 mod failed_messages;
 mod handler_error;
 mod last_attempt;
+mod lost_transactions;
 mod outage;
 mod policy;
 mod rollbacks;
@@ -37,6 +39,8 @@ pub(crate) use failed_messages::MAX_REMEMBERED;
 pub(super) use failed_messages::{FailedMessages, Tries};
 pub use handler_error::{HandlerContext, HandlerError};
 pub(super) use last_attempt::{LAST_ATTEMPT_AFTER, LastAttempts};
+pub(super) use lost_transactions::LostTransactions;
+pub(crate) use lost_transactions::RepeatedMessage;
 pub(super) use outage::{Outage, Probe, Subject, Ticket};
 pub use policy::{PoisonAction, PoisonPolicy, RetrySchedule};
 pub(super) use rollbacks::{Rollbacks, SAFE_ROLLBACKS};
