@@ -79,6 +79,22 @@ impl<'a> Facts<'a> {
         pairs
     }
 
+    /// Whether a pair stands only for a target's held replies or end, which begin no dialog.
+    pub(super) fn is_reply(&self, pair: &Pair<'a>) -> bool {
+        let Some(contract) = pair.contract else { return false };
+        let has_side = |is_initiator: bool| {
+            self.seen.conversations.iter().any(|it| {
+                it.is_initiator == is_initiator
+                    && it.far_service == pair.to
+                    && self.service_name(it.service) == Some(pair.from)
+                    && self.contract(it.contract) == pair.contract
+            })
+        };
+        // The target's side may be gone, or beyond the conversations that were read.
+        let is_target = || self.accepted(pair.from, |id| id == self.here.id).contains(&contract);
+        !has_side(true) && (has_side(false) || is_target())
+    }
+
     /// The pump's share of these conversations.
     fn pump_dialogs(&self, it: &Conversations) -> Option<&'a PumpDialogs> {
         self.seen.pump_dialogs.iter().filter(|_| it.is_initiator && it.state == "CO").find(|pump| {

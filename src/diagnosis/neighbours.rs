@@ -15,7 +15,7 @@ pub(super) const USE_CERTIFICATES: &str =
 /// The other databases in which new dialogs arrive.
 fn neighbours<'a>(facts: &Facts<'a>) -> Vec<(Pair<'a>, &'a Database)> {
     let mut all = Vec::new();
-    for pair in &facts.pairs {
+    for pair in facts.pairs.iter().filter(|pair| !facts.is_reply(pair)) {
         for choice in facts.way_to(pair.to, pair.broker).choices {
             let RouteEnd::Arrives(name) = choice.end else { continue };
             let database = facts.database_named(name).filter(|it| it.id != facts.here.id);

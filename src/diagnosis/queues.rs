@@ -69,7 +69,8 @@ fn slow_to_read<'a>(facts: &Facts<'a>) -> Vec<(&'a Queue, i64)> {
     let waited = |queue: &'a Queue| {
         let contents = facts.contents(queue);
         let is_read = facts.monitor(queue).is_some_and(|it| it.state == "RECEIVES_OCCURRING");
-        let is_short = contents.ready > 0 && contents.seen < i64::from(QUEUED_MESSAGES);
+        let kept = facts.seen.kept_errors(queue.id).min(contents.errors);
+        let is_short = contents.ready > 0 && contents.seen - kept < i64::from(QUEUED_MESSAGES);
         let seconds =
             unread_errors::oldest_seconds(facts, queue).filter(|seconds| *seconds >= STUCK_SECONDS)?;
         (is_read && is_short && !is_stalled(facts, queue)).then_some((queue, seconds))

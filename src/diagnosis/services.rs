@@ -14,7 +14,7 @@ const WITH_S: &str = "https://schemas.microsoft.com/SQL/";
 /// The pairs whose dialogs arrive in a database of this server, each with the id of that database.
 fn arriving<'a>(facts: &Facts<'a>) -> Vec<(Pair<'a>, i32)> {
     let mut all = Vec::new();
-    for pair in &facts.pairs {
+    for pair in facts.pairs.iter().filter(|pair| !facts.is_reply(pair)) {
         for choice in facts.way_to(pair.to, pair.broker).choices {
             let RouteEnd::Arrives(name) = choice.end else { continue };
             all.extend(facts.seen.databases.iter().find(|it| it.name == name).map(|it| (*pair, it.id)));

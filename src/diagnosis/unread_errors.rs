@@ -23,9 +23,7 @@ pub(super) fn other_conversations(facts: &Facts<'_>, conversations: &Conversatio
 
 /// How many Error messages in a queue the pump has not left there.
 pub(super) fn other_errors(facts: &Facts<'_>, queue: &Queue) -> i64 {
-    let is_on_queue = |service: i32| facts.services_on(queue.id).any(|it| it.id == service);
-    let of_pump = facts.seen.unread_errors.iter().filter(|it| is_on_queue(it.service));
-    facts.contents(queue).errors - of_pump.map(|it| it.count).sum::<i64>()
+    facts.contents(queue).errors - facts.seen.kept_errors(queue.id)
 }
 
 /// The age of a queue's oldest message, unless the pump has left it there.

@@ -180,3 +180,42 @@ async fn waiting_errors_hold_up_no_message_are_checked_rarely_and_raise_one_find
     }
     assert!(with_errors - without_checks <= 25 * REJECTED, "{with_errors} and {without_checks}");
 }
+
+/// Makes the pump keep this many Error messages in the sender's queue, without waiting for its sweeps.
+fn kept_errors(count: usize) -> String {
+    format!(
+        "DECLARE @n int = 0, @own uniqueidentifier, @h uniqueidentifier;
+         WHILE @n < {count}
+         BEGIN
+             BEGIN DIALOG @own FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @own;
+             RECEIVE @h = conversation_handle FROM dbo.Inbox; END CONVERSATION @h WITH ERROR = 1 DESCRIPTION = N'no';
+             INSERT INTO {WAITING} (conversation_handle, service_id, broker_id, noted, check_at)
+             SELECT @own, s.service_id, d.service_broker_guid, SYSUTCDATETIME(), '29990101'
+             FROM sys.services AS s JOIN sys.databases AS d ON d.database_id = DB_ID() WHERE s.name = N'web';
+             SET @n += 1;
+         END;"
+    )
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
+async fn doctor_sees_a_reply_and_another_error_behind_a_thousand_kept_errors() {
+    let stage = Stage::start().await;
+    stage.sql(&kept_errors(1_100)).await;
+    sleep(Duration::from_secs(600)).await;
+    let unread = async || {
+        let findings = stage.finding_ids().await;
+        ["queue-unread", "errors-unread"].map(|id| findings.iter().any(|it| it == id))
+    };
+    assert_eq!(unread().await, [false, false]);
+
+    let reply = "DECLARE @own uniqueidentifier, @h uniqueidentifier;
+        BEGIN DIALOG @own FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @own;
+        RECEIVE @h = conversation_handle FROM dbo.Inbox; SEND ON CONVERSATION @h (N'reply');";
+    stage.sql(reply).await;
+    sleep(Duration::from_secs(600)).await;
+    assert_eq!(unread().await, [true, false]);
+
+    stage.sql(&format!("{reply} END CONVERSATION @h WITH ERROR = 1 DESCRIPTION = N'no';")).await;
+    assert_eq!(unread().await, [true, true]);
+}

@@ -260,8 +260,10 @@ pub(crate) fn services_in(id: i32, database: &str) -> String {
     )
 }
 
-/// A summary of a queue's first messages in one row. Without a final semicolon.
-pub(crate) fn contents(id: i32, queue: &str) -> String {
+/// A summary of a queue's first messages in one row. It reads `more` messages beyond the usual number. Without a final
+/// semicolon.
+pub(crate) fn contents(id: i32, queue: &str, more: i64) -> String {
+    let limit = i64::from(QUEUED_MESSAGES) + more;
     format!(
         "SELECT {id} AS queue, COUNT(m.status) AS seen, SUM(CASE WHEN m.status = 1 THEN 1 ELSE 0 END) AS ready, \
          SUM(CASE WHEN m.status IN (0, 3) THEN 1 ELSE 0 END) AS retained, COUNT(DISTINCT m.conversation_group_id) \
@@ -272,7 +274,7 @@ pub(crate) fn contents(id: i32, queue: &str) -> String {
          DATEDIFF(second, MIN(CASE WHEN m.status = 1 AND m.message_type_name <> \
          N'http://schemas.microsoft.com/SQL/ServiceBroker/Error' THEN m.message_enqueue_time END), GETUTCDATE()) \
          AS seconds_without_errors \
-         FROM (SELECT TOP ({QUEUED_MESSAGES}) status, conversation_group_id, message_type_name, \
+         FROM (SELECT TOP ({limit}) status, conversation_group_id, message_type_name, \
          message_enqueue_time FROM {queue} WITH (NOLOCK)) AS m"
     )
 }

@@ -70,9 +70,13 @@ fn backlog(
 ) -> Option<Problem> {
     let progress = jobs.map_or(Progress::Unknown, |jobs| Progress::of(jobs, BACKLOG_SECONDS));
     let messages = queue.and_then(|queue| {
-        let seconds = queue.row.oldest_seconds.filter(|seconds| *seconds >= BACKLOG_SECONDS)?;
-        let messages =
-            queue.row.messages.map_or_else(|| "messages".to_owned(), |depth| counted(depth, "message"));
+        // `doctor` reports the Error messages that the pump keeps, and any others among them.
+        let contents = seen.snapshot.contents.iter().find(|it| it.queue == queue.id)?;
+        let kept = seen.snapshot.kept_errors(queue.id).min(contents.errors);
+        let oldest = if kept > 0 { contents.seconds_without_errors } else { contents.seconds };
+        let seconds = oldest.filter(|seconds| *seconds >= BACKLOG_SECONDS)?;
+        let depth = queue.row.messages.map(|depth| (depth - kept).max(1));
+        let messages = depth.map_or_else(|| "messages".to_owned(), |depth| counted(depth, "message"));
         Some(format!("the queue has a backlog of {messages}, and the oldest has waited for {}", age(seconds)))
     });
     let is_absent = matches!(progress, Progress::Absent(_));
@@ -178,4 +182,42 @@ fn retries(seen: &Observation) -> impl Iterator<Item = Problem> {
             ..Problem::default()
         })
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::console::observation::Reading;
+    use crate::client::inspect::Snapshot;
+
+    /// The backlog of a queue with three Error messages that are an hour old, and perhaps a reply of this age.
+    fn backlog_with(kept: i64, reply_seconds: Option<i64>) -> Option<String> {
+        let depth = 3 + i64::from(reply_seconds.is_some());
+        let document = json!({
+            "ssbroker_snapshot": 1,
+            "queues": [{ "id": 1, "schema": "dbo", "name": "Replies", "depth": depth, "is_receive_enabled": true }],
+            "services": [{ "id": 70_000, "name": "web", "queue": 1 }],
+            "contents": [{
+                "queue": 1, "seen": depth, "ready": depth, "errors": 3,
+                "seconds": 3600, "seconds_without_errors": reply_seconds,
+            }],
+            "unread_errors": [{ "service": 70_000, "far_service": "orders", "count": kept }],
+        });
+        let snapshot = Snapshot::from_json(&document.to_string()).unwrap();
+        let seen = Observation::new(Reading { snapshot, waiting: Default::default() }, None);
+        backlog(&seen, "[dbo].[Replies]", seen.queues.first(), None).map(|problem| problem.seen.concat())
+    }
+
+    #[test]
+    fn the_errors_that_the_pump_keeps_are_no_backlog() {
+        assert_eq!(
+            [backlog_with(3, None), backlog_with(2, None), backlog_with(3, Some(5))],
+            [None, None, None]
+        );
+        let of_reply = backlog_with(3, Some(40)).unwrap();
+        assert!(of_reply.ends_with("of 1 message, and the oldest has waited for 40 s"), "{of_reply}");
+        assert!(backlog_with(0, None).unwrap().contains("of 3 messages"));
+    }
 }

@@ -188,6 +188,12 @@ impl Snapshot {
         self.queues.iter().find(|queue| queue.id == service.queue)
     }
 
+    /// How many Error messages the pump keeps in a queue for a late reader.
+    pub(crate) fn kept_errors(&self, queue: i32) -> i64 {
+        let is_on_queue = |service| self.services.iter().any(|it| it.id == service && it.queue == queue);
+        self.unread_errors.iter().filter(|it| is_on_queue(it.service)).map(|it| it.count).sum()
+    }
+
     /// Whether the login receives from some queues, and is neither an owner nor a monitor.
     pub(crate) fn is_of_a_team(&self) -> bool {
         let receives = self.queues.iter().any(|it| !it.is_shipped && it.can_receive);

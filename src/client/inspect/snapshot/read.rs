@@ -6,7 +6,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{FORM, Queue, Snapshot, unreadable};
+use super::{Contents, FORM, Queue, Snapshot, unreadable};
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::slots::targets;
@@ -43,6 +43,7 @@ pub(crate) async fn snapshot(
     if seen.server.has_pump {
         taking.rejections(&seen.server.database, None).await?;
         taking.procedure(watches::UNREAD_ERRORS).await?;
+        taking.behind_kept_errors(&seen).await?;
     }
     taking.targets().await?;
     taking.watches(&seen).await?;
@@ -142,9 +143,35 @@ impl<'a> Taking<'a> {
         if is_wanted("contents") {
             let full = seen.queues.iter().filter(|queue| queue.can_select && queue.depth != Some(0));
             let selects = full.take(AT_MOST).map(|queue| {
-                (format!("messages in {}", queue.quoted()), texts::contents(queue.id, &queue.quoted()))
+                (format!("messages in {}", queue.quoted()), texts::contents(queue.id, &queue.quoted(), 0))
             });
             self.united("contents", selects.collect()).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes a larger sample of each full queue in which the pump keeps Error messages, so that they hide no others.
+    async fn behind_kept_errors(&mut self, seen: &Snapshot) -> Result<()> {
+        let is_full = |it: &&Contents| it.seen >= i64::from(texts::QUEUED_MESSAGES) && it.errors > 0;
+        let full: Vec<i32> = seen.contents.iter().filter(is_full).map(|it| it.queue).collect();
+        if full.is_empty() {
+            return Ok(());
+        }
+        let seen = self.snapshot()?;
+        let selects = seen.queues.iter().filter(|queue| full.contains(&queue.id)).filter_map(|queue| {
+            let kept = Some(seen.kept_errors(queue.id)).filter(|kept| *kept > 0)?;
+            Some((
+                format!("messages in {}", queue.quoted()),
+                texts::contents(queue.id, &queue.quoted(), kept),
+            ))
+        });
+        self.united("larger_contents", selects.collect()).await?;
+
+        if let Some(Value::Array(larger)) = self.document.remove("larger_contents")
+            && let Some(Value::Array(contents)) = self.document.get_mut("contents")
+        {
+            contents.retain(|first| larger.iter().all(|second| second["queue"] != first["queue"]));
+            contents.extend(larger);
         }
         Ok(())
     }
