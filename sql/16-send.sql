@@ -120,14 +120,15 @@ BEGIN
 END;
 GO
 -- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @problem is NULL if the message
--- can be sent. @queue returns the name of the sender's queue, and @target_queue the id of the target's.
+-- can be sent. @queue returns the name of the sender's queue, and @target_queue the id of the target's. @is_disabled says that the
+-- target's queue takes no messages.
 --
 -- An open dialog proves none of this. It is open before its target has seen it, and a service can move to another queue. So each
 -- call reads the catalog, in one statement.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_message]
     @from nvarchar(4000), @to nvarchar(4000), @queue nvarchar(600) OUTPUT, @is_denied bit, @text nvarchar(max), @body varbinary(max) OUTPUT,
     @contract nvarchar(4000) OUTPUT, @type nvarchar(4000) OUTPUT, @after_seconds int, @problem nvarchar(2048) OUTPUT,
-    @key nvarchar(4000) = NULL, @target_queue int = NULL OUTPUT
+    @key nvarchar(4000) = NULL, @target_queue int = NULL OUTPUT, @is_disabled bit = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -136,6 +137,7 @@ BEGIN
         @content varbinary(max) = COALESCE(@body, CAST(@text AS varbinary(max)), 0x);
     SELECT @queue_id = f.service_queue_id,
         @target_queue = t.service_queue_id,
+        @is_disabled = CASE WHEN q.is_enqueue_enabled = 0 THEN 1 ELSE 0 END,
         @contract_id = c.service_contract_id,
         @validation = LEFT(m.validation, 1),
         @allows_type = CASE
@@ -158,6 +160,7 @@ BEGIN
     FROM (VALUES (1)) AS one (n)
     LEFT JOIN sys.services AS f ON f.name = @from
     LEFT JOIN sys.services AS t ON t.name = @to
+    LEFT JOIN sys.service_queues AS q WITH (NOLOCK) ON q.object_id = t.service_queue_id
     LEFT JOIN sys.service_contracts AS c ON c.name = @contract
     LEFT JOIN sys.service_message_types AS m ON m.name = @type;
     SET @queue = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id));
@@ -218,7 +221,7 @@ BEGIN
     COMMIT;
 END;
 GO
--- The library and the command line call the next nine procedures. A consumer calls this one at its start: it keeps shared dialogs
+-- The library and the command line call most of the next procedures. A consumer calls this one at its start: it keeps shared dialogs
 -- open, so the services of its queue are no longer unknown.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[record_reader] @queue nvarchar(600) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
@@ -419,6 +422,18 @@ BEGIN
     LEFT JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = f.initiator;
 END;
 GO
+-- Counts the unsent messages of one dialog for a sender, who may not read that table. @last is the id of the last one.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[count_unsent] @handle uniqueidentifier, @unsent bigint OUTPUT, @last bigint OUTPUT
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    SELECT @unsent = 0, @last = NULL;
+    IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NOT NULL
+        SELECT @unsent = COUNT_BIG(*), @last = MAX(id)
+        FROM [ssbroker].[unsent] WITH (NOLOCK)
+        WHERE conversation_handle = @handle;
+END;
+GO
 -- Calls learn_from_end for a dialog of the library. Another replica may have ended a dialog that has vanished, so that counts only
 -- if the queue of @from has an activation procedure.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_pool]
@@ -515,9 +530,9 @@ BEGIN
     SET CONCAT_NULL_YIELDS_NULL ON;
     IF @queue IS NOT NULL OR COALESCE(@from, @to) IS NULL
         EXEC [ssbroker_internal].[resolve_queue] N'ssbroker.send', @queue, @from OUTPUT, @to OUTPUT;
-    DECLARE @is_denied bit, @from_queue nvarchar(600), @target_queue int, @problem nvarchar(2048);
+    DECLARE @is_denied bit, @from_queue nvarchar(600), @target_queue int, @is_disabled bit, @problem nvarchar(2048);
     EXEC [ssbroker_internal].[check_message] @from, @to, @from_queue OUTPUT, 0, @text, @body, @contract OUTPUT, @type OUTPUT,
-        @after_seconds, @problem OUTPUT, @key, @target_queue OUTPUT;
+        @after_seconds, @problem OUTPUT, @key, @target_queue OUTPUT, @is_disabled OUTPUT;
     EXECUTE AS CALLER;
     IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@from_queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
@@ -551,7 +566,12 @@ BEGIN
     END
     ELSE
     BEGIN
-        EXEC [ssbroker_internal].[try_send] @from, @to, @contract, @type, @body, @is_sent OUTPUT, @is_new OUTPUT;
+        -- A route can lead past the disabled queue, to another service of the same name.
+        IF @is_disabled = 1 SET @is_disabled = [ssbroker_internal].[is_local](@to, NULL);
+        -- A disabled queue holds back its EndDialog messages too, so an open dialog may be one that the target has ended. Its
+        -- pending messages would be discarded.
+        IF @is_disabled = 0
+            EXEC [ssbroker_internal].[try_send] @from, @to, @contract, @type, @body, @is_sent OUTPUT, @is_new OUTPUT;
         IF @is_sent = 0 EXEC [ssbroker_internal].[append] @from, @to, @contract, NULL, @key, @type, @body;
     END;
     -- The pump also looks after a new dialog.

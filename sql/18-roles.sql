@@ -93,6 +93,7 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'sender', N'ssbroker_internal.read_target', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.adopt_separate', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.count_undelivered', N'EXECUTE'),
+    (N'sender', N'ssbroker_internal.count_unsent', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.learn_from_pool', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.announce_end', N'EXECUTE'),
     (N'sender', N'ssbroker.unsent', N'INSERT'),

@@ -1,10 +1,12 @@
 //! Ends conversations for the command line: counts the messages that ending would delete, and ends a conversation only
 //! if it deletes none.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+use uuid::Uuid;
 
 use super::Admin;
-use super::statements::queues::unread_counts;
+use super::statements::queues::{disabled_conversations, pending_to_service, unread_counts};
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::conversation::{self, pending};
@@ -47,6 +49,37 @@ impl Admin<'_> {
             }
             counts => counts.map(Some),
         }
+    }
+
+    /// How many messages the other side cannot deliver because the queue of our service is disabled, for each
+    /// conversation or for one. A count is `None` if this login cannot know it. An enabled queue has no entries.
+    pub(crate) async fn incoming_counts(
+        self,
+        service: &ServiceName,
+        only: Option<ConversationHandle>,
+    ) -> Result<BTreeMap<ConversationHandle, Option<u64>>> {
+        let mut session = self.session().await?;
+        let mut counts = BTreeMap::new();
+        let mut databases = BTreeSet::new();
+        // Our handle for each endpoint of the other side, which has the same id and the opposite role.
+        let mut handles = BTreeMap::<(Uuid, bool), ConversationHandle>::new();
+        for row in session.execute(&disabled_conversations(service.as_str(), only)).await?.into_rows() {
+            let handle = row.get("conversation_handle")?;
+            counts.insert(handle, None);
+            handles.insert((row.get("conversation_id")?, !row.get::<bool>("is_initiator")?), handle);
+            databases.extend(row.get::<Option<String>>("far_database")?);
+        }
+
+        let only_id = only.and(handles.keys().next()).map(|(id, _)| *id);
+        for database in databases {
+            let statement = pending_to_service(&database, service.as_str(), only_id);
+            for row in session.execute(&statement).await?.into_rows() {
+                if let Some(handle) = handles.get(&(row.get("conversation_id")?, row.get("is_initiator")?)) {
+                    counts.insert(*handle, row.get::<Option<i64>>("pending")?.map(i64::unsigned_abs));
+                }
+            }
+        }
+        Ok(counts)
     }
 
     /// Ends our side of a conversation, with an error code and text or without, unless that would

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use ssbroker_emulator::{Fault, Trigger};
 
 use super::at_server::{AtServer, Ended};
+use crate::support::Backend;
 
 pub(super) const SHOP: &str = include_str!("shop.sql");
 const TO_ORDERS: [&str; 5] =
@@ -169,6 +170,52 @@ async fn end_needs_no_yes_for_the_brokers_own_messages_or_a_disabled_queue() {
     end(&first).await;
     server.batch("ALTER QUEUE dbo.WebQueue WITH STATUS = OFF").await;
     end(&second).await;
+}
+
+#[tokio::test]
+async fn end_counts_the_pending_messages_of_the_other_side_while_our_queue_is_disabled() {
+    let server = AtServer::start(SHOP).await;
+    let far = "USE Far; CREATE QUEUE dbo.Replies; CREATE SERVICE far ON QUEUE dbo.Replies;";
+    server.batch("CREATE DATABASE Far; ALTER DATABASE Far SET TRUSTWORTHY ON;").await;
+    server.batch("ALTER SERVICE [//shop/orders] (ADD CONTRACT [DEFAULT]);").await;
+    server.batch(&format!("{far} USE Sales;")).await;
+
+    for (database, service) in [("Sales", "//shop/web"), ("Far", "far")] {
+        let script = format!(
+            "ALTER QUEUE dbo.OrderQueue WITH STATUS = ON; DECLARE @own uniqueidentifier, @target uniqueidentifier;
+             USE {database};
+             BEGIN DIALOG @own FROM SERVICE [{service}] TO SERVICE '//shop/orders' WITH ENCRYPTION = OFF;
+             SEND ON CONVERSATION @own;
+             USE Sales;
+             WAITFOR (RECEIVE @target = conversation_handle FROM dbo.OrderQueue), TIMEOUT 20000;
+             ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF;
+             USE {database}; SEND ON CONVERSATION @own; SEND ON CONVERSATION @own;
+             USE Sales; SELECT CAST(@target AS nvarchar(36));"
+        );
+        let handle: String = server.batch(&script).await.first_row().unwrap().get(0).unwrap();
+        let losses = "0 unread and 2 pending messages (2 from the other side";
+        let kept = server.run(&["end", &handle]).await;
+        assert!(kept.code == Some(1) && kept.err.contains(losses), "{kept:?}");
+        let preview = server.run(&["end", "--service=//shop/orders", "--to", service]).await;
+        assert!(preview.err.contains(losses), "{preview:?}");
+    }
+}
+
+#[tokio::test]
+async fn end_only_warns_if_it_cannot_count_the_pending_messages_of_the_other_side() {
+    const PASSWORD: &str = "Just-enough-1";
+    let server = AtServer::start(SHOP).await;
+    send(&server, &["1"]).await;
+    let target = lines(&server.run(&["receive", "dbo.OrderQueue"]).await).remove(0);
+    server.batch(&server.backend.create_user("app", PASSWORD)).await;
+    server
+        .batch(
+            "ALTER AUTHORIZATION ON SERVICE::[//shop/orders] TO app; GRANT VIEW DEFINITION TO app;
+             GRANT SELECT, RECEIVE ON dbo.OrderQueue TO app; ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF;",
+        )
+        .await;
+    let ended = server.run_as(&["end", target["conversation"].as_str().unwrap()], "app", PASSWORD).await;
+    assert!(ended.code == Some(0) && ended.err.contains("cannot count the messages"), "{ended:?}");
 }
 
 #[tokio::test]

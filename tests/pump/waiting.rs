@@ -112,3 +112,51 @@ async fn nothing_needs_dbo_or_keeps_an_index_from_being_reorganized() {
     assert_eq!(stage.count("sys.indexes WHERE allow_page_locks = 0").await, 0);
     assert_eq!(stage.count("sys.sql_modules WHERE execute_as_principal_id IN (1, -2)").await, 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn messages_for_a_disabled_queue_survive_the_end_of_its_conversations() {
+    let stage = Stage::start().await;
+    let burst = send("job", "").repeat(40);
+    stage.sql(&burst).await;
+    stage.receive("dbo.Inbox", 40).await;
+
+    stage.sql(&format!("ALTER QUEUE dbo.Inbox WITH STATUS = OFF; {burst}")).await;
+    stage.succeed(&["end", "--service", "orders", "--yes"]).await;
+    stage.sql(&format!("{burst} ALTER QUEUE dbo.Inbox WITH STATUS = ON;")).await;
+    assert_eq!(stage.receive("dbo.Inbox", 80).await.len(), 80);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_disabled_queue_holds_back_no_message_whose_route_leads_elsewhere() {
+    let stage = Stage::start().await;
+    stage
+        .sql(
+            "CREATE ROUTE moved WITH SERVICE_NAME = 'orders', ADDRESS = 'TCP://far.invalid:4022';
+             ALTER QUEUE dbo.Inbox WITH STATUS = OFF;",
+        )
+        .await;
+    stage.sql(&send("job", "")).await;
+    assert_eq!(stage.count("sys.transmission_queue WHERE to_service_name = N'orders'").await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_held_reply_or_end_is_no_refused_contract() {
+    for answer in ["SEND ON CONVERSATION @h (N'reply')", "END CONVERSATION @h"] {
+        let stage = Stage::start().await;
+        stage.sql(&format!("{} ALTER QUEUE dbo.Replies WITH STATUS = OFF;", send("question", ""))).await;
+        let receive = "DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Inbox;";
+        stage.sql(&format!("{receive} {answer};")).await;
+        let findings = stage.finding_ids().await;
+        assert!(findings.iter().any(|id| id == "queue-off"), "{findings:?}");
+        assert!(!findings.iter().any(|id| id.contains("contract")), "{findings:?}");
+
+        // A dialog that the target's service begins is still checked.
+        stage
+            .sql(
+                "ALTER QUEUE dbo.Replies WITH STATUS = ON; DECLARE @h uniqueidentifier;
+                 BEGIN DIALOG @h FROM SERVICE orders TO SERVICE 'web' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h;",
+            )
+            .await;
+        assert!(stage.finding("contract-refused").await.is_some());
+    }
+}

@@ -13,6 +13,8 @@ pub(crate) fn texts() -> Vec<String> {
     let handle = ConversationHandle::from_uuid(uuid::Uuid::from_u128(2));
     let mut statements = vec![
         queues::unread_counts(&QueueName::new("dbo.q").unwrap(), Some(handle)),
+        queues::disabled_conversations("orders", Some(handle)),
+        queues::pending_to_service("other ] database", "orders", None),
         later::delayed_messages(Some(1), 20),
     ];
     statements.extend(job_control::examples());

@@ -1,8 +1,11 @@
 //! Queries for the arrivals, depths and unread messages of queues. None of them waits for an open transaction.
 
-use crate::client::statements::guard::IS_USER_MESSAGE;
+use uuid::Uuid;
+
+use crate::client::statements::guard::{COUNT_PENDING, IS_USER_MESSAGE};
 use crate::client::statements::snapshot::QUEUED_MESSAGES;
-use crate::client::statements::{Argument, RECEIVE_COLUMNS, Statement};
+use crate::client::statements::template::template;
+use crate::client::statements::{Argument, RECEIVE_COLUMNS, Statement, quoted_text};
 use crate::client::values::{ConversationHandle, QueueLocation, QueueName, SqlValue, quote};
 
 /// The ready, unlocked messages whose `queuing_order` is above `after`, in the order of arrival.
@@ -59,4 +62,26 @@ pub(crate) fn unread_counts(queue: &QueueName, only: Option<ConversationHandle>)
         IS_USER_MESSAGE
     ));
     only.into_iter().fold(statement, |statement, handle| statement.bind_handle("@handle", handle))
+}
+
+/// The working conversations of a service whose queue is disabled, or one of them. Rows: `conversation_handle`,
+/// `conversation_id`, `is_initiator`, `far_database`.
+pub(crate) fn disabled_conversations(service: &str, only: Option<ConversationHandle>) -> Statement<'static> {
+    Statement::look(template!("sql/disabled_conversations.sql"))
+        .bind_value("@service", "nvarchar(256)", Some(service))
+        .bind_value("@handle", "uniqueidentifier", only.map(|handle| SqlValue::Uuid(handle.as_uuid())))
+}
+
+/// How many messages to a service are pending in a database, for each conversation or for the one with this id. Rows:
+/// `conversation_id`, `is_initiator`, `pending`.
+pub(crate) fn pending_to_service(database: &str, service: &str, only: Option<Uuid>) -> Statement<'static> {
+    let text = template!("sql/pending_to_service.sql", count_pending = COUNT_PENDING).text();
+    Statement::look(format!(
+        "EXEC {}.sys.sp_executesql {}, N'@service nvarchar(256), @conversation uniqueidentifier', @service, \
+         @conversation;",
+        quote(database),
+        quoted_text(text)
+    ))
+    .bind_value("@service", "nvarchar(256)", Some(service))
+    .bind_value("@conversation", "uniqueidentifier", only.map(SqlValue::Uuid))
 }

@@ -25,8 +25,9 @@ const EXAMPLES: &str = "Examples:
   ssbroker end --service //shop/web --state disconnected-inbound --yes
 
 Ending a conversation deletes its unread messages. It also deletes those in the transmission queue
-if the conversation has failed or the peer has ended it, and with --error or --cleanup. The command
-then shows how many, and needs --yes.
+if the conversation has failed or the peer has ended it, and with --error or --cleanup. While the queue
+is disabled, it deletes the peer's pending messages too. The command then shows how many, and needs
+--yes.
 
 A filter never selects conversations that carry event notifications.";
 

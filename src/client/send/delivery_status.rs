@@ -99,10 +99,35 @@ pub(crate) async fn count_pending(session: &mut Session, dialogs: &[Conversation
     Ok(pending)
 }
 
+/// The messages of one dialog in `ssbroker.unsent`.
+pub(crate) struct UnsentRows {
+    pub(crate) dialog: ConversationHandle,
+    pub(crate) count: u64,
+    pub(crate) last_id: i64,
+}
+
+/// The dialogs among these that have unsent messages. It finds none if this login cannot count them.
+pub(crate) async fn count_unsent(
+    session: &mut Session,
+    dialogs: &[ConversationHandle],
+) -> Result<Vec<UnsentRows>> {
+    let mut found = Vec::new();
+    for some in dialogs.chunks(MOST_HANDLES) {
+        for row in session.execute(&statements::count_unsent(some)).await?.into_rows() {
+            found.push(UnsentRows {
+                dialog: row.get("handle")?,
+                count: row.get::<i64>("unsent")?.unsigned_abs(),
+                last_id: row.get("last_unsent")?,
+            });
+        }
+    }
+    Ok(found)
+}
+
 /// The undelivered messages of all processes to a destination whose dialogs are too many to be checked one by one.
 pub(crate) struct SeparateStatus {
     pub(crate) delivery: DeliveryStatus,
-    /// How many the pump has moved to `ssbroker.unsent`.
+    /// How many have moved to `ssbroker.unsent`.
     pub(crate) unsent: u64,
     /// The id of the last of those.
     pub(crate) last_unsent: i64,

@@ -312,3 +312,26 @@ async fn a_repair_keeps_the_messages_of_a_dialog_that_belongs_to_no_pool_togethe
     batch.commit().await.unwrap();
     assert_eq!(stage.count(&format!("{QUEUED} AND message_sequence_number = 2")).await, 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_pool_with_a_lifetime_warns_once_unless_ssbroker_reads_its_target() {
+    let log = Log::capture();
+    let new_warnings = async |stage: &Stage, options: PoolOptions| {
+        let before = log.lines_with("`lifetime` can lose messages").len();
+        let pool = stage.broker.dialog_pool(options).unwrap();
+        for from in ["web", "orders", "web"] {
+            pool.sender(from, "orders").contract("Classic").send_all(messages(1)).await.unwrap();
+        }
+        log.lines_with("`lifetime` can lose messages").len() - before
+    };
+    let expiring = || PoolOptions::default().lifetime(Duration::from_secs(600));
+
+    assert_eq!(new_warnings(&without_pump().await, expiring()).await, 1);
+    let stage = with_pump().await;
+    assert_eq!(new_warnings(&stage, PoolOptions::default()).await, 0);
+    assert_eq!(new_warnings(&stage, expiring()).await, 1);
+    stage.record("dbo.Orders").await;
+    assert_eq!(new_warnings(&stage, expiring()).await, 0);
+    stage.set_target(Some("shared")).await;
+    assert_eq!(new_warnings(&stage, expiring()).await, 1);
+}

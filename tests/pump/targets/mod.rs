@@ -2,6 +2,7 @@
 
 mod commands;
 mod cost;
+mod flushing;
 mod library;
 mod peers;
 mod receivers;

@@ -297,6 +297,10 @@ impl PoolOptions {
     /// Gives every dialog a lifetime, which limits how long a leaked dialog stays open. When the lifetime expires, the
     /// dialog is replaced and its pending messages are sent again. Rounded up to whole seconds, at least one. Default:
     /// none.
+    ///
+    /// **This can lose messages.** The target gets the Error message of an expired dialog before its unread messages,
+    /// and deletes them if it then ends the conversation. ssbroker's consumers read them first. The pool logs one
+    /// warning unless the pump has recorded that such a consumer reads the target.
     #[must_use]
     pub fn lifetime(mut self, lifetime: Duration) -> Self {
         let seconds = lifetime.as_secs().saturating_add(u64::from(lifetime.subsec_nanos() > 0)).max(1);

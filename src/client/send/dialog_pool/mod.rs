@@ -8,6 +8,7 @@
 //! - `choice.rs` decides whether messages share a dialog.
 //! - `separate.rs` gives each message a dialog of its own, for targets that cannot share one.
 //! - `own_dialog.rs` applies both to a dialog that is in no slot.
+//! - `lifetime.rs` warns if expiring dialogs can lose messages.
 //! - `state` is all that the pool knows: one record for each route, and one for each dialog.
 //! - `slots` chooses a slot, and begins, finds or retires its dialog.
 //! - `queue` lets concurrent calls share a request.
@@ -27,6 +28,7 @@
 mod choice;
 mod closing;
 mod destination;
+mod lifetime;
 mod own_dialog;
 mod queue;
 mod repair;
@@ -302,6 +304,10 @@ impl DialogPool {
     /// cannot see pending messages and the target is in another database. [`Timeout`](ErrorKind::Timeout) if the server
     /// has not answered two seconds after `close_timeout`. Otherwise as [`Sender::send_all`](crate::Sender::send_all).
     /// The dialogs that were not closed stay in the pool, so it can be called again. Dropping the future does the same.
+    ///
+    /// Each unsent message of a dialog that this pool has sent on is reported once, also if a worker or another process
+    /// has moved it. That needs SELECT on `ssbroker.unsent`, or the pump and the role `ssbroker_sender`. The pool
+    /// remembers the last 1,000 dialogs that it no longer uses.
     pub async fn close(&self) -> Result<()> {
         close(&self.inner, Selection::All, Goal::End).await
     }

@@ -299,6 +299,9 @@ impl SlotInUse<'_> {
         let Some(dialog) = answer.conversation else { return };
         let sent = answer.outcomes.iter().filter(|outcome| outcome.is_sent()).count();
         self.slot.sent(sent as u64, bytes, Instant::now());
+        if sent > 0 {
+            self.pool.state().note_sent(&Route::of(self.spec), dialog);
+        }
         if answer.outcomes.iter().any(is_over) {
             return;
         }

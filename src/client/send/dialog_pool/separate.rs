@@ -24,9 +24,9 @@ impl Pool {
         let _only_caller = reading.lock().await;
         if !self.has_sent_separately(route) {
             let before = delivery_status::of_separate(session, &route.spec(&self.options), 0, false).await?;
-            self.state()
-                .routes
-                .target(route, |target| _ = target.last_unsent.get_or_insert(before.last_unsent));
+            self.state().routes.target(route, |target| {
+                target.first_unsent = Some(*target.last_unsent.get_or_insert(before.last_unsent));
+            });
         }
         Ok(())
     }

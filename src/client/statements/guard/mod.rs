@@ -72,7 +72,7 @@ impl EndRule {
     }
 }
 
-pub(super) static COUNT_PENDING: &Template = template!("sql/count_pending.sql");
+pub(crate) static COUNT_PENDING: &Template = template!("sql/count_pending.sql");
 
 pub(crate) const IS_USER_MESSAGE: &str = "message_type_name NOT IN \
      (N'http://schemas.microsoft.com/SQL/ServiceBroker/EndDialog', \

@@ -38,6 +38,12 @@ pub(crate) fn later_unsent(conversation: ConversationHandle) -> Statement<'stati
     .bind_handle("@handle", conversation)
 }
 
+/// Counts the unsent messages of each of these dialogs. Rows: `handle`, `unsent`, `last_unsent`.
+pub(crate) fn count_unsent(dialogs: &[ConversationHandle]) -> Statement<'static> {
+    let handles = dialogs.iter().flat_map(|dialog| dialog.as_uuid().to_bytes_le());
+    Statement::look(template!("sql/count_unsent.sql")).bind_binary("@handles", handles.collect())
+}
+
 /// Replaces the body of an unsent message.
 pub(crate) fn replace_unsent_body(id: i64, body: &Body) -> Statement<'_> {
     let body = if body.is_empty() { Argument::NoBytes } else { Argument::Bytes(body.as_bytes()) };

@@ -9,7 +9,7 @@ use super::undelivered::{SEE_PENDING, Undelivered};
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::error::{ErrorKind, Result};
-use crate::client::runtime::{HashMap, Instant};
+use crate::client::runtime::{HashMap, HashSet, Instant};
 use crate::client::send::dialog_pool::repair::Ends;
 use crate::client::send::dialog_pool::state::SetAside;
 use crate::client::send::dialog_pool::{
@@ -17,7 +17,7 @@ use crate::client::send::dialog_pool::{
 };
 use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::statements::{DialogSpec, slots};
-use crate::client::values::ConversationHandle;
+use crate::client::values::{ConversationHandle, ConversationState};
 
 /// What happens to a dialog whose messages are delivered.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -60,22 +60,22 @@ struct Closing<'a> {
     goal: Goal,
     /// For each destination checked in this round, whether no other pool uses its slots.
     is_alone: HashMap<u32, bool>,
-    /// Messages that were moved to `ssbroker.unsent`.
-    unsent: u64,
     /// Dialogs that an earlier round worked on or began. They stay selected although they are not idle.
     selected: Vec<ConversationHandle>,
     /// Dialogs that had nothing pending in some round. Any message pending on them later was sent after this call
     /// began.
     delivered: Vec<ConversationHandle>,
+    /// Dialogs that were still working when they had nothing pending, so that none of their messages is unsent.
+    confirmed: HashSet<ConversationHandle>,
     /// Whether this round began a dialog, which the next one has to close.
     has_successors: bool,
 }
 
 /// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
 pub(crate) async fn close(pool: &Pool, selection: Selection<'_>, goal: Goal) -> Result<()> {
-    let (is_alone, selected, delivered) = Default::default();
+    let (is_alone, selected, delivered, confirmed) = Default::default();
     let closing =
-        Closing { pool, selection, goal, is_alone, unsent: 0, selected, delivered, has_successors: false };
+        Closing { pool, selection, goal, is_alone, selected, delivered, confirmed, has_successors: false };
     within(pool.options.close_timeout, closing.run()).await
 }
 
@@ -92,10 +92,11 @@ impl Closing<'_> {
             let in_slots = self.close_slots().await?;
             let mut left = self.close_aside(in_slots).await?;
             self.count_separate(&mut left).await?;
-            left.unsent = self.unsent;
             let has_successors = std::mem::take(&mut self.has_successors);
             let time_left = timeout.saturating_sub(started.elapsed());
             if !(left.may_arrive() || has_successors) || time_left.is_zero() {
+                self.count_unsent().await?;
+                left.unsent = self.pool.state().unsent.take(self.selection.route().map(Route::number));
                 left.forgotten = self.unconfirmed_routes();
                 return left.into_result(timeout);
             }
@@ -113,8 +114,40 @@ impl Closing<'_> {
         for (route, ..) in routes {
             if self.pool.has_sent_separately(&route) {
                 let status = self.pool.separate_status(&route).await?;
-                self.unsent += status.unsent;
+                self.pool.state().unsent.add_of_route(route.number(), status.unsent);
                 left.add(status.delivery, false);
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the unsent messages of the shared dialogs that this pool has sent on. Call it after counting the pending
+    /// ones, because a message leaves the transmission queue only after its row is written.
+    async fn count_unsent(&self) -> Result<()> {
+        if matches!(self.selection, Selection::Idle(_)) {
+            return Ok(());
+        }
+        let only = self.selection.route();
+        let mut dialogs = Vec::from_iter(self.pool.state().unsent.dialogs(only.map(Route::number)));
+        dialogs.retain(|dialog| !self.confirmed.contains(dialog));
+        if dialogs.is_empty() {
+            return Ok(());
+        }
+        let is_known = |dialog: &ConversationHandle| self.pool.state().dialogs.knows(*dialog);
+        let finished: Vec<_> = dialogs.iter().copied().filter(|dialog| !is_known(dialog)).collect();
+        let found = delivery_status::count_unsent(&mut *self.pool.sessions.get().await?, &dialogs).await?;
+
+        let state = &mut *self.pool.state();
+        let counted_by_route = state.routes.first_unsent_by_number();
+        for rows in found {
+            let first = state.unsent.route_of(rows.dialog).and_then(|route| counted_by_route.get(&route));
+            if first.is_none_or(|first| rows.last_id <= *first) {
+                state.unsent.note_rows(rows.dialog, rows.count);
+            }
+        }
+        for dialog in finished {
+            if !state.dialogs.knows(dialog) {
+                state.unsent.forget(dialog);
             }
         }
         Ok(())
@@ -184,7 +217,9 @@ impl Closing<'_> {
         let mut in_use = SlotInUse::new(self.pool, &mut session, slot, spec);
         in_use.close(dialog, standing, may_end, self.goal).await?;
         let remaining = in_use.dialog();
-        self.unsent += in_use.unsent;
+        if in_use.unsent > 0 {
+            self.pool.state().unsent.add_repaired(Route::of(spec).number(), dialog, in_use.unsent);
+        }
         self.has_successors |= remaining.is_some_and(|remaining| remaining != dialog);
         for each in remaining.into_iter().chain([dialog]) {
             if !self.selected.contains(&each) {
@@ -254,6 +289,9 @@ impl Closing<'_> {
             let status = self.read_delivery(&mut session, dialog).await?;
             if self.goal == Goal::Deliver && status.pending == Some(0) {
                 self.delivered.push(dialog);
+            }
+            if status.pending == Some(0) && status.state == Some(ConversationState::Conversing) {
+                self.confirmed.insert(dialog);
             }
             left.add(status, is_stuck);
         }

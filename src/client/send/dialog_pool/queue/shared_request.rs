@@ -236,6 +236,9 @@ impl QueueTask {
             } else if !outcome.error().is_some_and(is_fault_of_dialog) {
                 if let Some(lease) = leases[slot].as_mut().filter(|_| outcome.is_sent()) {
                     lease.sent(1, call.shared_bytes.unwrap_or(0) as u64, now);
+                    if let Some(dialog) = lease.dialog() {
+                        self.pool.state().note_sent(&self.queue.route, dialog);
+                    }
                 }
                 answers.push((call.caller.answer, outcome));
             } else if unusable_slot.replace(slot) == Some(slot) {

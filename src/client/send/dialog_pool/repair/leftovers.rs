@@ -50,6 +50,7 @@ impl Pool {
     }
 
     async fn start_new_route(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
+        self.check_lifetime(route, sessions).await?;
         let destination = groups::slots_of(&route.spec(&self.options)).destination;
         if self.options.shares_slots() {
             let mut session = sessions.get().await?;

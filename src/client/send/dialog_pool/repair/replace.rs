@@ -422,6 +422,9 @@ async fn resend<'p>(
     if answer.rolled_back {
         return Err(doomed(answer.outcomes));
     }
+    if let Some(successor) = answer.conversation {
+        pool.state().note_sent(&Route::of(spec), successor);
+    }
     ended.successor = answer.conversation;
     ended.origin = ended.origin.or(answer.origin);
     ended.resent += answer.outcomes.iter().filter(|outcome| outcome.is_sent()).count() as u64;

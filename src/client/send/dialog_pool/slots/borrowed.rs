@@ -12,7 +12,7 @@ use super::lease::Lease;
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::{Choice, Destination, DialogPool, MAX_ATTEMPTS, Pool, Sharing};
+use crate::client::send::dialog_pool::{Choice, Destination, DialogPool, MAX_ATTEMPTS, Pool, Route, Sharing};
 use crate::client::statements::{DialogSpec, LockWait, Opening};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
@@ -222,6 +222,10 @@ impl BorrowedSlot {
     pub(crate) fn sending<'m>(&mut self, messages: impl IntoIterator<Item = &'m OutgoingMessage>) {
         if self.separate.is_some() {
             return;
+        }
+        // The transaction may commit although this value never learns of it.
+        if let Some(dialog) = self.lease.dialog() {
+            self.inner.state().note_sent(&Route::of(&self.spec), dialog);
         }
         for message in messages {
             self.unsettled.0 += 1;

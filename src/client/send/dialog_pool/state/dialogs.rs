@@ -155,6 +155,10 @@ impl Dialogs {
         self.set(dialog, Some(Record::Aside(SetAside { dialog, spec: spec.clone(), standing, since })));
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.records.len()
+    }
+
     pub(crate) fn is_open(&self, dialog: ConversationHandle) -> bool {
         self.records.get(&dialog).is_some_and(Record::is_open)
     }

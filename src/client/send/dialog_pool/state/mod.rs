@@ -4,6 +4,7 @@ mod cache;
 mod dialogs;
 mod rate_limit;
 mod routes;
+mod unsent;
 
 pub use dialogs::PoolStats;
 pub(crate) use dialogs::{Dialogs, InSlot, MAX_RETIRING, SetAside, Standing};
@@ -16,11 +17,13 @@ use crate::client::values::{ConversationHandle, MessageTypeName, QueueName, Serv
 use cache::Cache;
 use rate_limit::TokenBucket;
 use routes::Routes;
+use unsent::Unsent;
 
 #[derive(Debug, Default)]
 pub(crate) struct State {
     pub(crate) routes: Routes,
     pub(crate) dialogs: Dialogs,
+    pub(crate) unsent: Unsent,
     pub(crate) bucket: Option<TokenBucket>,
     /// The queue of each sending service.
     pub(crate) queues: Cache<ServiceName, QueueName>,
@@ -31,6 +34,7 @@ pub(crate) struct State {
     /// Whether the catalog hides the state of its dialogs from this login.
     pub(crate) hides_dialogs: bool,
     pub(crate) has_warned_of_pending: bool,
+    pub(crate) has_warned_of_lifetime: bool,
     /// Whether the pool has checked how its delayed messages will be sent, so that it warns only once.
     pub(crate) has_checked_delays: bool,
     /// Whether this pool sends them itself.
@@ -51,6 +55,14 @@ impl State {
             && let Some(known) = self.routes.slot(&Route::of(spec), slot)
         {
             known.latest = Some(dialog);
+        }
+    }
+
+    /// Records that the pool has sent on a shared dialog, so that `flush` looks for its unsent messages.
+    pub(crate) fn note_sent(&mut self, route: &Route, dialog: ConversationHandle) {
+        if !self.unsent.knows(dialog) {
+            self.unsent.add(route.number(), dialog);
+            self.unsent.trim(self.dialogs.len(), |each| self.dialogs.knows(each));
         }
     }
 

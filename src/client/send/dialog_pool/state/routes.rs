@@ -45,6 +45,8 @@ pub(crate) struct Target {
     pub(crate) rule_read: Option<Instant>,
     /// Set once the pool sends on separate dialogs: the last id in `ssbroker.unsent` that needs no report.
     pub(crate) last_unsent: Option<i64>,
+    /// The first value of `last_unsent`. Later rows are counted for the whole route, and not for each dialog.
+    pub(crate) first_unsent: Option<i64>,
     /// Held by the call that first reads `last_unsent`, so that concurrent calls need not.
     pub(crate) reading_unsent: Arc<tokio::sync::Mutex<()>>,
     /// Whether a call has relied on a single dialog to it, as one with a key does.
@@ -139,6 +141,12 @@ impl Routes {
     pub(crate) fn select(&self, only: Option<&Route>) -> Vec<(Route, Option<u32>, Arc<Slots>)> {
         let wanted = self.records.iter().filter(|(route, _)| only.is_none_or(|only| only == *route));
         wanted.map(|(route, it)| (route.clone(), it.hash, Arc::clone(&it.slots))).collect()
+    }
+
+    /// The `first_unsent` of each route that has one, by the route's number.
+    pub(crate) fn first_unsent_by_number(&self) -> HashMap<i64, i64> {
+        let records = self.records.iter();
+        records.filter_map(|(route, it)| it.target.first_unsent.map(|id| (route.number(), id))).collect()
     }
 
     pub(crate) fn deactivate(&mut self, route: &Route) {

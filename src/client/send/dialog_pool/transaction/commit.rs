@@ -116,6 +116,7 @@ impl<'m> SlotMessages<'m> {
     fn committed(&self, dialog: ConversationHandle) {
         let mut state = self.pool.inner.state();
         state.note_use(&self.destination.route, self.slot(), dialog, Instant::now());
+        state.note_sent(&self.destination.route, dialog);
         if self.is_reused {
             state.dialogs.reused();
         }

@@ -1,5 +1,5 @@
 -- Returns one row about the messages from @from to @to on @contract: pending, NULL if this login cannot know it; the
--- server's reason; unsent, how many the pump has moved to ssbroker.unsent after the id @after; and last_unsent.
+-- server's reason; unsent, how many have moved to ssbroker.unsent after the id @after; and last_unsent.
 SET NOCOUNT ON;
 DECLARE @total bigint = 0, @reason nvarchar(4000), @handle uniqueidentifier, @pending bigint;
 IF HAS_PERMS_BY_NAME(N'ssbroker_internal.count_undelivered', N'OBJECT', N'EXECUTE') = 1
@@ -37,4 +37,11 @@ BEGIN
         FETCH NEXT FROM unconfirmed INTO @handle;
     END;
 END;
-SELECT @total AS pending, @reason AS reason, CAST(0 AS bigint) AS unsent, @after AS last_unsent;
+
+-- Without the pump, the reader of the sender's queue moves them.
+DECLARE @unsent bigint = 0, @last bigint = @after;
+IF HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'SELECT') = 1
+    SELECT @unsent = COUNT_BIG(*), @last = ISNULL(MAX(id), @after)
+    FROM [ssbroker].[unsent] WITH (NOLOCK)
+    WHERE id > @after AND from_service_name = @from AND to_service_name = @to AND contract_name = @contract;
+SELECT @total AS pending, @reason AS reason, @unsent AS unsent, @last AS last_unsent;

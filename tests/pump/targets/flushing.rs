@@ -1,0 +1,111 @@
+//! `flush` and `close` report the messages that other code has moved to `ssbroker.unsent`.
+
+use ssbroker::ErrorKind;
+use ssbroker::client::workers::UnknownType;
+
+use super::*;
+
+const UNSENT: &str = "ssbroker.unsent WITH (NOLOCK)";
+
+/// With a target that fails each dialog with -8408.
+async fn rejecting(stage: Stage) -> Stage {
+    stage.sql("ALTER SERVICE orders (DROP CONTRACT Classic);").await;
+    stage
+}
+
+/// Runs a worker on the sender's queue until this many messages are unsent.
+async fn move_to_unsent(stage: &Stage, total: usize) {
+    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore);
+    worker.run_until(stage.has(total, UNSENT)).await.unwrap();
+}
+
+fn assert_reports(result: ssbroker::Result<()>, count: usize) {
+    let error = result.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::MessageRefused, "{error}");
+    assert!(error.to_string().contains(&format!(": {count} messages were moved")), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_way_to_send_is_reported_once() {
+    let stage = rejecting(with_record().await).await;
+    let sender = orders(&stage.broker).key("k");
+    let ids = (0..3).map(|_| uuid::Uuid::new_v4());
+    let identified: Vec<_> = ids.zip(outgoing(3)).collect();
+
+    sender.send_all(messages(5)).await.unwrap();
+    move_to_unsent(&stage, 5).await;
+    assert_reports(sender.flush().await, 5);
+    sender.flush().await.unwrap();
+
+    send_in_transaction(&stage.broker, &sender, 2).await.unwrap();
+    move_to_unsent(&stage, 7).await;
+    assert_reports(sender.close().await, 2);
+    sender.close().await.unwrap();
+
+    sender.pool().send_once(&destination().key("k"), &identified).await.unwrap();
+    move_to_unsent(&stage, 10).await;
+    // The next send replaces the dialog, and so the pool no longer uses the one that has failed.
+    stage.sql("ALTER SERVICE orders (ADD CONTRACT Classic);").await;
+    sender.send_all(messages(1)).await.unwrap();
+    stage.broker.sender("web", "other").flush().await.unwrap();
+    assert_reports(stage.broker.close().await, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_by_a_send_is_reported_by_the_next_flush() {
+    let stage = rejecting(with_record().await).await;
+    let sender = orders(&stage.broker).key("k");
+    sender.send_all(messages(4)).await.unwrap();
+    stage.sql("ALTER SERVICE orders (ADD CONTRACT Classic);").await;
+    sender.send_all(messages(1)).await.unwrap();
+    assert_reports(sender.flush().await, 4);
+    sender.flush().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_that_has_not_sent_on_the_dialog_reports_nothing() {
+    let stage = with_record().await;
+    let replica = orders(&Broker::connect(&stage.backend.connection_string()).await.unwrap()).key("other");
+    replica.send_all(messages(1)).await.unwrap();
+    let stage = rejecting(stage).await;
+    let sender = orders(&stage.broker).key("k");
+    sender.send_all(messages(2)).await.unwrap();
+    move_to_unsent(&stage, 2).await;
+
+    replica.flush().await.unwrap();
+    assert_reports(sender.flush().await, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn shared_and_separate_dialogs_of_one_destination_are_counted_once() {
+    for has_pump in [true, false] {
+        let stage = rejecting(if has_pump { with_record().await } else { without_pump().await }).await;
+        stage.broker.ensure_tables(&[Table::Sending]).await.unwrap().into_result().unwrap();
+        let (keyed, separate) = (orders(&stage.broker).key("k"), orders(&stage.broker).dialog_per_message());
+        for (sender, count, total) in [(&keyed, 1, 1), (&separate, 2, 3), (&keyed, 4, 7)] {
+            sender.send_all(messages(count)).await.unwrap();
+            move_to_unsent(&stage, total).await;
+        }
+        // `flush` moves these itself.
+        keyed.send_all(messages(8)).await.unwrap();
+        assert_reports(keyed.flush().await, 15);
+        keyed.flush().await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_role_lets_a_login_count_and_without_the_procedure_it_gets_no_error() {
+    let stage = without_pump().await;
+    stage.install().await;
+    let stage = rejecting(stage).await;
+    let sender = orders(&restricted(&stage).await).key("k");
+    stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app;").await;
+    sender.send_all(messages(2)).await.unwrap();
+    move_to_unsent(&stage, 2).await;
+    assert_reports(sender.flush().await, 2);
+
+    stage.sql("DROP PROCEDURE ssbroker_internal.count_unsent;").await;
+    sender.send_all(messages(1)).await.unwrap();
+    move_to_unsent(&stage, 3).await;
+    sender.flush().await.unwrap();
+}
