@@ -208,7 +208,7 @@ IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
         setting varchar(10) NOT NULL
     );
 GO
--- The errors of applications that the pump has found unread, for seven days. to_service_name has sent the error, and
+-- The errors that no code of the user has had, for seven days. to_service_name is the other side of the conversation, and
 -- conversation_handle is the side that got it. The ids of the services' queues decide who sees the row, and outlast a rename.
 IF OBJECT_ID(N'ssbroker_internal.rejections', N'U') IS NULL
 BEGIN
@@ -226,7 +226,7 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[rejections] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
--- The conversations of which only an application's Error message is left, in the sender's queue. The pump ends each
+-- The conversations of which only an Error message is left, in the sender's queue. The pump ends each
 -- when a reader has taken the message, or after a day. `noted` is also the key of its row in rejections, if it has one.
 IF OBJECT_ID(N'ssbroker_internal.unread_errors', N'U') IS NULL
 BEGIN
@@ -381,6 +381,12 @@ IF COL_LENGTH(N'ssbroker_internal.dialogs', N'quiet_since') IS NULL
     ALTER TABLE [ssbroker_internal].[dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
 IF COL_LENGTH(N'ssbroker_internal.separate_dialogs', N'quiet_since') IS NULL
     ALTER TABLE [ssbroker_internal].[separate_dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
+GO
+-- The changes of version 9. is_kept says that a reader has taken the Error message without giving it to the user's code.
+IF COL_LENGTH(N'ssbroker_internal.unread_errors', N'is_kept') IS NULL
+    ALTER TABLE [ssbroker_internal].[unread_errors] ADD is_kept bit NULL;
+IF INDEXPROPERTY(OBJECT_ID(N'ssbroker_internal.rejections'), N'ix_rejections_conversation', 'IndexID') IS NULL
+    CREATE INDEX [ix_rejections_conversation] ON [ssbroker_internal].[rejections] (conversation_handle);
 GO
 -- Targets: the rule that says whether the messages to a service share dialogs.
 
@@ -950,13 +956,16 @@ END;
 GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
 -- then 1. Four messages are enough to find one of the application among those of the broker. @has_timer says that a timer is set,
--- or that its message is unread.
+-- or that its message is unread. On the initiator's side, an Error message is also unread while it waits as a job or a retry.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
     @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @service int = (SELECT service_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
+    DECLARE @service int, @is_failed_initiator bit;
+    SELECT @service = service_id, @is_failed_initiator = IIF(state = 'ER', is_initiator, 0)
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
     -- The timer is read before the queue, in case it fires in between. It is read again under the lock, in case a reader has just set it.
     SELECT @queue = NULL, @has_unread = 1, @error = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
     SELECT @queue = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
@@ -982,6 +991,20 @@ BEGIN
         THROW;
     END CATCH;
     IF @has_timer = 0 SET @has_timer = [ssbroker_internal].[awaits_timer](@handle);
+
+    IF @is_failed_initiator = 1 AND @error IS NULL
+    BEGIN
+        IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+            SELECT @error = CAST(message_body AS nvarchar(max))
+            FROM [ssbroker].[work_items] WITH (NOLOCK)
+            WHERE conversation_handle = @handle
+                AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+        IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+            SELECT @error = CAST(message_body AS nvarchar(max))
+            FROM [ssbroker].[retries] WITH (NOLOCK)
+            WHERE conversation_handle = @handle
+                AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+    END;
 END;
 GO
 -- The text of an element of an Error message: 'Code' or 'Description'. The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd
@@ -995,30 +1018,74 @@ BEGIN
         N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&#xD;', NCHAR(13)), N'&amp;', N'&'), 3000);
 END;
 GO
--- Stores an Error message that is unread on this side of a conversation, if an application has sent it.
+-- The line for the server's error log when the pump removes an Error message that it has not stored. It leaves out the
+-- text, which can quote a message.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[removal_notice] (@handle uniqueidentifier, @error nvarchar(max))
+RETURNS nvarchar(200) AS
+BEGIN
+    RETURN CONCAT(N'Removed the Error message of conversation ', @handle, N' with code ',
+        ISNULL(TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int), 0), N'.');
+END;
+GO
+-- Stores the Error message that this side of a conversation has got, once. Only this procedure decides which errors are
+-- exempt. With @logs_exempt, it writes such an error to the server's error log instead.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection]
-    @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL
+    @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL, @logs_exempt bit = 1
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int);
-    IF ISNULL(@code, 0) <= 0 RETURN;
+    DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int), @is_exempt bit = 0,
+        @conversation uniqueidentifier, @group nchar(36), @is_initiator bit, @sent bigint, @is_shared bit = 0,
+        @service int, @to nvarchar(256), @instance nvarchar(128), @to_queue int;
+    SELECT @conversation = conversation_id, @group = conversation_group_id, @is_initiator = is_initiator,
+        @sent = send_sequence, @service = service_id, @to = far_service, @instance = far_broker_instance
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
+    -- That mark in the group is for the dialogs of a pool.
+    IF @group LIKE N'55B0C0DE-0004-%'
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        SET @is_shared = 1;
 
-    -- A separate dialog has one message, so its dead letter already reports this error. On a shared dialog it could be another one's.
-    DECLARE @target uniqueidentifier, @begun datetime2(3);
-    SELECT @target = target_handle, @begun = begun FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
-    IF @target IS NOT NULL AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
-        IF EXISTS (SELECT 1 FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE parked >= @begun AND conversation_handle = @target) RETURN;
+    -- -8489: the lifetime that the sender has chosen is over.
+    IF ISNULL(@code, 0) IN (0, -8489) OR ISNULL(@to, N'//ssbroker/pump') = N'//ssbroker/pump' SET @is_exempt = 1;
+    -- The sender gets its own copy of an error of Service Broker. A shared dialog fails even if it is idle. Pending
+    -- messages are sent again, or take the error to ssbroker.unsent.
+    ELSE IF @code < 0
+        IF @is_initiator = 0 OR @is_shared = 1 OR EXISTS (
+            SELECT 1
+            FROM sys.transmission_queue WITH (NOLOCK)
+            WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0)
+            SET @is_exempt = 1;
 
-    DECLARE @service int, @to nvarchar(256), @instance nvarchar(128), @to_queue int;
-    SELECT @service = service_id, @to = far_service, @instance = far_broker_instance
-    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    -- If the dialog has one message, its dead letter already reports this error. On a shared dialog it could be another one's.
+    IF @is_exempt = 0 AND @is_initiator = 1 AND @is_shared = 0 AND @sent <= 1
+        AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
+    BEGIN
+        DECLARE @target uniqueidentifier, @begun datetime2(3) = DATEADD(day, -7, SYSUTCDATETIME());
+        SELECT @target = target_handle, @begun = begun
+        FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+        WHERE conversation_handle = @handle;
+        IF @target IS NULL SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
+        IF @target IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE parked >= @begun AND conversation_handle = @target)
+                SET @is_exempt = 1;
+    END;
+    IF @is_exempt = 1
+    BEGIN
+        IF @logs_exempt = 1 PRINT [ssbroker_internal].[removal_notice](@handle, @error);
+        RETURN;
+    END;
+
+    -- The second read waits for a row that is not committed. The first keeps it from waiting for other rows.
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (ROWLOCK, READCOMMITTEDLOCK) WHERE conversation_handle = @handle)
+            RETURN;
     IF [ssbroker_internal].[is_local](@to, @instance) = 1 SELECT @to_queue = service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to;
     INSERT INTO [ssbroker_internal].[rejections] WITH (ROWLOCK) (noted, conversation_handle, from_service_name, to_service_name, error_code,
         reason, from_queue_id, to_queue_id)
     SELECT ISNULL(@noted, SYSUTCDATETIME()), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
         service_queue_id, @to_queue
-    FROM sys.services WITH (NOLOCK) WHERE service_id = @service AND @to <> N'//ssbroker/pump';
+    FROM sys.services WITH (NOLOCK) WHERE service_id = @service;
 END;
 GO
 -- Keeps the messages of a dialog that is over. Those up to the position @last_unsent move to ssbroker.unsent, and so do all of a
@@ -1050,8 +1117,8 @@ GO
 -- again, or become unsent if they would fail again. They do not wait for a timer, because later messages of their keys
 -- would overtake them.
 --
--- An application's Error message stays for its reader, unless messages are pending: only END removes those. The dialog
--- then moves to unread_errors, and @is_ended is 1 all the same.
+-- An Error message stays for its reader, unless messages are pending, which only END removes, or Service Broker has
+-- sent it on a shared dialog. The dialog then moves to unread_errors, and @is_ended is 1 all the same.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_initiator] @handle uniqueidentifier, @is_ended bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
@@ -1109,8 +1176,16 @@ BEGIN
         EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
     IF @is_ended = 0 RETURN;
 
-    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error, @now;
-    IF @code > 0 AND @has_pending = 0 AND @is_own_queue = 0
+    DECLARE @leaves_error bit = 0;
+    IF @has_pending = 0 AND @is_own_queue = 0
+        IF @code > 0 OR @code < 0 AND EXISTS (
+            SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle)
+            SET @leaves_error = 1;
+    -- An unsent message has the code and the text.
+    DECLARE @logs_exempt bit = IIF(@leaves_error = 1 OR @last_unsent >= 0, 0, 1);
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error, @now, @logs_exempt;
+
+    IF @leaves_error = 1
         INSERT INTO [ssbroker_internal].[unread_errors] WITH (ROWLOCK)
             (conversation_handle, service_id, broker_id, noted, check_at)
         SELECT @handle, @service, service_broker_guid, @now, DATEADD(second, 5, @now)
@@ -1633,19 +1708,20 @@ GO
 -- Unread errors: ending the conversations whose Error message was left for a reader of the sender's queue.
 
 -- Ends such a conversation if a reader has taken the message, or if it has waited for a day. Only the first removes the
--- stored rejection. A reader that is working on the message causes a lock timeout.
+-- stored rejection, and not if the reader has called keep_error. A reader that is working on the message causes a lock
+-- timeout.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_unread_error] @handle uniqueidentifier, @is_closed bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @service int, @broker uniqueidentifier, @noted datetime2(3), @is_open bit = 0, @is_taken bit = 0,
-        @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max);
+        @is_kept bit, @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max);
     SET @is_closed = 0;
 
     BEGIN TRANSACTION;
     SAVE TRANSACTION before_ending;
     BEGIN TRY
         EXEC [ssbroker_internal].[lock_pump] 'Shared';
-        SELECT @service = service_id, @broker = broker_id, @noted = noted
+        SELECT @service = service_id, @broker = broker_id, @noted = noted, @is_kept = ISNULL(is_kept, 0)
         FROM [ssbroker_internal].[unread_errors] WITH (ROWLOCK, UPDLOCK, FORCESEEK)
         WHERE conversation_handle = @handle;
 
@@ -1665,12 +1741,18 @@ BEGIN
             FROM sys.databases WITH (NOLOCK)
             WHERE database_id = DB_ID() AND service_broker_guid = @broker;
 
-        IF @is_taken = 1
+        IF @is_taken = 1 AND @is_kept = 0
             DELETE r
             FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, FORCESEEK)
             WHERE noted = @noted AND conversation_handle = @handle;
-        IF @has_unread = 0 AND @has_timer = 0 AND (@error IS NULL OR @noted <= DATEADD(day, -1, SYSUTCDATETIME()))
+
+        -- -8489: an expired lifetime is routine, so those errors must not pile up for a day.
+        DECLARE @hours int = IIF(@error LIKE N'%<Code>-8489<%', 1, 24);
+        IF @has_unread = 0 AND @has_timer = 0 AND (@error IS NULL OR @noted <= DATEADD(hour, -@hours, SYSUTCDATETIME()))
         BEGIN
+            IF @error IS NOT NULL
+                IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
+                    PRINT [ssbroker_internal].[removal_notice](@handle, @error);
             IF @is_open = 1 END CONVERSATION @handle;
             DELETE u
             FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)

@@ -366,6 +366,45 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.keeps_rejected') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[keeps_rejected] TO [public];
 GO
+-- A consumer or a sender calls this before it ends a conversation whose Error message no code of the user has had. On the
+-- target's side, the error counts only with @is_deleted, which says that the caller's own end with an error deletes it.
+-- Otherwise every initiator that gives up waiting would raise a warning.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[keep_error] @handle uniqueidentifier, @body varbinary(max), @is_deleted bit = 0
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    -- The caller commits even if this procedure fails.
+    SET XACT_ABORT OFF;
+    SET LOCK_TIMEOUT 5000;
+    DECLARE @queue nvarchar(600), @may_receive int, @error nvarchar(max) = CAST(@body AS nvarchar(max));
+
+    SELECT @queue = [ssbroker_internal].[queue_of_service](s.name)
+    FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+    JOIN sys.services AS s WITH (NOLOCK) ON s.service_id = e.service_id
+    WHERE e.conversation_handle = @handle AND e.state = 'ER' AND (e.is_initiator = 1 OR @is_deleted = 1);
+    IF @queue IS NULL RETURN;
+    EXECUTE AS CALLER;
+    SET @may_receive = HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE');
+    REVERT;
+    IF ISNULL(@may_receive, 0) = 0 RETURN;
+
+    -- The pump has judged such an error already. Its row stays, because this login may be unable to end the dialog.
+    UPDATE u
+    SET is_kept = 1
+    FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
+    WHERE conversation_handle = @handle;
+    IF @@ROWCOUNT = 0 EXEC [ssbroker_internal].[note_rejection] @handle, @error, @logs_exempt = 0;
+
+    -- The pump deletes these too, but it runs only while it has dialogs or messages.
+    DELETE TOP (100) r
+    FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    WHERE noted < DATEADD(day, -7, SYSUTCDATETIME());
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.keep_error') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[keep_error] TO [public];
+GO
 -- The endpoints of the first 256 of @count handles. TOP inside APPLY keeps each lookup a seek. The server would expect a table
 -- variable to have one row, and could then scan the other side of a join for each row.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[endpoints_of] (@handles varbinary(max), @count int) RETURNS TABLE AS

@@ -171,13 +171,36 @@ BEGIN TRY
     IF @messages > 0 AND @delete_messages = 0 THROW 50000, @problem, 1;
 
     -- 4. The pump's dialogs, which nothing else knows. Each target gets the end after the messages that it has yet to read.
+    -- The Error messages that this deletes are printed.
     DECLARE @handle uniqueidentifier;
+    DECLARE @errors TABLE (handle uniqueidentifier NOT NULL PRIMARY KEY, body nvarchar(max) NULL);
+    DECLARE failed_queues CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT DISTINCT QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
+        FROM @dialogs AS d
+        JOIN sys.conversation_endpoints AS e WITH (NOLOCK) ON e.conversation_handle = d.handle
+        JOIN sys.services AS s ON s.service_id = e.service_id
+        JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
+        WHERE e.state = 'ER';
+    OPEN failed_queues;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM failed_queues INTO @name;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        SET @sql = N'SELECT conversation_handle, MAX(CAST(message_body AS nvarchar(max))) FROM ' + @name + N'
+            WHERE status NOT IN (0, 3) AND message_type_name = N''http://schemas.microsoft.com/SQL/ServiceBroker/Error''
+            GROUP BY conversation_handle';
+        INSERT INTO @errors EXEC (@sql);
+    END;
+    DEALLOCATE failed_queues;
+
     DECLARE dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT handle FROM @dialogs;
     OPEN dialogs;
     WHILE 1 = 1
     BEGIN
         FETCH NEXT FROM dialogs INTO @handle;
         IF @@FETCH_STATUS <> 0 BREAK;
+        SET @text = (SELECT SUBSTRING(body, CHARINDEX(N'<Code>', body), 3500) FROM @errors WHERE handle = @handle);
+        IF @text IS NOT NULL PRINT CONCAT(N'Deleting the Error message of conversation ', @handle, N': ', REPLACE(@text, N'</Error>', N''));
         IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO'))
             END CONVERSATION @handle;
     END;

@@ -169,6 +169,8 @@ mod pages {
     struct Receiving;
     #[doc = include_str!("../docs/library/workers.md")]
     struct Workers;
+    #[doc = include_str!("../docs/library/failure-handling.md")]
+    struct FailureHandling;
     #[doc = include_str!("../docs/library/testing.md")]
     struct Testing;
 }

@@ -155,7 +155,7 @@ IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
         setting varchar(10) NOT NULL
     );
 GO
--- The errors of applications that the pump has found unread, for seven days. to_service_name has sent the error, and
+-- The errors that no code of the user has had, for seven days. to_service_name is the other side of the conversation, and
 -- conversation_handle is the side that got it. The ids of the services' queues decide who sees the row, and outlast a rename.
 IF OBJECT_ID(N'ssbroker_internal.rejections', N'U') IS NULL
 BEGIN
@@ -173,7 +173,7 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[rejections] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
--- The conversations of which only an application's Error message is left, in the sender's queue. The pump ends each
+-- The conversations of which only an Error message is left, in the sender's queue. The pump ends each
 -- when a reader has taken the message, or after a day. `noted` is also the key of its row in rejections, if it has one.
 IF OBJECT_ID(N'ssbroker_internal.unread_errors', N'U') IS NULL
 BEGIN

@@ -86,3 +86,9 @@ IF COL_LENGTH(N'ssbroker_internal.dialogs', N'quiet_since') IS NULL
 IF COL_LENGTH(N'ssbroker_internal.separate_dialogs', N'quiet_since') IS NULL
     ALTER TABLE [ssbroker_internal].[separate_dialogs] ADD quiet_since datetime2(3) NULL, quiet_count bigint NULL;
 GO
+-- The changes of version 9. is_kept says that a reader has taken the Error message without giving it to the user's code.
+IF COL_LENGTH(N'ssbroker_internal.unread_errors', N'is_kept') IS NULL
+    ALTER TABLE [ssbroker_internal].[unread_errors] ADD is_kept bit NULL;
+IF INDEXPROPERTY(OBJECT_ID(N'ssbroker_internal.rejections'), N'ix_rejections_conversation', 'IndexID') IS NULL
+    CREATE INDEX [ix_rejections_conversation] ON [ssbroker_internal].[rejections] (conversation_handle);
+GO

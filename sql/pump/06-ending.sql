@@ -104,13 +104,16 @@ END;
 GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
 -- then 1. Four messages are enough to find one of the application among those of the broker. @has_timer says that a timer is set,
--- or that its message is unread.
+-- or that its message is unread. On the initiator's side, an Error message is also unread while it waits as a job or a retry.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
     @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @service int = (SELECT service_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
+    DECLARE @service int, @is_failed_initiator bit;
+    SELECT @service = service_id, @is_failed_initiator = IIF(state = 'ER', is_initiator, 0)
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
     -- The timer is read before the queue, in case it fires in between. It is read again under the lock, in case a reader has just set it.
     SELECT @queue = NULL, @has_unread = 1, @error = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
     SELECT @queue = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
@@ -136,6 +139,20 @@ BEGIN
         THROW;
     END CATCH;
     IF @has_timer = 0 SET @has_timer = [ssbroker_internal].[awaits_timer](@handle);
+
+    IF @is_failed_initiator = 1 AND @error IS NULL
+    BEGIN
+        IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+            SELECT @error = CAST(message_body AS nvarchar(max))
+            FROM [ssbroker].[work_items] WITH (NOLOCK)
+            WHERE conversation_handle = @handle
+                AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+        IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+            SELECT @error = CAST(message_body AS nvarchar(max))
+            FROM [ssbroker].[retries] WITH (NOLOCK)
+            WHERE conversation_handle = @handle
+                AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+    END;
 END;
 GO
 -- The text of an element of an Error message: 'Code' or 'Description'. The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd
@@ -149,30 +166,74 @@ BEGIN
         N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&#xD;', NCHAR(13)), N'&amp;', N'&'), 3000);
 END;
 GO
--- Stores an Error message that is unread on this side of a conversation, if an application has sent it.
+-- The line for the server's error log when the pump removes an Error message that it has not stored. It leaves out the
+-- text, which can quote a message.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[removal_notice] (@handle uniqueidentifier, @error nvarchar(max))
+RETURNS nvarchar(200) AS
+BEGIN
+    RETURN CONCAT(N'Removed the Error message of conversation ', @handle, N' with code ',
+        ISNULL(TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int), 0), N'.');
+END;
+GO
+-- Stores the Error message that this side of a conversation has got, once. Only this procedure decides which errors are
+-- exempt. With @logs_exempt, it writes such an error to the server's error log instead.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection]
-    @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL
+    @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL, @logs_exempt bit = 1
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int);
-    IF ISNULL(@code, 0) <= 0 RETURN;
+    DECLARE @code int = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int), @is_exempt bit = 0,
+        @conversation uniqueidentifier, @group nchar(36), @is_initiator bit, @sent bigint, @is_shared bit = 0,
+        @service int, @to nvarchar(256), @instance nvarchar(128), @to_queue int;
+    SELECT @conversation = conversation_id, @group = conversation_group_id, @is_initiator = is_initiator,
+        @sent = send_sequence, @service = service_id, @to = far_service, @instance = far_broker_instance
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
+    -- That mark in the group is for the dialogs of a pool.
+    IF @group LIKE N'55B0C0DE-0004-%'
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        SET @is_shared = 1;
 
-    -- A separate dialog has one message, so its dead letter already reports this error. On a shared dialog it could be another one's.
-    DECLARE @target uniqueidentifier, @begun datetime2(3);
-    SELECT @target = target_handle, @begun = begun FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
-    IF @target IS NOT NULL AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
-        IF EXISTS (SELECT 1 FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE parked >= @begun AND conversation_handle = @target) RETURN;
+    -- -8489: the lifetime that the sender has chosen is over.
+    IF ISNULL(@code, 0) IN (0, -8489) OR ISNULL(@to, N'//ssbroker/pump') = N'//ssbroker/pump' SET @is_exempt = 1;
+    -- The sender gets its own copy of an error of Service Broker. A shared dialog fails even if it is idle. Pending
+    -- messages are sent again, or take the error to ssbroker.unsent.
+    ELSE IF @code < 0
+        IF @is_initiator = 0 OR @is_shared = 1 OR EXISTS (
+            SELECT 1
+            FROM sys.transmission_queue WITH (NOLOCK)
+            WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0)
+            SET @is_exempt = 1;
 
-    DECLARE @service int, @to nvarchar(256), @instance nvarchar(128), @to_queue int;
-    SELECT @service = service_id, @to = far_service, @instance = far_broker_instance
-    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    -- If the dialog has one message, its dead letter already reports this error. On a shared dialog it could be another one's.
+    IF @is_exempt = 0 AND @is_initiator = 1 AND @is_shared = 0 AND @sent <= 1
+        AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
+    BEGIN
+        DECLARE @target uniqueidentifier, @begun datetime2(3) = DATEADD(day, -7, SYSUTCDATETIME());
+        SELECT @target = target_handle, @begun = begun
+        FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+        WHERE conversation_handle = @handle;
+        IF @target IS NULL SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
+        IF @target IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE parked >= @begun AND conversation_handle = @target)
+                SET @is_exempt = 1;
+    END;
+    IF @is_exempt = 1
+    BEGIN
+        IF @logs_exempt = 1 PRINT [ssbroker_internal].[removal_notice](@handle, @error);
+        RETURN;
+    END;
+
+    -- The second read waits for a row that is not committed. The first keeps it from waiting for other rows.
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (ROWLOCK, READCOMMITTEDLOCK) WHERE conversation_handle = @handle)
+            RETURN;
     IF [ssbroker_internal].[is_local](@to, @instance) = 1 SELECT @to_queue = service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to;
     INSERT INTO [ssbroker_internal].[rejections] WITH (ROWLOCK) (noted, conversation_handle, from_service_name, to_service_name, error_code,
         reason, from_queue_id, to_queue_id)
     SELECT ISNULL(@noted, SYSUTCDATETIME()), @handle, name, @to, @code, ISNULL([ssbroker_internal].[error_part](@error, N'Description'), N''),
         service_queue_id, @to_queue
-    FROM sys.services WITH (NOLOCK) WHERE service_id = @service AND @to <> N'//ssbroker/pump';
+    FROM sys.services WITH (NOLOCK) WHERE service_id = @service;
 END;
 GO
 -- Keeps the messages of a dialog that is over. Those up to the position @last_unsent move to ssbroker.unsent, and so do all of a
@@ -204,8 +265,8 @@ GO
 -- again, or become unsent if they would fail again. They do not wait for a timer, because later messages of their keys
 -- would overtake them.
 --
--- An application's Error message stays for its reader, unless messages are pending: only END removes those. The dialog
--- then moves to unread_errors, and @is_ended is 1 all the same.
+-- An Error message stays for its reader, unless messages are pending, which only END removes, or Service Broker has
+-- sent it on a shared dialog. The dialog then moves to unread_errors, and @is_ended is 1 all the same.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_initiator] @handle uniqueidentifier, @is_ended bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
@@ -263,8 +324,16 @@ BEGIN
         EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
     IF @is_ended = 0 RETURN;
 
-    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error, @now;
-    IF @code > 0 AND @has_pending = 0 AND @is_own_queue = 0
+    DECLARE @leaves_error bit = 0;
+    IF @has_pending = 0 AND @is_own_queue = 0
+        IF @code > 0 OR @code < 0 AND EXISTS (
+            SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle)
+            SET @leaves_error = 1;
+    -- An unsent message has the code and the text.
+    DECLARE @logs_exempt bit = IIF(@leaves_error = 1 OR @last_unsent >= 0, 0, 1);
+    IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error, @now, @logs_exempt;
+
+    IF @leaves_error = 1
         INSERT INTO [ssbroker_internal].[unread_errors] WITH (ROWLOCK)
             (conversation_handle, service_id, broker_id, noted, check_at)
         SELECT @handle, @service, service_broker_guid, @now, DATEADD(second, 5, @now)

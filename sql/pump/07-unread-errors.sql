@@ -1,19 +1,20 @@
 -- Unread errors: ending the conversations whose Error message was left for a reader of the sender's queue.
 
 -- Ends such a conversation if a reader has taken the message, or if it has waited for a day. Only the first removes the
--- stored rejection. A reader that is working on the message causes a lock timeout.
+-- stored rejection, and not if the reader has called keep_error. A reader that is working on the message causes a lock
+-- timeout.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_unread_error] @handle uniqueidentifier, @is_closed bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @service int, @broker uniqueidentifier, @noted datetime2(3), @is_open bit = 0, @is_taken bit = 0,
-        @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max);
+        @is_kept bit, @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max);
     SET @is_closed = 0;
 
     BEGIN TRANSACTION;
     SAVE TRANSACTION before_ending;
     BEGIN TRY
         EXEC [ssbroker_internal].[lock_pump] 'Shared';
-        SELECT @service = service_id, @broker = broker_id, @noted = noted
+        SELECT @service = service_id, @broker = broker_id, @noted = noted, @is_kept = ISNULL(is_kept, 0)
         FROM [ssbroker_internal].[unread_errors] WITH (ROWLOCK, UPDLOCK, FORCESEEK)
         WHERE conversation_handle = @handle;
 
@@ -33,12 +34,18 @@ BEGIN
             FROM sys.databases WITH (NOLOCK)
             WHERE database_id = DB_ID() AND service_broker_guid = @broker;
 
-        IF @is_taken = 1
+        IF @is_taken = 1 AND @is_kept = 0
             DELETE r
             FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, FORCESEEK)
             WHERE noted = @noted AND conversation_handle = @handle;
-        IF @has_unread = 0 AND @has_timer = 0 AND (@error IS NULL OR @noted <= DATEADD(day, -1, SYSUTCDATETIME()))
+
+        -- -8489: an expired lifetime is routine, so those errors must not pile up for a day.
+        DECLARE @hours int = IIF(@error LIKE N'%<Code>-8489<%', 1, 24);
+        IF @has_unread = 0 AND @has_timer = 0 AND (@error IS NULL OR @noted <= DATEADD(hour, -@hours, SYSUTCDATETIME()))
         BEGIN
+            IF @error IS NOT NULL
+                IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
+                    PRINT [ssbroker_internal].[removal_notice](@handle, @error);
             IF @is_open = 1 END CONVERSATION @handle;
             DELETE u
             FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use super::Admin;
-use super::statements::queues::{disabled_conversations, pending_to_service, unread_counts};
+use super::statements::queues::{disabled_conversations, pending_to_service, queued_error, unread_counts};
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::conversation::{self, pending};
@@ -14,7 +14,28 @@ use crate::client::error::{ErrorKind, Result};
 use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::statements::slots::targets::announce_end;
 use crate::client::statements::{self, Scope, Statement};
-use crate::client::values::{ConversationHandle, Message, MessageKind, QueueName, ServiceName};
+use crate::client::values::{
+    Body, ConversationHandle, ConversationState, ErrorBody, Message, MessageKind, QueueName, ServiceName,
+};
+
+/// The Error message that ending a conversation has deleted.
+#[derive(Debug)]
+pub(crate) enum DeletedError {
+    None,
+    Read(ErrorBody),
+    /// The conversation had failed, and this login cannot read its queue.
+    Unreadable,
+}
+
+impl DeletedError {
+    fn among(messages: Vec<Message>) -> Self {
+        let error = messages.into_iter().find_map(|message| match message.kind {
+            MessageKind::Error(error) => Some(error),
+            _ => None,
+        });
+        error.map_or(Self::None, Self::Read)
+    }
+}
 
 impl Admin<'_> {
     /// Our service of a conversation; `None` if it does not exist or this login cannot see it.
@@ -83,12 +104,12 @@ impl Admin<'_> {
     }
 
     /// Ends our side of a conversation, with an error code and text or without, unless that would
-    /// delete a message of the application. Returns whether it was ended; if not, nothing has changed.
+    /// delete a message of the application. Returns `None` if it was not ended, and nothing has changed then.
     pub(crate) async fn end_if_empty(
         self,
         conversation: ConversationHandle,
         error: Option<(i32, &str)>,
-    ) -> Result<bool> {
+    ) -> Result<Option<DeletedError>> {
         let rule = match error {
             Some((code, text)) => {
                 conversation::check_error(code, text)?;
@@ -96,19 +117,15 @@ impl Admin<'_> {
             }
             None => EndRule::Requested,
         };
-        let service = self.service_of(conversation).await?;
         let mut session = self.session().await?;
-        let queue = match service {
-            Some(service) => conversation::queue_of(&mut session, &service).await?,
-            None => conversation::hidden_queue::find(&mut session, conversation).await?,
-        };
+        let queue = queue_of(&mut session, conversation).await?;
         session.begin().await?;
-        let is_ended = end_if_empty(&mut session, &queue, conversation, &rule).await?;
-        if !is_ended {
+        let ended = end_if_empty(&mut session, &queue, conversation, &rule).await?;
+        if ended.is_none() {
             session.rollback_to(statements::BEFORE_CAUSE).await?;
         }
         session.commit().await?;
-        Ok(is_ended)
+        Ok(ended)
     }
 
     /// Ends our side of a conversation even if that deletes messages. Without an error it runs `statement`, if
@@ -119,9 +136,9 @@ impl Admin<'_> {
         handle: ConversationHandle,
         error: Option<(i32, &str)>,
         statement: Option<&str>,
-    ) -> Result<()> {
+    ) -> Result<DeletedError> {
         let mut session = self.session().await?;
-        session.begin().await?;
+        let deleted = begin_and_read_error(&mut session, handle).await?;
         session.execute(&announce_end(handle)).await?;
         let ended = match (error, statement) {
             (Some((code, text)), _) => {
@@ -132,12 +149,33 @@ impl Admin<'_> {
             }
             (None, None) => conversation::end(&mut session, Scope::Joined, handle).await,
         };
-        if ended.is_err() && session.is_clean() {
+        if ended.is_err() && session.has_usable_transaction().await {
+            // A full rollback of the RECEIVE would count towards disabling the queue.
+            session.rollback_to(statements::BEFORE_CAUSE).await?;
+            session.commit().await?;
+        } else if ended.is_err() && session.is_clean() {
             session.rollback_if_open().await?;
         }
         ended?;
-        session.commit().await
+        session.commit().await.map(|()| deleted)
     }
+}
+
+async fn queue_of(session: &mut Session, conversation: ConversationHandle) -> Result<QueueName> {
+    match pending::read_endpoint(session, conversation).await? {
+        Some(endpoint) => conversation::queue_of(session, &endpoint.spec.from).await,
+        None => conversation::hidden_queue::find(session, conversation).await,
+    }
+}
+
+/// Receives the first messages of a conversation, behind the savepoint `BEFORE_CAUSE`. An Error message is the first.
+async fn take_first(
+    session: &mut Session,
+    queue: &QueueName,
+    conversation: ConversationHandle,
+) -> Result<Vec<Message>> {
+    let rows = session.batch(&statements::take_cause(queue, conversation)).await?.into_rows();
+    rows.into_iter().map(Message::from_row).collect()
 }
 
 /// Receives the broker's own messages first, because the guard counts them as unread.
@@ -146,12 +184,55 @@ async fn end_if_empty(
     queue: &QueueName,
     conversation: ConversationHandle,
     rule: &EndRule,
-) -> Result<bool> {
-    for row in session.batch(&statements::take_cause(queue, conversation)).await?.into_rows() {
-        if Message::from_row(row)?.kind == MessageKind::User {
-            return Ok(false);
-        }
+) -> Result<Option<DeletedError>> {
+    let messages = take_first(session, queue, conversation).await?;
+    if messages.iter().any(Message::is_user_message) {
+        return Ok(None);
     }
     session.execute(&announce_end(conversation)).await?;
-    Ok(guard::attempt(session, queue, conversation, rule, false).await?.ending == Ending::Ended)
+    let ending = guard::attempt(session, queue, conversation, rule, false).await?.ending;
+    Ok((ending == Ending::Ended).then(|| DeletedError::among(messages)))
+}
+
+/// Begins a transaction with the savepoint `BEFORE_CAUSE`, and reads the Error message of a conversation. A queue that
+/// cannot be received from does not prevent the end.
+async fn begin_and_read_error(
+    session: &mut Session,
+    conversation: ConversationHandle,
+) -> Result<DeletedError> {
+    let taking = async {
+        let queue = queue_of(session, conversation).await?;
+        session.begin().await?;
+        take_first(session, &queue, conversation).await
+    };
+    match taking.await {
+        Ok(messages) => return Ok(DeletedError::among(messages)),
+        Err(error) if !session.is_clean() || error.kind() == ErrorKind::Transient => return Err(error),
+        Err(_) => session.rollback_if_open().await?,
+    };
+
+    let deleted = look_for_error(session, conversation).await?;
+    session.begin().await?;
+    session.save(statements::BEFORE_CAUSE).await?;
+    Ok(deleted)
+}
+
+/// Reads the Error message of a conversation without RECEIVE, which also works while its queue is disabled.
+async fn look_for_error(session: &mut Session, conversation: ConversationHandle) -> Result<DeletedError> {
+    if delivery_status::undelivered(session, conversation).await?.state != Some(ConversationState::Failed) {
+        return Ok(DeletedError::None);
+    }
+    let reading = async {
+        let queue = queue_of(session, conversation).await?;
+        let results = session.execute(&queued_error(&queue, conversation)).await?;
+        results.first_row().map(|row| row.get::<Vec<u8>>("message_body")).transpose()
+    };
+    match reading.await {
+        Ok(Some(body)) => Ok(DeletedError::Read(ErrorBody::read(&Body::bytes(body)))),
+        Ok(None) => Ok(DeletedError::None),
+        Err(error) if matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ObjectMissing) => {
+            Ok(DeletedError::Unreadable)
+        }
+        Err(error) => Err(error),
+    }
 }

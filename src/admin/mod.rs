@@ -4,7 +4,7 @@
 
 pub(crate) mod activator_checks;
 pub(crate) mod destinations;
-mod ending;
+pub(crate) mod ending;
 mod failing_messages;
 pub(crate) mod jobs;
 pub(crate) mod later;

@@ -81,6 +81,7 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker_internal.foreign_ends", "pk_foreign_ends", PrimaryKey, "(to_service_name, id)"),
     ("ssbroker_internal.explained_ends", "pk_explained_ends", PrimaryKey, "(conversation_handle)"),
     ("ssbroker_internal.rejections", "pk_rejections", PrimaryKey, "(noted, conversation_handle)"),
+    ("ssbroker_internal.rejections", "ix_rejections_conversation", Plain, "(conversation_handle)"),
     ("ssbroker_internal.unread_errors", "pk_unread_errors", PrimaryKey, "(conversation_handle)"),
     ("ssbroker_internal.unread_errors", "ix_unread_errors_check", Plain, "(check_at)"),
     ("ssbroker_internal.targets", "pk_targets", PrimaryKey, "(service_name)"),
@@ -98,7 +99,8 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
 ];
 
 /// The indexes that a schema version has added to an older table, which works without them.
-const ADDED_IN: [(&str, i32); 2] = [("ix_dead_letters_cause", 6), ("ix_unsent_conversation", 7)];
+const ADDED_IN: [(&str, i32); 3] =
+    [("ix_dead_letters_cause", 6), ("ix_unsent_conversation", 7), ("ix_rejections_conversation", 9)];
 
 /// Beside those of the pump, the tables in which delivery demands a seek. Without an index, the others are only slower.
 const SOUGHT: [&str; 4] =

@@ -1,4 +1,4 @@
-//! The check of the Error messages that the pump has stored, because no reader of the sender's queue received them.
+//! The check of the Error messages that ssbroker has stored, because no code of the user has had them.
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
@@ -42,14 +42,19 @@ fn describe(it: &Rejections) -> String {
         Some(text) => format!(": {text}"),
         None => " (its text needs RECEIVE on the queue of either service)".to_owned(),
     };
-    format!(
-        "{} has ended {} of {} with an error that nobody has read, most recently {} ago with code {}{text}",
-        it.service,
-        counted(it.count, "conversation"),
-        it.from_service,
-        age(it.seconds),
-        it.code
-    )
+    let (from, to, conversations) = (&it.from_service, &it.service, counted(it.count, "conversation"));
+    let (age, code) = (age(it.seconds), it.code);
+    if code < 0 {
+        format!(
+            "{conversations} from {from} to {to} failed with an error that nobody has read, most recently {age} ago \
+             with Service Broker's own code {code}{text}"
+        )
+    } else {
+        format!(
+            "{to} has ended {conversations} of {from} with an error that nobody has read, most recently {age} ago with \
+             code {code}{text}"
+        )
+    }
 }
 
 fn clear(facts: &Facts<'_>, pairs: &[&Rejections]) -> String {

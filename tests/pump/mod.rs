@@ -6,6 +6,7 @@ mod batches;
 mod costs;
 mod dialogs;
 mod installing;
+mod kept_errors;
 mod names;
 mod other_readers;
 pub(crate) mod quiet;

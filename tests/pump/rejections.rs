@@ -51,7 +51,7 @@ async fn an_unread_error_is_kept_whole_for_seven_days() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_error_behind_a_reply_is_left_to_the_reader_and_one_of_the_broker_is_not_stored() {
+async fn an_error_behind_a_reply_is_left_to_the_reader_and_one_of_the_broker_is_stored() {
     let mut stage = with_message("separate").await;
     stage.sql("DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Inbox; SEND ON CONVERSATION @h (N'reply');").await;
     stage.sql(&end_all("far_service = N'web'", "WITH ERROR = 7 DESCRIPTION = N'no'")).await;
@@ -62,7 +62,10 @@ async fn an_error_behind_a_reply_is_left_to_the_reader_and_one_of_the_broker_is_
     stage.receive("dbo.Inbox", 1).await;
     stage.set("ERROR_BROKER_CONVERSATIONS").await;
     stage.has(0, "ssbroker_internal.separate_dialogs").await;
-    assert_eq!(stage.count(STORED).await, 0);
+    assert_eq!(
+        (stage.count(STORED).await, stage.count(&format!("{STORED} WHERE error_code < 0")).await),
+        (1, 1)
+    );
 }
 
 #[tokio::test(start_paused = true)]

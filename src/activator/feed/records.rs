@@ -73,9 +73,11 @@ pub(crate) fn is_excused(attempt: &FailedAttempt) -> bool {
     )
 }
 
-/// Logs a message that no handler gets, if it is an Error message.
-pub(crate) fn log_broker_error(app: &str, message: &Message) {
+/// Logs and stores a message that no handler gets, if it is an Error message.
+pub(crate) fn keep_broker_error(app: &str, delivery: &DeliveryRef<'_>) {
+    let message = delivery.message;
     if let MessageKind::Error(error) = &message.kind {
+        delivery.scope.keep_error();
         let conversation = tracing::field::display(message.conversation);
         let description = readable(error.description.as_bytes());
         tracing::warn!(target: "activator", app, %conversation, "a conversation failed: error {}, {description}", error.code);

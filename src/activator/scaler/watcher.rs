@@ -177,8 +177,11 @@ impl Watcher {
 
     fn heard(&self, message: &Message) {
         if let MessageKind::EndDialog | MessageKind::Error(_) = message.kind {
+            let error = if let MessageKind::Error(error) = &message.kind { Some(error) } else { None };
             tracing::error!(
                 target: "scaler",
+                code = error.map(|error| error.code),
+                text = error.map(|error| error.description.as_str()),
                 "the server has ended an event notification, so new messages are detected up to half a second \
                  later; create it again"
             );

@@ -85,3 +85,13 @@ pub(crate) fn pending_to_service(database: &str, service: &str, only: Option<Uui
     .bind_value("@service", "nvarchar(256)", Some(service))
     .bind_value("@conversation", "uniqueidentifier", only.map(SqlValue::Uuid))
 }
+
+/// The `message_body` of the unread Error message of a conversation, if it has one.
+pub(crate) fn queued_error(queue: &QueueName, conversation: ConversationHandle) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT message_body FROM {} WITH (NOLOCK) WHERE conversation_handle = @handle AND status NOT IN (0, 3) \
+         AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';",
+        queue.quoted()
+    ))
+    .bind_handle("@handle", conversation)
+}

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::deleted_error::print_deleted;
 use super::delivery::{self, Trouble};
 use super::sharing::{self, LineDialogs};
 use crate::activator::config::parse_duration;
@@ -163,10 +164,12 @@ impl Way {
     /// Ends the command after the server has rejected every message, explains why, and returns `error`. A dialog that
     /// was begun here is ended.
     pub(super) async fn abandon(self, error: CliError) -> CliError {
-        if let Some((conversation, _)) = self.begun()
-            && let Err(error) = self.broker.admin().end_if_empty(conversation, None).await
-        {
-            return error.into();
+        if let Some((conversation, _)) = self.begun() {
+            match self.broker.admin().end_if_empty(conversation, None).await {
+                Ok(Some(deleted)) => print_deleted(conversation, &deleted),
+                Ok(None) => {}
+                Err(error) => return error.into(),
+            }
         }
 
         if let Some(destination) = &self.destination {

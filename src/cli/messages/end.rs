@@ -2,7 +2,9 @@
 
 use futures_util::{StreamExt, stream};
 
+use super::deleted_error::print_deleted;
 use super::losses::{LossCounter, Losses};
+use crate::admin::ending::DeletedError;
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::progress;
@@ -27,7 +29,7 @@ const EXAMPLES: &str = "Examples:
 Ending a conversation deletes its unread messages. It also deletes those in the transmission queue
 if the conversation has failed or the peer has ended it, and with --error or --cleanup. While the queue
 is disabled, it deletes the peer's pending messages too. The command then shows how many, and needs
---yes.
+--yes. It prints each Error message that it deletes.
 
 A filter never selects conversations that carry event notifications.";
 
@@ -125,13 +127,14 @@ impl EndArguments {
         );
         if is_open && !self.yes && !self.cleanup {
             match broker.admin().end_if_empty(conversation, self.error()).await {
-                Ok(true) => {
+                Ok(Some(error)) => {
+                    print_deleted(conversation, &error);
                     warn_of_pending(
                         undelivered.pending.filter(|_| !state.is_some_and(ConversationState::is_finished)),
                     );
                     return Ok(ExitStatus::Done);
                 }
-                Ok(false) => return Err(needs_yes(conversation, self.count(broker, conversation).await?)),
+                Ok(None) => return Err(needs_yes(conversation, self.count(broker, conversation).await?)),
                 // Messages that cannot be received may still be counted.
                 Err(error) if error.queue_is_disabled() || error.kind() == ErrorKind::PermissionDenied => {}
                 Err(error) => return Err(error.into()),
@@ -152,7 +155,7 @@ impl EndArguments {
         if !self.yes && !losses.is_nothing() {
             return Err(needs_yes(conversation, losses));
         }
-        self.end_one(broker, conversation).await?;
+        print_deleted(conversation, &self.end_one(broker, conversation).await?);
         if !losses.is_nothing() {
             terminal::remark(format_args!("deleted {losses}"));
         }
@@ -203,12 +206,15 @@ impl EndArguments {
                 counted.push((*conversation, losses));
             }
             let ending = counted.into_iter().map(|(conversation, losses)| async move {
-                self.end_one(broker, conversation).await.map(|()| losses)
+                self.end_one(broker, conversation).await.map(|error| (conversation, error, losses))
             });
             let mut outcomes = stream::iter(ending).buffer_unordered(SIDE_BY_SIDE);
             while let Some(outcome) = outcomes.next().await {
                 match outcome {
-                    Ok(losses) => {
+                    Ok((conversation, error, losses)) => {
+                        if !matches!(error, DeletedError::None) {
+                            progress.suspend(|| print_deleted(conversation, &error));
+                        }
                         ended += 1;
                         deleted.add(losses);
                     }
@@ -230,7 +236,11 @@ impl EndArguments {
     }
 
     /// Ends a conversation, even if that deletes messages.
-    async fn end_one(&self, broker: &Broker, conversation: ConversationHandle) -> Result<(), Error> {
+    async fn end_one(
+        &self,
+        broker: &Broker,
+        conversation: ConversationHandle,
+    ) -> Result<DeletedError, Error> {
         // The peer is not notified, so the library does not offer this.
         let cleanup = self.cleanup.then_some("END CONVERSATION @handle WITH CLEANUP;");
         broker.admin().end_unguarded(conversation, self.error(), cleanup).await

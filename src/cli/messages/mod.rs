@@ -4,6 +4,7 @@
 
 mod body;
 mod body_forms;
+mod deleted_error;
 mod delivery;
 mod dialog;
 mod encoding;

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::body::BodyArguments;
+use super::deleted_error::print_error;
 use super::dialog::DialogArguments;
 use super::encoding::any_encoding;
 use super::line::line;
@@ -102,6 +103,11 @@ pub(in crate::cli) async fn request(
         };
         // An Error message overtakes the reply.
         let ending = batch.end_guarded(asked.conversation, rule.clone()).await?.ending;
+        if ending == Ending::Unread
+            && let Some(MessageKind::Error(error)) = batch.messages().first().map(|message| &message.kind)
+        {
+            print_error(asked.conversation, error);
+        }
         batch.commit().await?;
         if ending != Ending::Unread {
             return Err(CliError::failed(match rule.error() {
@@ -154,7 +160,10 @@ impl Asked {
         let mut ending = batch.end_guarded(self.conversation, rule.clone()).await?.ending;
         while ending == Ending::Unread {
             rule = match batch.receive_more().await?.first().map(|next| &next.kind) {
-                Some(MessageKind::Error(error)) => EndRule::Failed(error.clone()),
+                Some(MessageKind::Error(error)) => {
+                    print_error(self.conversation, error);
+                    EndRule::Failed(error.clone())
+                }
                 Some(MessageKind::EndDialog | MessageKind::DialogTimer) => rule,
                 _ => {
                     let reply = batch.take_messages();

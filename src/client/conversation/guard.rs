@@ -8,7 +8,7 @@
 //! message can still arrive between the check and the end. So a consumer does not end an active dialog that
 //! other senders share.
 
-use super::pending;
+use super::{errors, pending};
 use crate::client::connect::{Response, Session};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements;
@@ -108,11 +108,12 @@ async fn attempt_with(
     let row = results.first_row().ok_or_else(|| {
         Error::new(ErrorKind::Protocol, "the server did not say whether the conversation was ended")
     })?;
-    full_report_in(row)
+    full_report_in(conversation, row)
 }
 
-/// Reads the row of [`statements::guard::end_guarded`].
-pub(crate) fn full_report_in(row: &Row) -> Result<EndReport> {
+/// Reads the row of [`statements::guard::end_guarded`], and logs the Error message that the end has deleted.
+pub(crate) fn full_report_in(conversation: ConversationHandle, row: &Row) -> Result<EndReport> {
+    errors::log_deleted(conversation, row);
     Ok(EndReport { dead_letters: row.get::<i64>("dead_letters")?.unsigned_abs(), ..report_in(row)? })
 }
 

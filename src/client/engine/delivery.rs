@@ -145,6 +145,16 @@ impl MessageScope {
         Ok(())
     }
 
+    /// Stores this Error message at the commit, because no code of the user gets it.
+    pub(crate) fn keep_error(&self) {
+        self.effects.set_keeps_error(self.position, true);
+    }
+
+    /// Undoes [`keep_error`](Self::keep_error), for an error that is exempt.
+    pub(crate) fn exempt_error(&self) {
+        self.effects.set_keeps_error(self.position, false);
+    }
+
     /// The futures are boxed because they are large, and every handler's future would contain them.
     async fn perform(&self, action: Action) -> Result<Results> {
         if self.is_job {

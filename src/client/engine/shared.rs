@@ -17,6 +17,7 @@ use super::state::State;
 use super::stats::{Counters, count_many};
 use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation::Ending;
+use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::guard::{self, EndReport, EndRule};
 use crate::client::error::{CREATE_TABLES, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
@@ -32,6 +33,7 @@ pub(crate) struct Engine {
     pub(crate) queue: Arc<str>,
     pub(crate) counters: Arc<Counters>,
     pub(super) accepted_replies: Arc<AcceptedReplies>,
+    pub(super) errors: ErrorKeeper,
     state: Mutex<State>,
     /// Wakes waiting readers when the state gives them something to do. Subscribe before reading the state.
     pub(super) changed: Notify,
@@ -59,6 +61,7 @@ impl Engine {
             settings,
             counters,
             accepted_replies: Arc::default(),
+            errors: ErrorKeeper::default(),
             changed: Notify::new(),
             released: Notify::new(),
             dispatcher: tokio::sync::Mutex::default(),

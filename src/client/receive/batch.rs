@@ -9,12 +9,14 @@ use std::pin::Pin;
 use tokio::sync::{mpsc, oneshot};
 
 use super::after_commit::Afterwards;
+use super::failures::Failures;
 use super::received::{Earlier, Received};
 use super::rejection::{self, sole_messages};
 use super::shorten::receive_again;
 use super::task::lost;
 use super::transaction::{Transaction, gone};
 use crate::client::connect::{Response, Session};
+use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::guard::{self, EndReport, EndRule};
 use crate::client::conversation::{self, Ending, SendOutcome};
 use crate::client::error::Result;
@@ -93,6 +95,7 @@ pub struct Batch {
     pub(super) rejectable: Vec<Message>,
     /// Finished messages whose allocations the next batch reuses, if the caller has taken those of this one.
     spent: Option<Vec<Message>>,
+    pub(super) failures: Failures,
     earlier: Earlier,
     orders: mpsc::Sender<Order>,
     transaction: Transaction,
@@ -102,9 +105,14 @@ pub struct Batch {
 }
 
 impl Batch {
-    pub(super) fn new(spec: ReceiveSpec, received: Received) -> (Self, mpsc::Receiver<Order>) {
+    pub(super) fn new(
+        spec: ReceiveSpec,
+        received: Received,
+        failures: Failures,
+    ) -> (Self, mpsc::Receiver<Order>) {
         let (orders, receiver) = mpsc::channel(1);
         let Received { messages, earlier, .. } = received;
+        failures.note(&messages);
         let (transaction, afterwards) = (Transaction::new(&orders), Afterwards::default());
         let queue = spec.queue.quoted();
         let spec = Box::new(spec);
@@ -114,6 +122,7 @@ impl Batch {
             messages,
             rejectable: Vec::new(),
             spent: None,
+            failures,
             earlier,
             orders,
             transaction,
@@ -228,7 +237,8 @@ impl Batch {
 
     /// Ends our side of a conversation of this batch's queue if that deletes no message: the peer has ended
     /// it or it has failed, and none of its messages is unread or waits in the transmission queue. Pending
-    /// messages are first moved to `ssbroker.unsent` if that table exists.
+    /// messages are first moved to `ssbroker.unsent` if that table exists, with the code and text of the Error
+    /// message that this receiver has got.
     ///
     /// An Error message is received before the earlier messages of its conversation. So call this after the
     /// whole batch is handled, and again after each later batch of the conversation while it returns
@@ -251,7 +261,14 @@ impl Batch {
     /// # Ok(()) }
     /// ```
     pub async fn end_if_finished(&mut self, conversation: ConversationHandle) -> Result<Ending> {
-        self.end_guarded(conversation, EndRule::IfFinished).await.map(|report| report.ending)
+        let rule = self.failures.of(conversation).map_or(EndRule::IfFinished, EndRule::Failed);
+        self.end_guarded(conversation, rule).await.map(|report| report.ending)
+    }
+
+    /// Stores an Error message that no code of the user gets.
+    pub(crate) async fn keep_error(&mut self, keeper: &ErrorKeeper, message: &Message) -> Result<()> {
+        let (keeper, message) = (keeper.clone(), message.clone());
+        self.on_session(move |session| Box::pin(async move { keeper.keep(session, &message).await })).await
     }
 
     /// The queue that the batch was received from.

@@ -9,6 +9,7 @@ mod at_most_once;
 mod batch;
 mod commit_answer;
 mod connection;
+mod failures;
 mod more;
 mod overdue;
 mod received;

@@ -19,6 +19,7 @@ use tracing::Instrument as _;
 use super::batch::{Batch, CommitRequest, Job, NextBatch, Order};
 use super::commit_answer::{CommitAnswer, committed};
 use super::connection::ReceiverConnection;
+use super::failures::Failures;
 use super::overdue::noticed;
 use super::received::Received;
 use super::receiver::Times;
@@ -57,6 +58,7 @@ pub(super) struct ReceiverTask {
     times: Times,
     arrival: Arrival,
     stop: CancellationToken,
+    failures: Failures,
 }
 
 impl ReceiverTask {
@@ -66,7 +68,7 @@ impl ReceiverTask {
         arrival: Arrival,
         stop: CancellationToken,
     ) -> Self {
-        Self { connection, times, arrival, stop }
+        Self { connection, times, arrival, stop, failures: Failures::default() }
     }
 
     /// `warning` is checked after the first batch, whose messages name their service.
@@ -223,7 +225,7 @@ impl ReceiverTask {
     async fn hand_out(&mut self, received: Received, ask: Ask) -> Option<Held> {
         let mut spec = ask.spec;
         telemetry::received(self.connection.queue(), received.messages.len());
-        let (batch, mut orders) = Batch::new(spec.clone(), received);
+        let (batch, mut orders) = Batch::new(spec.clone(), received, self.failures.clone());
         if let Err(unwanted) = ask.answer.send(Ok(Some(batch))) {
             return held(spec, unwanted);
         }
@@ -243,7 +245,7 @@ impl ReceiverTask {
                         return None;
                     }
                     telemetry::received(self.connection.queue(), received.messages.len());
-                    let (batch, next_orders) = Batch::new(spec.clone(), received);
+                    let (batch, next_orders) = Batch::new(spec.clone(), received, self.failures.clone());
                     if let Err(unwanted) = answer.send(Ok(Some(batch))) {
                         return held(spec, unwanted);
                     }

@@ -3,7 +3,8 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use crate::client::values::{Body, ErrorBody, Message, MessageKind};
+use crate::client::conversation::errors;
+use crate::client::values::{Body, ConversationHandle, ErrorBody, Message, MessageKind};
 
 /// Distinguishes the reply from progress messages, by type and body.
 pub(super) type Until = Arc<dyn Fn(&str, &Body) -> bool + Send + Sync>;
@@ -35,6 +36,13 @@ impl Outcome {
         match &message.kind {
             MessageKind::Error(error) => Self::Failed(error.clone()),
             _ => Self::Ended,
+        }
+    }
+
+    /// Logs the error of a request whose caller stopped waiting after its conversation had been ended.
+    pub(super) fn log_untaken(&self, conversation: ConversationHandle) {
+        if let Self::Failed(error) = self {
+            errors::log(conversation, error);
         }
     }
 }

@@ -7,6 +7,7 @@ use super::outcome::{Arrived, Outcome, Until, is_reply};
 use crate::client::connect::SessionPool;
 use crate::client::engine::DeliveryRef;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
+use crate::client::receive::Batch;
 use crate::client::statements::{self, Statement};
 use crate::client::values::{
     Body, ConversationHandle, ErrorBody, Message, Results, Row, SqlDateTime, truncate_utf16,
@@ -149,6 +150,12 @@ pub(super) async fn store_unattended(delivery: &DeliveryRef<'_>) -> Result<bool>
     }
     let statement = statements::store_reply(*conversation, *sequence_number, message_type, body, false);
     count(&delivery.scope.store(statement).await?, "stored")
+}
+
+/// Whether the table has a message of this request, which its caller may take for the reply.
+pub(super) async fn has_messages(batch: &mut Batch, conversation: ConversationHandle) -> Result<bool> {
+    let rows = batch.run(statements::read_request(conversation)).await?.into_rows();
+    Ok(record(&rows)?.is_some_and(|record| !record.messages.is_empty()))
 }
 
 /// Whether a statement that returns its row count affected a row.

@@ -37,9 +37,9 @@ impl Drop for Subscription {
     fn drop(&mut self) {
         self.shared.waiters.leave(self.id);
         while let Ok(notice) = self.notices.try_recv() {
-            if let Notice::Outcome(conversation, outcome) = notice
-                && !self.shared.remembers()
-            {
+            let Notice::Outcome(conversation, outcome) = notice else { continue };
+            outcome.log_untaken(conversation);
+            if !self.shared.remembers() {
                 self.shared.waiters.keep(conversation, outcome);
             }
         }

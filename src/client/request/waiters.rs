@@ -19,6 +19,9 @@ use crate::client::values::ConversationHandle;
 /// The maximum number of replies that are kept because their waiter was dropped during the commit.
 pub(crate) const MOST_KEPT: usize = 1_000;
 
+/// How many requests that have timed out are remembered, so that their errors are only logged.
+const MAX_TIMED_OUT: usize = 10_000;
+
 /// All waiters of a requester.
 #[derive(Debug, Default)]
 pub(super) struct Waiters {
@@ -75,6 +78,7 @@ struct State {
     /// The waiters whose request is being sent, so that its conversation is not known yet.
     sending: HashSet<WaiterId>,
     kept: VecDeque<(ConversationHandle, Outcome)>,
+    timed_out: VecDeque<ConversationHandle>,
     stats: RequesterStats,
 }
 
@@ -212,6 +216,7 @@ impl Waiters {
                 _ => untaken(waiter.notice.send(Notice::Outcome(conversation, outcome))),
             };
             let is_taken = untaken.is_none();
+            untaken.iter().for_each(|outcome| outcome.log_untaken(conversation));
             if let Some(outcome) = untaken.filter(|_| keep) {
                 state.keep(conversation, outcome);
             }
@@ -253,6 +258,13 @@ impl Waiters {
     /// follows.
     pub(super) fn expire(&self, id: WaiterId) -> bool {
         self.with(|state| {
+            if let Some(conversation) = state.waiters.get(&id).and_then(|waiter| waiter.conversation) {
+                if state.timed_out.len() == MAX_TIMED_OUT {
+                    state.timed_out.pop_front();
+                }
+                state.timed_out.push_back(conversation);
+            }
+
             let withdrawn = state.withdraw(id);
             state.stats.timed_out += u64::from(withdrawn);
             if let Some(claimed) = state.waiters.get_mut(&id) {
@@ -260,6 +272,11 @@ impl Waiters {
             }
             withdrawn
         })
+    }
+
+    /// Whether the caller of this conversation was told that its request has timed out.
+    pub(super) fn has_timed_out(&self, conversation: ConversationHandle) -> bool {
+        self.with(|state| state.timed_out.contains(&conversation))
     }
 
     /// Removes a dropped waiter, or marks it as gone if it is claimed.

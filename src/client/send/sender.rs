@@ -38,7 +38,8 @@ const STORED_SEPARATELY: &str = "`dialog_per_message` does not apply to a delay 
 /// When a dialog fails, the server puts an Error message on the same queue. If no consumer reads it there,
 /// the sender finds it at the next send on that dialog or at [`flush`](Self::flush). It logs the code and
 /// text as a warning, or as an error if messages were not delivered, and counts it in
-/// [`PoolStats::failed`](crate::client::PoolStats::failed).
+/// [`PoolStats::failed`](crate::client::PoolStats::failed). In a database with the pump, it also stores a target's
+/// error in `ssbroker.rejections`.
 #[derive(Clone, Debug)]
 pub struct Sender {
     pool: DialogPool,

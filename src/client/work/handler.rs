@@ -4,6 +4,7 @@
 use std::future::Future;
 use std::pin::Pin;
 
+use crate::client::conversation::errors;
 use crate::client::engine::DeliveryRef;
 use crate::client::engine::HandlerError;
 use crate::client::values::{ErrorBody, MessageKind};
@@ -20,7 +21,9 @@ pub trait Handler: Send + Sync + 'static {
     fn handle(&self, delivery: &mut DeliveryRef<'_>)
     -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Called when a conversation failed or was ended with an error by the peer; logs it if not implemented.
+    /// Called when a conversation failed or was ended with an error by the peer. If it is not implemented, the error
+    /// is logged, and one about a message that this side has sent is stored in `ssbroker.rejections`.
+    ///
     /// An Error message comes before the unread messages of its conversation. The worker ends our side once
     /// those are handled.
     fn on_error(
@@ -28,8 +31,8 @@ pub trait Handler: Send + Sync + 'static {
         delivery: &mut DeliveryRef<'_>,
         error: &ErrorBody,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send {
-        let conversation = delivery.message().conversation;
-        tracing::warn!(%conversation, code = error.code, text = error.description, "a conversation failed");
+        errors::log(delivery.message().conversation, error);
+        delivery.scope.keep_error();
         async { Ok(()) }
     }
 

@@ -57,6 +57,16 @@ impl Handler for UnknownType {
     }
 }
 
+/// The hook that gets the messages of a system type.
+fn hook_for(message_type: &MessageTypeName) -> Option<&'static str> {
+    match message_type.as_str() {
+        MessageTypeName::ERROR => Some("Worker::on_error"),
+        MessageTypeName::END_DIALOG => Some("Handler::on_end"),
+        MessageTypeName::DIALOG_TIMER => Some("Handler::on_timer"),
+        _ => None,
+    }
+}
+
 /// The handlers of a worker, and the pool whose dialogs it repairs.
 pub(super) struct Routes {
     main: Box<dyn AnyHandler>,
@@ -78,6 +88,12 @@ impl Routes {
     }
 
     pub(super) fn add(&mut self, message_type: &MessageTypeName, handler: impl Handler) {
+        if let Some(hook) = hook_for(message_type) {
+            tracing::warn!(
+                message_type = message_type.as_str(),
+                "the handler for this type is never called, because system messages go to the hooks; use `{hook}`"
+            );
+        }
         self.by_type.insert(message_type.as_str().to_owned(), Box::new(handler));
     }
 

@@ -145,7 +145,8 @@ impl Settings {
 }
 
 impl<H: Handler> Worker<H> {
-    /// Gives one message type its own handler. System messages still go to the hooks of the main handler.
+    /// Gives one message type its own handler. System messages still go to the hooks of the main handler, so
+    /// passing one of their types logs a warning.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.

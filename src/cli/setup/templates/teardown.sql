@@ -29,6 +29,21 @@
     SET @error = CONCAT(N'The teardown would delete ', @messages, N' messages of the service ',
         REPLACE({{ side.service|text }}, N'%', N'%%'), N'. Handle them first, or set @delete_messages = 1 in this script.');
     IF @messages > 0 AND @delete_messages = 0 THROW 50000, @error, 1;
+    IF OBJECT_ID({{ side.queue|queue|text }}, N'SQ') IS NOT NULL
+    BEGIN
+        DECLARE errors CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+            SELECT conversation_handle, CAST(message_body AS nvarchar(max)) FROM {{ side.queue|queue }}
+            WHERE status NOT IN (0, 3) AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+        OPEN errors;
+        WHILE 1 = 1
+        BEGIN
+            FETCH NEXT FROM errors INTO @handle, @body;
+            IF @@FETCH_STATUS <> 0 BREAK;
+            PRINT CONCAT(N'Deleting the Error message of conversation ', @handle, N': ',
+                REPLACE(SUBSTRING(@body, CHARINDEX(N'<Code>', @body), 3500), N'</Error>', N''));
+        END;
+        DEALLOCATE errors;
+    END;
 {% call drop_each() %}SELECT TOP (1) N'DROP EVENT NOTIFICATION ' + QUOTENAME(name) + {{ (" ON QUEUE " ~ side.queue|queue|plain)|text }}
             FROM sys.event_notifications WHERE parent_id = OBJECT_ID({{ side.queue|queue|text }}){% endcall %}
 {% call drop_each() %}SELECT TOP (1) N'DROP ROUTE ' + QUOTENAME(name) FROM sys.routes WHERE remote_service_name = {{ far.service|text }}{% endcall %}
@@ -52,7 +67,7 @@
 {% endfor %}
 {% endmacro %}
 DECLARE @delete_messages bit = 0; -- Set it to 1 to delete the messages too.
-DECLARE @messages bigint, @error nvarchar(1000), @statement nvarchar(max);
+DECLARE @messages bigint, @error nvarchar(1000), @statement nvarchar(max), @handle uniqueidentifier, @body nvarchar(max);
 SET XACT_ABORT ON;
 BEGIN TRY
     BEGIN TRANSACTION;

@@ -19,6 +19,7 @@ pub(super) async fn leave_a_trace(scratch: &Scratch) -> Outcome<String> {
     by_hand(scratch).await?;
     by_worker(scratch).await?;
     read_late(scratch).await?;
+    only_logged(scratch).await?;
     Ok("an unread error is stored for its team and waits for its reader, and a message that a worker rejects is a \
         dead letter"
         .to_owned())
@@ -60,4 +61,25 @@ async fn read_late(scratch: &Scratch) -> Outcome {
     scratch.run("UPDATE ssbroker_internal.unread_errors SET check_at = noted;").await?;
     wait_for_sweep(scratch, ERRORS, "").await?;
     wait_for_sweep(scratch, OPEN_ENDPOINTS, "0").await
+}
+
+/// A login with only RECEIVE takes an error, as a consumer without a handler for it does. The pump ends its conversation.
+async fn only_logged(scratch: &Scratch) -> Outcome {
+    const TAKE: &str = "GRANT RECEIVE ON [qa_#] TO [u_#];
+        DECLARE @h uniqueidentifier, @body varbinary(max);
+        EXECUTE AS USER = N'u_#';
+        BEGIN TRANSACTION;
+        WAITFOR (RECEIVE @h = conversation_handle, @body = message_body FROM [qa_#]), TIMEOUT 60000;
+        EXEC ssbroker_internal.keep_error @h, @body;
+        COMMIT;
+        REVERT;
+        UPDATE ssbroker_internal.unread_errors SET check_at = noted;";
+    scratch.run(SEND).await?;
+    scratch.run(REJECT).await?;
+    wait_for_sweep(scratch, ERRORS, STORED).await?;
+
+    scratch.run(TAKE).await?;
+    wait_for_sweep(scratch, OPEN_ENDPOINTS, "0").await?;
+    scratch.expect(ERRORS, STORED).await?;
+    scratch.run("DELETE FROM ssbroker_internal.rejections WHERE to_service_name = N'b_#';").await.map(drop)
 }

@@ -156,6 +156,7 @@ impl BatchRun<'_> {
                 rule,
                 last_message: wanted.last_message.as_ref(),
                 queue: &settings.queue,
+                errors: &self.engine.errors,
                 result: results.get(&conversation).copied(),
             };
             let Some(report) = self.consumer.end(request).await? else {

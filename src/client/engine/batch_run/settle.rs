@@ -8,12 +8,13 @@ use super::super::stats::count;
 use super::BatchRun;
 use super::admit::is_from_queue;
 use super::fail::Failure;
+use crate::client::conversation::errors;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::statements::{self, Failed, Selection, Statement, consuming};
 use crate::client::telemetry::{self, PutAside};
-use crate::client::values::Message;
+use crate::client::values::{Message, MessageKind};
 
 /// How long a message that can be neither handled nor dead-lettered waits, if its consumer keeps running.
 const BLOCKED: Duration = Duration::from_secs(60);
@@ -138,6 +139,7 @@ impl BatchRun<'_> {
             return Ok(Some(setback));
         }
         self.move_failed(batch).await?;
+        self.keep_errors(batch).await?;
         if let Some(setback) = self.end_conversations(batch).await? {
             return Ok(Some(setback));
         }
@@ -226,6 +228,23 @@ impl BatchRun<'_> {
             _ => return Ok(()),
         };
         batch.run(statement.into_owned()).await.map(drop)
+    }
+
+    /// Stores the Error messages that leave the queue although no code of the user has handled them.
+    async fn keep_errors(&mut self, batch: &mut Batch) -> Result<()> {
+        let mut positions = self.effects.errors_to_keep(self.handled);
+        if let Some(failure) = self.leaving().filter(|it| it.disposal == Some(Disposal::Drop))
+            && let Message { conversation, kind: MessageKind::Error(error), .. } =
+                &self.messages[failure.position]
+        {
+            errors::log(*conversation, error);
+            positions.push(failure.position);
+        }
+
+        for position in positions {
+            batch.keep_error(&self.engine.errors, &self.messages[position]).await?;
+        }
+        Ok(())
     }
 
     pub(super) fn has_dead_lettered(&self) -> bool {

@@ -73,6 +73,8 @@ struct Recorded {
     rejected: Option<(usize, Error)>,
     statements: DeferredStatements,
     ends: Vec<(usize, ConversationHandle, EndRule)>,
+    /// The positions of the Error messages that no code of the user has had.
+    unhandled_errors: Vec<usize>,
     undelivered: Vec<Undelivered>,
     bytes: usize,
     /// The first position whose actions were too large to record.
@@ -216,6 +218,18 @@ impl Effects {
         let mut recorded = lock(&self.0);
         recorded.ends_with_error |= matches!(rule, EndRule::WithError { .. });
         recorded.ends.push((position, conversation, rule));
+    }
+
+    /// Records whether the Error message at this position is to be stored.
+    pub(super) fn set_keeps_error(&self, position: usize, keeps: bool) {
+        let errors = &mut lock(&self.0).unhandled_errors;
+        errors.retain(|at| *at != position);
+        errors.extend(keeps.then_some(position));
+    }
+
+    /// The positions of the Error messages that are to be stored, among the first `count` messages.
+    pub(super) fn errors_to_keep(&self, count: usize) -> Vec<usize> {
+        lock(&self.0).unhandled_errors.iter().copied().filter(|position| *position < count).collect()
     }
 
     /// Whether the batch has to be settled before another message is handled.

@@ -61,6 +61,10 @@ impl Commit<'_> {
         {
             completion.record(&engine.settings.queue);
         }
+        if dead_letter.is_none() && effects.is_some_and(|effects| !effects.errors_to_keep(1).is_empty()) {
+            Box::pin(engine.errors.keep(session, message)).await?;
+        }
+
         let mut wanted = wanted_end(message, effects);
         let mut rejected = None;
         if let Some((cause, failure, attempts)) = dead_letter {
@@ -213,7 +217,7 @@ fn note_results(
             Some("kept") => {
                 undelivered.push(Undelivered { conversation, is_kept: row.get::<i32>("kept")? == 1 })
             }
-            _ => report = Some(guard::full_report_in(row)?),
+            _ => report = Some(guard::full_report_in(conversation, row)?),
         }
     }
     engine.note_undelivered(&undelivered);

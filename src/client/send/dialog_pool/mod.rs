@@ -47,6 +47,7 @@ use tokio::sync::Notify;
 
 use super::delivery_status;
 use crate::client::connect::SessionPool;
+use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
@@ -108,6 +109,7 @@ pub(crate) struct Pool {
     end_of_stream: Option<OutgoingMessage>,
     state: Mutex<State>,
     presence: Presence,
+    errors: ErrorKeeper,
     /// Held by the call that forgets unused routes.
     forgetting: tokio::sync::Mutex<()>,
     /// Notified when the peer has ended a dialog.
@@ -144,6 +146,7 @@ impl DialogPool {
         let empty = |message_type: MessageTypeName| OutgoingMessage::new(message_type, Vec::new());
         let inner = Pool {
             presence: Presence::new(sessions.clone()),
+            errors: ErrorKeeper::default(),
             sessions,
             end_of_stream: options.end_of_stream.clone().map(empty),
             state: Mutex::new(State::new(&options, Instant::now())),

@@ -4,7 +4,7 @@ mod shared_dialogs;
 
 use super::template::{Template, template};
 use super::{Argument, COMMIT, Statement, quoted_text, rollback_to};
-use crate::client::values::{ConversationHandle, ErrorBody, QueueName, SqlValue};
+use crate::client::values::{ConversationHandle, ErrorBody, Message, QueueName, SqlValue};
 pub(super) use shared_dialogs::REPORT_SHARING;
 use shared_dialogs::{FIND_FAR_DATABASE, SPARE_SHARED, check_each_shared, check_shared};
 
@@ -74,6 +74,8 @@ impl EndRule {
 
 pub(crate) static COUNT_PENDING: &Template = template!("sql/count_pending.sql");
 
+static KEEP_ERROR: &Template = template!("sql/keep_error.sql");
+
 pub(crate) const IS_USER_MESSAGE: &str = "message_type_name NOT IN \
      (N'http://schemas.microsoft.com/SQL/ServiceBroker/EndDialog', \
      N'http://schemas.microsoft.com/SQL/ServiceBroker/Error', \
@@ -81,6 +83,7 @@ pub(crate) const IS_USER_MESSAGE: &str = "message_type_name NOT IN \
 
 /// Checks and ends a conversation in the open transaction. Returns one row: `outcome` (`ended`, `active`,
 /// `unread`, `pending` or `shared`), `may_be_shared` and `dead_letters`, the number of unread messages that were moved.
+/// An end with an error adds `error_body`, the Error message that it has deleted, and `store_failure`.
 pub(crate) fn end_guarded<'a>(
     queue: &QueueName,
     handle: ConversationHandle,
@@ -96,7 +99,14 @@ pub(crate) fn end_guarded<'a>(
         (true, Some(true), EndRule::Requested) => ("", SPARE_SHARED.text().to_owned()),
         _ => check_shared(rule),
     };
+    let error_columns = match rule {
+        EndRule::WithError { .. } | EndRule::BeforeError { .. } => {
+            ", @error_body AS error_body, @store_failure AS store_failure"
+        }
+        _ => "",
+    };
     let text = template!("sql/end_guarded.sql").fill(&[
+        ("error_columns", error_columns),
         ("declare_shared", declare),
         ("assumed_state", rule.assumed_state()),
         ("read_state", read_state),
@@ -160,6 +170,18 @@ pub(crate) fn keeps_rejected(handle: ConversationHandle) -> Statement<'static> {
     Statement::new(text.text()).bind_handle("@handle", handle)
 }
 
+/// Stores an Error message that was received in the open transaction. Returns one row: `store_failure`.
+pub(crate) fn keep_error(message: &Message) -> Statement<'_> {
+    let keep = KEEP_ERROR.fill(&[("is_deleted", "0")]);
+    let text =
+        format!("DECLARE @store_failure nvarchar(2048);\n{keep}\nSELECT @store_failure AS store_failure;");
+    Statement::new(text).bind_handle("@handle", message.conversation).bind(
+        "@error_body",
+        "varbinary(max)",
+        Argument::Bytes(message.body.as_bytes()),
+    )
+}
+
 /// Keeps the conversation open if it has a message in this table.
 fn check_waiting(table: Option<&'static str>) -> String {
     table.map_or_else(String::new, |table| template!("sql/check_waiting.sql").fill(&[("table", table)]))
@@ -181,7 +203,8 @@ fn check_and_end(queue: &str, rule: &EndRule, find_pending: &str) -> String {
     template!(
         "sql/check_and_end_with_error.sql",
         roll_back_to_savepoint = rollback_to("ssb_before_end"),
-        is_user_message = IS_USER_MESSAGE
+        is_user_message = IS_USER_MESSAGE,
+        keep_error = KEEP_ERROR.fill(&[("is_deleted", "1")]),
     )
     .fill(&[("queue", queue), ("find_pending", find_pending), ("end_with_error", end_with_error)])
 }

@@ -434,10 +434,11 @@ fn guard_texts() -> Vec<String> {
         };
         guard::end_guarded(&queue, handle, rule, options).text().to_owned()
     };
+    let keep = guard::keep_error(&received()).text().to_owned();
     let each = [None, Some("retries")].map(|table| {
         guard::end_each_guarded(&queue, &[handle; 2], &guard::EndRule::Requested, table).text().to_owned()
     });
-    rules.iter().flat_map(|rule| [text(rule, false), text(rule, true)]).chain(each).collect()
+    rules.iter().flat_map(|rule| [text(rule, false), text(rule, true)]).chain(each).chain([keep]).collect()
 }
 
 fn consuming_texts() -> Vec<String> {

@@ -21,8 +21,7 @@ use crate::client::send::dialog_pool::{
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, Opening, Scope};
 use crate::client::values::{
-    ConversationHandle, ConversationState, Message, MessageKind, MessageTypeName, OutgoingMessage, QueueName,
-    Row,
+    ConversationHandle, ConversationState, Message, MessageTypeName, OutgoingMessage, QueueName,
 };
 
 /// The savepoint that undoes a resend whose rejected messages cannot be kept.
@@ -83,7 +82,11 @@ impl SlotInUse<'_> {
         let mut attempt = 0;
         let replaced = loop {
             match self.replace_in_transaction(dialog).await {
-                Err(error) if self.scope == Scope::Own && is_lost(&error) && attempt + 1 < MAX_ATTEMPTS => {
+                Err(error)
+                    if self.scope == Scope::Own
+                        && is_lost(self.pool, &error)
+                        && attempt + 1 < MAX_ATTEMPTS =>
+                {
                     pause(attempt).await;
                     attempt += 1;
                 }
@@ -185,8 +188,10 @@ impl SlotInUse<'_> {
         let session = &mut *self.session;
         let options = &self.pool.options;
         let spec = self.spec;
-        let kinds = match session.batch(&statements::take_cause(&queue, dialog)).await {
-            Ok(results) => results.into_rows().into_iter().map(kind).collect::<Result<Vec<_>>>()?,
+        let messages = match session.batch(&statements::take_cause(&queue, dialog)).await {
+            Ok(results) => {
+                results.into_rows().into_iter().map(Message::from_row).collect::<Result<Vec<_>>>()?
+            }
             Err(error) if error.dialog_is_over() => return Ok(Replaced::Gone),
             Err(error) => return Err(error),
         };
@@ -195,6 +200,7 @@ impl SlotInUse<'_> {
         if matches!(state, Some("DO" | "CD")) {
             return Ok(Replaced::Gone);
         }
+        let kinds: Vec<_> = messages.iter().map(|message| message.kind.clone()).collect();
         let all = kinds.len() < statements::CAUSE_MESSAGES as usize;
         let cause = match cause::judge(&kinds, all, state, &options.also_resend) {
             DialogState::Alive => return Ok(Replaced::Alive),
@@ -203,6 +209,10 @@ impl SlotInUse<'_> {
         };
         if cause.is_peers_end() {
             self.pool.report_end(session, dialog, spec).await?;
+        }
+        // If the dialog stays open, this is undone together with the RECEIVE.
+        for message in &messages {
+            self.pool.errors.keep(session, message).await?;
         }
         match end_or_leave_open(session, self.pool, &queue, spec, dialog, cause.clone()).await {
             Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(spec) => {
@@ -294,10 +304,10 @@ pub(super) fn leave_open(
     }
 }
 
-/// Whether the server has ended the transaction, for example as the victim of a deadlock, so that doing it again may
-/// succeed.
-fn is_lost(error: &Error) -> bool {
-    error.kind() == ErrorKind::Transient && error.server().is_some()
+/// Whether the server has ended the transaction, for example as the victim of a deadlock or while it stored an error, so
+/// that doing it again may succeed.
+fn is_lost(pool: &Pool, error: &Error) -> bool {
+    error.kind() == ErrorKind::Transient && (error.server().is_some() || pool.errors.is_paused())
 }
 
 /// Messages that will not arrive are an error for an operator to investigate.
@@ -434,10 +444,6 @@ async fn resend<'p>(
         Some((each, code, error.to_string()))
     });
     Ok(refused.collect())
-}
-
-fn kind(row: Row) -> Result<MessageKind> {
-    Message::from_row(row).map(|message| message.kind)
 }
 
 fn unreadable(cause: &Cause) -> Error {

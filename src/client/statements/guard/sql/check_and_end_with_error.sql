@@ -1,5 +1,6 @@
 -- Fragment: like check_and_end.sql, but ends the conversation with the error @code and the description @text. Its unread
--- messages move to the dead letters if this login can insert there. Otherwise they keep the conversation open.
+-- messages move to the dead letters if this login can insert there. Otherwise they keep the conversation open. An unread
+-- Error message is stored, and left in @error_body.
 --
 -- $(is_user_message): the condition that message_type_name is not EndDialog, Error or DialogTimer.
 DECLARE @unread TABLE (
@@ -10,6 +11,7 @@ DECLARE @unread TABLE (
     message_type_name nvarchar(256),
     message_body varbinary(max)
 );
+DECLARE @error_body varbinary(max), @store_failure nvarchar(2048);
 SAVE TRANSACTION ssb_before_end;
 BEGIN TRY
     $(find_pending)
@@ -29,6 +31,14 @@ BEGIN TRY
         SET @outcome = 'pending';
     ELSE
     BEGIN
+        SELECT @error_body = message_body
+        FROM @unread
+        WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+        IF @error_body IS NOT NULL
+        BEGIN
+            $(keep_error)
+        END;
+
         -- END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;
         -- If this transaction has sent on the conversation, that would delete its messages, and follows in another one.
         $(end_with_error)

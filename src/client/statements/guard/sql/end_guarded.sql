@@ -8,6 +8,7 @@
 --     pending  a message from this side may not have been delivered
 --     shared   other senders use the dialog
 --
+-- $(error_columns): error_body and store_failure after check_and_end_with_error.sql, or nothing.
 -- @queue: the quoted name of the conversation's queue.
 -- $(assumed_state): the state if this login cannot see the endpoint. DI after an EndDialog message, ER after an Error
 -- message, and otherwise CO.
@@ -29,4 +30,4 @@ BEGIN
     -- check_and_end.sql or check_and_end_with_error.sql
     $(check_and_end)
 END;
-SELECT @outcome AS outcome, @moved AS dead_letters, @may_be_shared AS may_be_shared;
+SELECT @outcome AS outcome, @moved AS dead_letters, @may_be_shared AS may_be_shared$(error_columns);
