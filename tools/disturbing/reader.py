@@ -1,0 +1,68 @@
+"""The program that the activator launches. It receives in a transaction, and notes its steps in the file `events`."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import signal
+import sys
+import time
+from contextlib import suppress
+
+from .tds import Connection
+
+RECEIVE = """SET NOCOUNT ON; BEGIN TRANSACTION; DECLARE @b varbinary(4);
+    WAITFOR (RECEIVE TOP (1) @b = message_body FROM dbo.Orders), TIMEOUT {}; PRINT ISNULL(CAST(@b AS int), 0)"""
+
+
+def note(event: str) -> None:
+    with open("events", "a") as events:
+        events.write(f"{event} {os.getpid()}\n")
+
+
+def takes_slot(most: int) -> bool:
+    """Locks one of `most` files until the process ends. That counts the readers without a race."""
+    with open("slots/turn", "w") as turn:
+        fcntl.flock(turn, fcntl.LOCK_EX)
+        for slot in range(most):
+            with suppress(BlockingIOError):
+                fcntl.flock(os.open(f"slots/{slot}", os.O_CREAT), fcntl.LOCK_EX | fcntl.LOCK_NB)
+                return True
+    return False
+
+
+def takes_order(name: str) -> bool:
+    """Only one reader can delete the file."""
+    with suppress(FileNotFoundError):
+        os.remove(name)
+        return True
+    return False
+
+
+def main(release: str, most: int, port: int, user: str, wait: int, work: float, is_polite: bool, stays: bool) -> None:
+    sys.excepthook = lambda kind, error, _: print(kind.__name__, error, file=sys.stderr)
+    note("started" if takes_slot(most) else "over")
+    if release in ("crashes", "quits"):
+        sys.exit(int(release == "crashes"))
+
+    signals: list[int] = []
+    if is_polite:
+        signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
+
+    server = Connection(port, "Shop", user, timeout=None)
+    while not signals:
+        number = int(server.sql(RECEIVE.format(wait * 1000))[-1])
+        note("received")
+        if number and release == "rolls-back":
+            sys.exit(1)
+        if number and takes_order("hang"):
+            note("hung")
+            time.sleep(600)
+        if number and not takes_order("lose"):
+            time.sleep(work)
+            server.sql(f"INSERT dbo.Done VALUES ({number}); COMMIT")
+        else:
+            server.sql("COMMIT")
+        if not number and not stays:
+            break
+    note("finished")
