@@ -9,12 +9,15 @@ use std::time::Duration;
 use super::Admin;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
+use crate::client::inspect::queue::inspect_queue;
 use crate::client::inspect::snapshot::read::{self, blocking_in, server_and_sessions};
 use crate::client::inspect::snapshot::{
     Certificate, Contents, Contract, Conversations, Database, FIRST_USER_ID, Held, HoldCause, Monitor,
     Notification, Offer, Queue, Server, Service, Snapshot,
 };
-use crate::client::inspect::{EventNotification, QueueDetails, QueueState, ServiceState, Visible};
+use crate::client::inspect::{
+    EventNotification, QueueDetails, QueueLocation, QueueState, ServiceState, Visible,
+};
 use crate::client::runtime::HashMap;
 use crate::client::statements::inspect::EVENT_NOTIFICATIONS;
 
@@ -76,6 +79,15 @@ async fn with_sessions(
     read: &mut SessionsOfPoll,
 ) -> Result<Snapshot> {
     let mut snapshot = Snapshot::of_queue(state);
+    if let Visible::Known(Some(details)) = &state.details
+        && snapshot.queues.iter().any(|queue| snapshot.is_notified_and_empty(queue))
+        && let Some(again) =
+            inspect_queue(pool, QueueLocation::in_database(&state.database.database, details.name.clone()))
+                .await?
+    {
+        snapshot = Snapshot::of_queue(&again);
+    }
+
     let Some(queue) = snapshot.queues.first().map(|queue| queue.id) else { return Ok(snapshot) };
     snapshot.add_catalog(pool, read).await?;
     snapshot.add_incoming(pool).await?;

@@ -421,7 +421,7 @@ pub const CHECKS: &[Check] = &[
     check(
         "queue-unread",
         Warning,
-        "Messages wait in a queue without activation",
+        "Messages wait in a queue that nobody reads",
         "understanding-when-activation-occurs",
         queues::unread,
         BACKLOG,

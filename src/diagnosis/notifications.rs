@@ -68,14 +68,35 @@ pub(super) fn recreate(
     service: &str,
     broker: &str,
 ) -> String {
+    facts.sql(&drop_and_create(facts, it, queue, service, broker))
+}
+
+fn drop_and_create(
+    facts: &Facts<'_>,
+    it: &Notification,
+    queue: &Queue,
+    service: &str,
+    broker: &str,
+) -> String {
     let same =
         facts.seen.notifications.iter().filter(|other| other.queue == it.queue && other.name == it.name);
     let events = same.map(|it| it.event.as_str()).collect::<Vec<_>>().join(", ");
-    facts.sql(&format!(
-        "{} {}",
-        drop_notification(it, queue),
-        create(&it.name, queue, &events, service, broker)
-    ))
+    format!("{} {}", drop_notification(it, queue), create(&it.name, queue, &events, service, broker))
+}
+
+/// Drops and creates the notifications that go to a service, for one queue or for all. The server does not show which
+/// conversation belongs to which, so none is left out. `None` if none is visible.
+fn recreate_all(facts: &Facts<'_>, service: &str, only: Option<&Queue>) -> Option<String> {
+    let mut statements = Vec::new();
+    for queue in facts.seen.queues.iter().filter(|queue| only.is_none_or(|only| only.id == queue.id)) {
+        for it in facts.seen.notifications.iter().filter(|it| it.queue == queue.id && it.service == service) {
+            let pair = drop_and_create(facts, it, queue, service, &it.broker);
+            if !statements.contains(&pair) {
+                statements.push(pair);
+            }
+        }
+    }
+    (!statements.is_empty()).then(|| facts.sql(&statements.join(" ")))
 }
 
 pub(super) fn service_missing(facts: &Facts<'_>, found: &mut Sightings) {
@@ -208,7 +229,7 @@ pub(super) fn dead(facts: &Facts<'_>, found: &mut Sightings) {
                     described(facts, it, queue)
                 ),
                 format!("no open conversation to {} in sys.conversation_endpoints", it.service),
-                recreate(facts, it, queue, &it.service, &it.broker),
+                recreate_all(facts, &it.service, Some(queue)).unwrap_or_default(),
             );
         }
     }
@@ -254,12 +275,19 @@ pub(super) fn held(facts: &Facts<'_>, found: &mut Sightings) {
     let held: Vec<_> = held.filter(|it| is_relevant(&it.to_service)).collect();
     for it in &held {
         let explanation = explain(facts, (*it).into());
-        let is_access = explanation.reason.is_some_and(|reason| reason.id == "held-no-access");
+        let cure = match explanation.reason.map(|reason| reason.id) {
+            Some("held-no-access") if !facts.here.is_trustworthy => trust(),
+            // The server owns the failed conversation, so only a new notification replaces it.
+            Some("held-peer-failed") => recreate_all(facts, &it.to_service, None).unwrap_or_else(|| {
+                format!("Run DROP and CREATE EVENT NOTIFICATION for each notification to {}.", it.to_service)
+            }),
+            _ => explanation.cure,
+        };
         found.add(
             Subject::service(&it.to_service),
             format!("an event notification waits in the transmission queue of {database}: {}", it.status),
             "rows of sys.transmission_queue with the contract of event notifications",
-            if is_access && !facts.here.is_trustworthy { trust() } else { explanation.cure },
+            cure,
         );
     }
     for (it, queue) in
@@ -320,12 +348,10 @@ pub(super) fn disabling_unheard(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// The monitor of an empty queue stays NOTIFIED until a session executes RECEIVE.
+/// The monitor of an empty queue stays NOTIFIED until a session executes RECEIVE. A snapshot has read such a queue twice.
 pub(super) fn silent(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues() {
-        let Some(monitor) = facts.monitor(queue) else { continue };
-        let is_idle = monitor.tasks == 0 && monitor.waiting == 0;
-        if monitor.state == "NOTIFIED" && is_idle && queue.depth == Some(0) {
+        if facts.seen.is_notified_and_empty(queue) {
             found.add(
                 facts.queue(queue),
                 "the queue is empty, but its monitor is still NOTIFIED, so the next message causes no activation",

@@ -7,7 +7,7 @@ use super::jobs::explains_backlog;
 use super::sessions::is_stalled;
 use super::{fix, unread_errors, watch_queues};
 use crate::client::counted;
-use crate::client::inspect::snapshot::{QUEUED_MESSAGES, Queue};
+use crate::client::inspect::snapshot::{Monitor, QUEUED_MESSAGES, Queue};
 
 /// A message counts as stuck after this many seconds.
 const STUCK_SECONDS: i64 = 600;
@@ -121,19 +121,46 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
         let oldest = unread_errors::oldest_seconds(facts, queue);
         let Some(seconds) = oldest.filter(|seconds| *seconds >= STUCK_SECONDS) else { continue };
         let is_explained = is_stalled(facts, queue) || explains_backlog(facts, &queue.quoted());
-        if contents.ready > 0 && facts.monitor(queue).is_none() && !is_explained {
-            found.add(
-                facts.queue(queue),
-                format!("a message has waited for {}, and the queue has no activation", age(seconds)),
-                format!("{} ready, no row in sys.dm_broker_queue_monitors", counted(contents.ready, "message")),
-                facts.seen.watch_queues.iter().find(|it| it.id == queue.id).map_or_else(
-                    || "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator.".to_owned(),
-                    watch_queues::unread_advice,
-                ),
-            );
+        if contents.ready == 0 || is_explained {
+            continue;
         }
+
+        let (cause, evidence, cure) = match facts.monitor(queue) {
+            None => (
+                "the queue has no activation".to_owned(),
+                "no row in sys.dm_broker_queue_monitors",
+                "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator."
+                    .to_owned(),
+            ),
+            Some(monitor) => {
+                let Some(notified) = unanswered_seconds(monitor) else { continue };
+                (
+                    format!("no reader has answered the notification that was sent {} ago", age(notified)),
+                    "monitor NOTIFIED",
+                    fix::command(
+                        "ssbroker activator status --history",
+                        "This shows whether the application is paused, and why its program exits before its RECEIVE. \
+                         Start the activator if it is not running.",
+                    ),
+                )
+            }
+        };
+        let of_watch = facts.seen.watch_queues.iter().find(|it| it.id == queue.id);
+        found.add(
+            facts.queue(queue),
+            format!("a message has waited for {}, and {cause}", age(seconds)),
+            format!("{} ready, {evidence}", counted(contents.ready, "message")),
+            of_watch.map_or(cure, watch_queues::unread_advice),
+        );
     }
     watch_queues::unread(facts, found);
+}
+
+/// The age of a notification that no RECEIVE has followed for too long (M111). A monitor is also NOTIFIED for a moment
+/// whenever busy readers fall behind.
+fn unanswered_seconds(monitor: &Monitor) -> Option<i64> {
+    let is_unanswered = monitor.state == "NOTIFIED" && monitor.waiting == 0;
+    monitor.activated_seconds.filter(|seconds| is_unanswered && *seconds >= STUCK_SECONDS)
 }
 
 pub(super) fn without_service(facts: &Facts<'_>, found: &mut Sightings) {

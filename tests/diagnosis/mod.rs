@@ -11,6 +11,7 @@ mod job_names;
 mod jobs;
 mod leftovers;
 mod made;
+mod notified;
 mod rights;
 mod routing;
 mod secured;

@@ -172,6 +172,13 @@ impl Snapshot {
         self.live_monitors().find(|it| it.queue == queue)
     }
 
+    /// Whether a queue is empty although its monitor waits for a reader. A message that arrives between the reads of the
+    /// depth and of the monitor looks the same, so such a queue must be read again.
+    pub(crate) fn is_notified_and_empty(&self, queue: &Queue) -> bool {
+        let waits_for_reader = |it: &Monitor| it.state == "NOTIFIED" && it.tasks == 0 && it.waiting == 0;
+        queue.depth == Some(0) && self.monitor(queue.id).is_some_and(waits_for_reader)
+    }
+
     /// The monitors that are not DROPPED.
     pub(crate) fn live_monitors(&self) -> impl DoubleEndedIterator<Item = &Monitor> {
         self.monitors.iter().filter(|it| it.state != DROPPED_MONITOR)

@@ -135,10 +135,12 @@ impl<'a> Taking<'a> {
         let server = [("server", texts::SERVER)].into_iter();
         let catalog = texts::CATALOG.iter().copied().filter(|(part, _)| is_wanted(part));
         self.several(&server.chain(catalog).collect::<Vec<_>>()).await?;
-        let seen = self.snapshot()?;
+        let mut seen = self.snapshot()?;
         if seen.server.sees_server_state {
             let state = texts::SERVER_STATE.iter().copied().filter(|(part, _)| is_wanted(part));
             self.several(&state.collect::<Vec<_>>()).await?;
+            self.read_notified_queues_again().await?;
+            seen = self.snapshot()?;
         }
         if is_wanted("contents") {
             let full = seen.queues.iter().filter(|queue| queue.can_select && queue.depth != Some(0));
@@ -172,6 +174,35 @@ impl<'a> Taking<'a> {
         {
             contents.retain(|first| larger.iter().all(|second| second["queue"] != first["queue"]));
             contents.extend(larger);
+        }
+        Ok(())
+    }
+
+    /// Replaces the depth and the monitor of each queue that seems empty and notified by a second reading.
+    async fn read_notified_queues_again(&mut self) -> Result<()> {
+        let seen = self.snapshot()?;
+        let doubtful = seen.queues.iter().filter(|queue| seen.is_notified_and_empty(queue));
+        let ids: Vec<Value> = doubtful.map(|queue| queue.id.into()).collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+
+        let mut again = Taking::new(self.sessions);
+        let all = texts::CATALOG.iter().chain(texts::SERVER_STATE).copied();
+        again
+            .several(&all.filter(|(part, _)| matches!(*part, "queues" | "monitors")).collect::<Vec<_>>())
+            .await?;
+
+        for (part, key) in [("queues", "id"), ("monitors", "queue")] {
+            let newer = again.document.get(part).and_then(Value::as_array);
+            let rows = self.document.get_mut(part).and_then(Value::as_array_mut).into_iter().flatten();
+            for row in rows.filter(|row| ids.contains(&row[key])) {
+                match newer.into_iter().flatten().find(|new| new[key] == row[key]) {
+                    Some(new) => row.clone_from(new),
+                    None if part == "queues" => row["depth"] = Value::Null,
+                    None => {}
+                }
+            }
         }
         Ok(())
     }
