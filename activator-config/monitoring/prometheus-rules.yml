@@ -20,6 +20,15 @@ groups:
           summary: "An active/standby pair of {{ $labels.job }} has lost one of its two activators."
           description: Nothing takes over if the remaining activator fails. Check why the second service or pod is down.
 
+      # If several pairs share a job, each activator of such a pair still fires ActivatorWarning with `not-listening`.
+      - alert: PairWithoutActive
+        expr: sum by (job, namespace) (ssbroker_activator_pair_active) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No activator of {{ $labels.job }} is active."
+          description: No handler is started. Check the server of the lease; `ssbroker activator status` shows the error.
+
       - alert: ActivatorNotListening
         expr: ssbroker_activator_listener_up == 0
         for: 2m

@@ -170,6 +170,7 @@ const ABSENCES: &[Absence] = &[
             "src/activator/notification.rs",
             "src/activator/alerts/outbox.rs",
             "src/activator/notifications/reconcile/hanging.rs",
+            "src/activator/notifications/reconcile/undrained.rs",
             "src/activator/notifications/reconcile/stall/departures.rs",
             "src/activator/notifications/reconcile/stall/rule.rs",
             "src/activator/notifications/reconcile/missing_handler.rs",

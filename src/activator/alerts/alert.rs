@@ -1,7 +1,11 @@
 //! An alert, and the alerts that a status calls for. Pure.
 
+use crate::activator::monitoring::status::warnings::NOT_LISTENING;
 use crate::activator::monitoring::status::{ListenerState, ListenerStatus, Status, Warning};
 use serde::Serialize;
+
+/// The subject of a warning about the activator as a whole.
+pub(super) const DAEMON: &str = "activator";
 
 /// An alert, as the alert program and the webhook receive it. The field names are fixed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -49,14 +53,14 @@ pub(super) fn standing(status: &Status) -> Vec<Alert> {
         let found: Vec<_> = listener.warnings.iter().cloned().chain(unheard(listener)).collect();
         found.into_iter().map(move |warning| of(&subject, &warning))
     });
-    let own = status.warnings.iter().map(|warning| of("activator", warning));
+    let own = status.warnings.iter().map(|warning| of(DAEMON, warning));
     own.chain(apps).chain(listeners).collect()
 }
 
 fn unheard(listener: &ListenerStatus) -> Option<Warning> {
     let is_away = matches!(listener.state, ListenerState::Reconnecting | ListenerState::Failing);
     is_away.then(|| Warning {
-        id: "not-listening".to_owned(),
+        id: NOT_LISTENING.to_owned(),
         since: listener.since.clone(),
         text: match &listener.error {
             Some(error) => format!("notifications are not arriving: {error}"),

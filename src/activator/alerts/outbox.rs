@@ -2,8 +2,8 @@
 //!
 //! There is one entry for each warning, so a long outage of the receiver neither loses an alert nor piles them up.
 
-use super::alert::{Alert, Event};
-use crate::activator::monitoring::status::warnings::DEAD_LETTERS;
+use super::alert::{Alert, DAEMON, Event};
+use crate::activator::monitoring::status::warnings::{DEAD_LETTERS, NOT_LISTENING};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
@@ -43,8 +43,14 @@ enum Stage {
 impl Outbox {
     /// Records a poll: the active warnings, and the number of dead letters of each application for which that is known.
     pub(super) fn see(&mut self, standing: Vec<Alert>, dead_letters: &HashMap<String, u64>) {
+        // A standby that cannot read the lease has dropped its warnings, but nothing shows that they are resolved.
+        let is_cut_off =
+            standing.iter().any(|alert| alert.subject == DAEMON && alert.warning.id == NOT_LISTENING);
         self.0.retain_mut(|entry| {
-            entry.is_active = standing.iter().any(|alert| alert.is_about_the_same(&entry.alert));
+            let stays_open =
+                is_cut_off && entry.is_active && entry.stage != Stage::Fresh && entry.alert.subject != DAEMON;
+            entry.is_active =
+                stays_open || standing.iter().any(|alert| alert.is_about_the_same(&entry.alert));
             if entry.is_active && entry.stage == Stage::Fresh {
                 entry.stage = Stage::Unsent;
             }
@@ -177,6 +183,19 @@ mod tests {
             );
         }
         assert!(outbox.0.is_empty());
+    }
+
+    #[test]
+    fn no_warning_is_called_resolved_while_a_pair_cannot_reach_its_server() {
+        let mut outbox = Outbox::default();
+        let mut look = |standing: &[Alert]| -> Vec<String> {
+            let news = poll(&mut outbox, standing, 0, Instant::now()).into_iter();
+            news.map(|alert| format!("{} {}", alert.warning.id, alert.event.name())).collect()
+        };
+        let (off, cut_off) = ([alert("orders", "queue-off")], [alert(DAEMON, NOT_LISTENING)]);
+        assert_eq!([look(&off), look(&off)].concat(), ["queue-off begun"]);
+        assert_eq!([look(&cut_off), look(&cut_off)].concat(), ["not-listening begun"]);
+        assert_eq!(look(&[]), ["queue-off ended", "not-listening ended"]);
     }
 
     #[test]

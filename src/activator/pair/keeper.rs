@@ -46,6 +46,7 @@ impl Keeper {
         loop {
             let Some(taken) = stop.run_until_cancelled(self.stand_by()).await else { return };
             tracing::info!(target: "activator", lease = self.lease, "this activator is now the active one");
+            self.health.works();
             self.board.pair(PairRole::Active, &self.me.host, None);
             if self.turns.send(Turn::Active).await.is_err() {
                 return;
@@ -71,14 +72,12 @@ impl Keeper {
         loop {
             let pause = match self.see().await {
                 Ok(lease) => {
-                    self.board.pair(PairRole::Standby, &lease.host, None);
-                    if self.health.works() {
-                        tracing::info!(
-                            target: "activator", lease = self.lease,
-                            "this activator is the standby{}", on(&lease)
-                        );
+                    let next = standby.judge(&lease, self.me.id, self.terms.pace, uptime());
+                    // An error lasts while the lease can be read but not taken, as in a read-only database.
+                    if matches!(next, Next::Wait(_)) || self.health.failures() == 0 {
+                        self.tell_standby(&lease);
                     }
-                    match standby.judge(&lease, self.me.id, self.terms.pace, uptime()) {
+                    match next {
                         Next::Wait(left) => left,
                         Next::Take { beat } => match self.take(beat).await {
                             Ok(Some(taken)) => return taken,
@@ -156,6 +155,13 @@ impl Keeper {
         let answered = tokio::time::timeout(patience, asked).await;
         let late = |_| Err(Error::new(ErrorKind::Timeout, format!("no answer within {patience:?}")));
         answered.unwrap_or_else(late)
+    }
+
+    fn tell_standby(&mut self, lease: &Lease) {
+        self.board.pair(PairRole::Standby, &lease.host, None);
+        if self.health.works() {
+            tracing::info!(target: "activator", lease = self.lease, "this activator is the standby{}", on(lease));
+        }
     }
 
     /// Logs one line for each change, as a listener does. Returns the delay before the next attempt.

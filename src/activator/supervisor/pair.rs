@@ -9,12 +9,17 @@ use crate::activator::launch::LaunchId;
 use std::time::Instant;
 
 impl Supervisor {
-    /// Makes this activator the active one. It starts listening, and launches pending and resident processes.
+    /// Makes this activator the active one. It starts listening, and launches pending and resident processes. As after
+    /// a restart, earlier failures are forgotten.
     pub(crate) fn take_turn(&mut self, now: Instant) -> Vec<Action> {
         let mut actions = Vec::new();
         if self.stage == Stage::StandingBy {
             self.stage = Stage::Running;
             self.forget_watch_inspections();
+            for state in &mut self.apps {
+                state.policy.forgive();
+                state.last_failure = None;
+            }
             let services = self.config.notifications.iter().enumerate();
             let enabled = services.filter(|(_, service)| service.enabled);
             actions.extend(enabled.map(|(listener, _)| Action::Listen { listener }));
@@ -118,6 +123,18 @@ mod tests {
             assert_eq!(asked(&ended), ["remember app0"], "it may not have received anything");
         }
         assert_eq!(asked(&one.take_turn(now)), ["listen 0", "launch app0"], "without a pause");
+    }
+
+    #[test]
+    fn the_failures_of_an_earlier_turn_do_not_hold_up_the_next_one() {
+        let now = Instant::now();
+        let mut one = Supervisor::new(paired(&["backoff = { give_up_after = 1 }"]), counting_ids(0));
+        one.take_turn(now);
+        let of = launches(&one.handle(Event::Notified { listener: 0, notice: notice("S", "q0") }, now));
+        one.handle(Event::LaunchFailed { launch: of[0], reason: "no program".to_owned(), image: None }, now);
+        assert!(one.has_given_up(0));
+        one.give_up_turn(now);
+        assert_eq!(asked(&one.take_turn(now)), ["listen 0", "launch app0"]);
     }
 
     #[test]

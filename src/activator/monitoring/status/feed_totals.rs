@@ -106,6 +106,25 @@ impl Default for FeedTotals {
 }
 
 impl FeedTotals {
+    /// Forgets the reasons for warnings, except for the pauses that an endpoint has asked for, which outlast a takeover.
+    pub(super) fn stand_by(&mut self) {
+        let before = std::mem::take(self);
+        *self = Self {
+            handled: before.handled,
+            last_success: before.last_success,
+            requests: before.requests,
+            engines: before.engines,
+            retried: before.retried,
+            dead_lettered: before.dead_lettered,
+            durations: before.durations,
+            gone: before.gone,
+            retry_after: before.retry_after,
+            unanswered: before.unanswered,
+            busy_readers: before.busy_readers,
+            ..Self::default()
+        };
+    }
+
     pub(super) fn add_handled(&mut self, count: u64, now: SystemTime) {
         self.handled += count;
         if count > 0 {

@@ -26,6 +26,7 @@ const WITHOUT_QUOTES: &[&str] = &[
     "handler-hangs",
     "log-unwritable",
     "messages-left",
+    "not-listening",
     // Feeds and endpoints. Their reasons have passed `Audience::reason`.
     "cannot-receive",
     "consumer-blocked",

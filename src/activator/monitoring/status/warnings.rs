@@ -8,6 +8,8 @@ use std::time::SystemTime;
 
 /// The id of the warning that a queue has dead letters.
 pub(crate) const DEAD_LETTERS: &str = "dead-letters";
+/// The id of the warning that a notification service, or the lease of a pair, cannot be reached.
+pub(crate) const NOT_LISTENING: &str = "not-listening";
 
 /// A problem that a check has just found.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -17,12 +17,13 @@ use crate::diagnosis::watching::Watcher;
 /// The exact name of the contract of event notifications.
 pub(crate) const CONTRACT: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
 /// The warnings that explain why no notification arrives.
-const EXPLAIN_SILENCE: [&str; 8] = [
+const EXPLAIN_SILENCE: [&str; 9] = [
     "notification-missing",
     "notification-elsewhere",
     "notification-dead",
     "notification-held",
     "notification-stray",
+    "stuck-notified",
     "managed-instance-notifications",
     "broker-disabled",
     "queue-disabled",
@@ -92,17 +93,14 @@ pub(crate) fn warning(finding: Finding) -> Found {
     Found { id: finding.id, text: format!("{}: {}", finding.subject, finding.seen), cure: finding.cure }
 }
 
-/// Polling found messages for which no notification came, and nothing in `found` explains that.
-pub(super) fn lost(
-    on: &QueueAddress,
-    snapshot: &Snapshot,
-    watcher: &Watcher<'_>,
-    found: &[Found],
-) -> Option<Found> {
-    if found.iter().any(|found| EXPLAIN_SILENCE.contains(&found.id)) {
-        return None;
-    }
-    Some(Found {
+/// Whether the warning with this id explains why no notification arrives.
+pub(super) fn explains_silence(id: &str) -> bool {
+    EXPLAIN_SILENCE.contains(&id)
+}
+
+/// Polling found messages for which no notification came.
+pub(super) fn lost(on: &QueueAddress, snapshot: &Snapshot, watcher: &Watcher<'_>) -> Found {
+    Found {
         id: "notification-lost",
         text: format!(
             "messages waited in {} and no notification came to {}; the activator found them by polling",
@@ -115,13 +113,13 @@ pub(super) fn lost(
                 "If this happens again, drop the queue's event notification and create it again.".to_owned()
             }
         },
-    })
+    }
 }
 
 /// Whether the warnings with these ids already explain why polling has to launch a handler.
 pub(super) fn explain_launch(warned: &[&str], judge: &MissingHandler) -> bool {
     match judge.futile() {
-        0 => warned.iter().any(|id| EXPLAIN_SILENCE.contains(id)),
+        0 => warned.iter().any(|id| explains_silence(id)),
         _ => warned.iter().any(|id| matches!(*id, "exits-without-receive" | "messages-left")),
     }
 }

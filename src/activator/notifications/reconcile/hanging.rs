@@ -3,6 +3,9 @@
 //! Pure: the inputs are the polls of the queue, the state of the processes and the time. A process does not hang if
 //! it writes now and then, or while any reader takes messages from the queue. So a long run is left alone unless it
 //! is silent and blocks everything.
+//!
+//! While a reader waits in RECEIVE, nothing shows which process that is. A hang is then reported, but no process is
+//! stopped: a healthy one may receive at any moment, and would lose that message unless it uses a transaction.
 
 use crate::activator::config::{Hang, QueueAddress, write_duration};
 use crate::activator::monitoring::status::warnings::Found;
@@ -17,8 +20,16 @@ const TOLERANCE: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
     last: Option<Waiting>,
-    /// Since when messages have been waiting without any being received.
-    unread_since: Option<Instant>,
+    unread: Unread,
+}
+
+/// Since when messages have been waiting without any being received.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Unread {
+    /// While no reader waited in RECEIVE.
+    pub(super) since: Option<Instant>,
+    /// While some of our handlers did not wait in RECEIVE, whatever the others did. It is never later than `since`.
+    pub(super) despite_readers: Option<Instant>,
 }
 
 /// The waiting messages as one poll saw them.
@@ -30,27 +41,32 @@ struct Waiting {
 }
 
 impl Backlog {
-    /// Records a poll. Returns since when messages have waited without any being received, as far as the polls show.
-    pub(super) fn see(&mut self, state: &QueueState, now: Instant) -> Option<Instant> {
+    /// Records a poll at which `running` of our handlers ran.
+    pub(super) fn see(&mut self, state: &QueueState, running: u32, now: Instant) -> Unread {
         let ready = state.ready.known();
         let age = state.oldest.known().flatten();
         let waiting =
             Waiting { depth: state.depth.known(), oldest: age.and_then(|age| now.checked_sub(age)) };
         let waits = ready == Some(true) || (waiting.depth.is_some_and(|depth| depth > 1) && is_held(state));
         let was_taken = self.last.replace(waiting).is_some_and(|last| waiting.follows(&last));
-        if !waits || has_waiting_reader(state) {
-            self.unread_since = None;
-        } else if was_taken {
-            self.unread_since = Some(now);
-        } else {
-            self.unread_since.get_or_insert(now);
-        }
-        self.unread_since
+
+        let readers = waiting_readers(state);
+        // Only a login that can read the queue sees whether those readers get messages.
+        let has_other_handler = running > readers && ready.is_some();
+        let continued = |since: Option<Instant>| since.filter(|_| !was_taken).unwrap_or(now);
+        self.unread = Unread {
+            since: (waits && readers == 0).then(|| continued(self.unread.since)),
+            despite_readers: (waits && (readers == 0 || has_other_handler))
+                .then(|| continued(self.unread.despite_readers)),
+        };
+        self.unread
     }
 
-    /// Records that a message was taken although the last poll did not show it, and returns `now`.
-    pub(super) fn saw_progress(&mut self, now: Instant) -> Instant {
-        *self.unread_since.insert(now)
+    /// Records that a message was taken although the last poll did not show it.
+    pub(super) fn saw_progress(&mut self, now: Instant) -> Unread {
+        let Unread { since, despite_readers } = self.unread;
+        self.unread = Unread { since: since.map(|_| now), despite_readers: despite_readers.map(|_| now) };
+        self.unread
     }
 }
 
@@ -70,10 +86,10 @@ fn is_held(state: &QueueState) -> bool {
     monitor.is_some_and(|monitor| monitor.state == MonitorState::ReceivesOccurring)
 }
 
-/// Whether a reader waits in RECEIVE. The monitor's state proves no reader, because the pump also runs RECEIVE on the
+/// How many readers wait in RECEIVE. The monitor's state proves no reader, because the pump also runs RECEIVE on the
 /// queue, and rolls it back.
-fn has_waiting_reader(state: &QueueState) -> bool {
-    state.monitor.as_ref().known().and_then(Option::as_ref).is_some_and(|monitor| monitor.tasks_waiting > 0)
+fn waiting_readers(state: &QueueState) -> u32 {
+    state.monitor.as_ref().known().and_then(Option::as_ref).map_or(0, |monitor| monitor.tasks_waiting)
 }
 
 /// The processes that hang at `now`, with how long each has shown no sign of work.
@@ -105,6 +121,7 @@ pub(super) fn found(on: &QueueAddress, settings: Hang, hanging: &[(Silence, Dura
              this automatically"
                 .to_owned()
         }
+        false if pids.len() > 1 => stop_the_holder(on, first),
         false => format!(
             "find out what it is waiting for, then stop it (`kill {first}`) so that a new one starts; `hang = {{ \
              end = true }}` does this automatically"
@@ -121,9 +138,44 @@ pub(super) fn found(on: &QueueAddress, settings: Hang, hanging: &[(Silence, Dura
     })
 }
 
+/// The warning about silent processes, of which some may only wait in RECEIVE.
+pub(super) fn found_beside_readers(
+    on: &QueueAddress,
+    settings: Hang,
+    silent: &[(Silence, Duration)],
+) -> Option<Found> {
+    let pids: Vec<String> = silent.iter().map(|(process, _)| process.pid.to_string()).collect();
+    let first = pids.first()?;
+    let subject = if pids.len() == 1 { "process" } else { "one of the processes" };
+    let mut cure = stop_the_holder(on, first);
+    if settings.end {
+        cure.push_str("; `hang.end` stops nothing while a reader waits, because it could stop that reader");
+    }
+
+    Some(Found {
+        id: "handler-hangs",
+        text: format!(
+            "{subject} {} probably hangs: it has written no output for {}, and no message has left {on} in that \
+             time, although messages wait and other readers ask for them",
+            pids.join(", "),
+            settings.after.map(write_duration).unwrap_or_default()
+        ),
+        cure,
+    })
+}
+
+/// The advice if it is open which process holds the messages. `pid` is that of the oldest one.
+pub(super) fn stop_the_holder(on: &QueueAddress, pid: &str) -> String {
+    format!(
+        "find the session that holds the messages with `ssbroker doctor` in database {}, and KILL it; also stop \
+         the process that hangs, as in `kill {pid}`",
+        on.database
+    )
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{Backlog, Silence, Work, found, hanging};
+    use super::{Backlog, Silence, Unread, Work, found, found_beside_readers, hanging};
     use crate::activator::config::Hang;
     use crate::activator::launch::LaunchId;
     use crate::activator::notifications::reconcile::findings::tests::{on, queue};
@@ -153,30 +205,33 @@ mod tests {
     fn messages_that_nobody_takes_are_told_from_those_that_are_taken() {
         let (mut backlog, start) = (Backlog::default(), Instant::now() + 100 * MINUTE);
         let notified = |depth, age| looked(true, depth, Some(age), MonitorState::Notified);
-        assert_eq!(backlog.see(&notified(5, MINUTE), start), Some(start));
+        assert_eq!(backlog.see(&notified(5, MINUTE), 1, start).since, Some(start));
         assert_eq!(
-            backlog.see(&notified(6, 2 * MINUTE), start + MINUTE),
+            backlog.see(&notified(6, 2 * MINUTE), 1, start + MINUTE).since,
             Some(start),
             "more came, none was taken"
         );
         let at = start + 2 * MINUTE;
-        assert_eq!(backlog.see(&notified(4, 3 * MINUTE), at), Some(at), "there are fewer");
+        assert_eq!(backlog.see(&notified(4, 3 * MINUTE), 1, at).since, Some(at), "there are fewer");
         let at = start + 3 * MINUTE;
-        assert_eq!(backlog.see(&notified(9, MINUTE), at), Some(at), "the oldest is another one");
+        assert_eq!(backlog.see(&notified(9, MINUTE), 1, at).since, Some(at), "the oldest is another one");
         let read = looked(true, 9, Some(2 * MINUTE), MonitorState::ReceivesOccurring);
-        assert_eq!(backlog.see(&read, start + 4 * MINUTE), Some(at), "a RECEIVE has taken nothing");
-        assert_eq!(backlog.see(&looked(false, 0, None, MonitorState::Inactive), start + 5 * MINUTE), None);
+        assert_eq!(backlog.see(&read, 1, start + 4 * MINUTE).since, Some(at), "a RECEIVE has taken nothing");
+        assert_eq!(
+            backlog.see(&looked(false, 0, None, MonitorState::Inactive), 1, start + 5 * MINUTE).since,
+            None
+        );
     }
 
     #[test]
     fn messages_behind_one_that_is_in_hand_wait_too_and_that_one_alone_does_not() {
         let (mut backlog, start) = (Backlog::default(), Instant::now());
         let held = |depth| looked(false, depth, None, MonitorState::ReceivesOccurring);
-        assert_eq!(backlog.see(&held(1), start), None);
-        assert_eq!(backlog.see(&held(2), start + MINUTE), Some(start + MINUTE));
-        assert_eq!(backlog.see(&held(2), start + 2 * MINUTE), Some(start + MINUTE));
+        assert_eq!(backlog.see(&held(1), 1, start).since, None);
+        assert_eq!(backlog.see(&held(2), 1, start + MINUTE).since, Some(start + MINUTE));
+        assert_eq!(backlog.see(&held(2), 1, start + 2 * MINUTE).since, Some(start + MINUTE));
         let retained = looked(false, 9, None, MonitorState::Inactive);
-        assert_eq!(backlog.see(&retained, start + 3 * MINUTE), None, "they are handled and kept");
+        assert_eq!(backlog.see(&retained, 1, start + 3 * MINUTE).since, None, "they are handled and kept");
     }
 
     #[test]
@@ -193,6 +248,30 @@ mod tests {
         assert!(!hangs(fed(start, None), Some(start)), "it waits for the activator");
         let never = Hang { after: None, ..settings };
         assert!(hanging(never, &[process(start)], Some(start), now).is_empty());
+    }
+
+    #[test]
+    fn beside_waiting_readers_a_hang_is_reported_but_no_process_is_stopped() {
+        let (mut backlog, start) = (Backlog::default(), Instant::now());
+        let with_readers = |depth, tasks_waiting| QueueState {
+            monitor: Visible::Known(Some(Monitor { state: MonitorState::ReceivesOccurring, tasks_waiting })),
+            ..looked(true, depth, None, MonitorState::ReceivesOccurring)
+        };
+        backlog.see(&with_readers(20, 0), 1, start);
+        let now = start + 10 * MINUTE;
+        let unread = backlog.see(&with_readers(20, 3), 4, now);
+        assert_eq!(unread, Unread { since: None, despite_readers: Some(start) });
+
+        let settings = Hang { end: true, ..Hang::default() };
+        let processes = [process(start), Silence { pid: 78, ..process(start) }];
+        assert!(hanging(settings, &processes, unread.since, now).is_empty());
+        let silent = hanging(settings, &processes, unread.despite_readers, now);
+        let found = found_beside_readers(&on(), settings, &silent).unwrap();
+        assert!(found.text.starts_with("one of the processes 77, 78 probably hangs"), "{found:?}");
+        assert!(found.cure.contains("`hang.end` stops nothing"), "{found:?}");
+
+        assert_eq!(backlog.see(&with_readers(19, 3), 4, now).despite_readers, Some(now), "one was taken");
+        assert_eq!(backlog.see(&with_readers(19, 4), 4, now), Unread::default(), "all of ours wait");
     }
 
     #[test]

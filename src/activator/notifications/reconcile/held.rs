@@ -3,7 +3,11 @@
 //! After a network failure, the server keeps the session of a handler or feed until it notices that the connection
 //! is dead. That session's RECEIVE is neither committed nor rolled back, and no query shows its messages. They are
 //! the difference between the server's own row count and the rows that a query can read.
+//!
+//! Without the queue monitor, a handler that hangs looks like one that works. [`Undrained`] covers that case.
 
+use super::hanging::{hanging, stop_the_holder};
+use super::undrained::Undrained;
 use crate::activator::config::{Application, write_duration};
 use crate::activator::monitoring::status::Board;
 use crate::activator::monitoring::status::warnings::Found;
@@ -18,6 +22,9 @@ pub(super) struct Held {
     /// Whether the last poll could count them.
     is_known: bool,
     suspicion: Option<Suspicion>,
+    undrained: Undrained,
+    /// For how long the messages have been held that the warning from `undrained` reports.
+    undrained_for: Duration,
 }
 
 /// Messages that were locked at every poll between two moments at which no handler was working.
@@ -38,9 +45,15 @@ impl Held {
         (queue, state): (&QueueLocation, &QueueState),
     ) -> client::Result<Option<Found>> {
         let mut is_idle = handlers_are_idle(board, app, state);
-        if !is_idle && self.suspicion.is_none() {
-            return Ok(None);
+        let is_blind = !is_idle && state.monitor.missing().is_some() && app.kind.feed().is_none();
+        self.undrained_for = Duration::ZERO;
+        if !is_blind {
+            self.undrained = Undrained::default();
+            if !is_idle && self.suspicion.is_none() {
+                return Ok(None);
+            }
         }
+
         let mut locked = count_locked(broker, queue, state).await?;
         // A message that was committed between the counts looks locked, so count again to rule that out.
         if locked > Some(0)
@@ -49,8 +62,29 @@ impl Held {
             is_idle &= handlers_are_idle(board, app, &state);
             locked = locked.min(count_locked(broker, queue, &state).await?);
         }
-        self.see(locked, is_idle, Instant::now());
-        Ok(self.warning(app))
+        let now = Instant::now();
+        self.see(locked, is_idle, now);
+
+        if let Some(((rows, locked), after)) =
+            state.depth.known().zip(locked.filter(|locked| *locked > 0)).zip(app.hang.after)
+        {
+            self.undrained.see(rows, after, now);
+            if is_blind && state.ready.known() == Some(false) {
+                self.undrained.suspect(rows, locked, now);
+            }
+        } else {
+            self.undrained = Undrained::default();
+        }
+        Ok(self.warning(app).or_else(|| self.warning_about_handlers(board, app, now)))
+    }
+
+    /// Reads the row count of the queue with this `object_id` between two inspections, while it may not drain.
+    pub(super) async fn sample(&mut self, broker: &Broker, app: &Application, id: i32) -> client::Result<()> {
+        if let Some(after) = app.hang.after.filter(|_| self.undrained.is_suspected()) {
+            let depths = broker.admin().queue_depths(&app.on.database, &[id]).await?;
+            self.undrained.see(depths.get(&id).copied().unwrap_or_default(), after, Instant::now());
+        }
+        Ok(())
     }
 
     /// Records that a reader elsewhere works off a backlog. Its locked messages are different ones at each poll.
@@ -60,7 +94,7 @@ impl Held {
 
     /// For how many seconds messages have been held; `None` if that cannot be seen.
     pub(super) fn seconds(&self) -> Option<u64> {
-        self.is_known.then(|| self.age().as_secs())
+        self.is_known.then(|| self.age().max(self.undrained_for).as_secs())
     }
 
     fn age(&self) -> Duration {
@@ -79,6 +113,30 @@ impl Held {
             let suspicion = self.suspicion.get_or_insert(Suspicion { messages, since: now, confirmed: now });
             suspicion.confirmed = now;
         }
+    }
+
+    /// The warning about messages that stay locked beside silent handlers. It stops no process.
+    fn warning_about_handlers(&mut self, board: &Board, app: &Application, now: Instant) -> Option<Found> {
+        let after = app.hang.after?;
+        let (messages, age) = self.undrained.held(after)?;
+        let silent = hanging(app.hang, &board.silences(&app.name), now.checked_sub(age), now);
+        let pids: Vec<String> = silent.iter().map(|(process, _)| process.pid.to_string()).collect();
+        let cure = stop_the_holder(&app.on, pids.first()?);
+
+        self.undrained_for = age;
+        Some(Found {
+            id: "message-held",
+            text: format!(
+                "{} of {} stayed locked for more than {}, so a handler of {} may hang in its transaction; these \
+                 processes have written no output in that time: {}",
+                counted(messages, "message"),
+                app.on,
+                write_duration(after),
+                app.name,
+                pids.join(", ")
+            ),
+            cure,
+        })
     }
 
     fn warning(&self, app: &Application) -> Option<Found> {

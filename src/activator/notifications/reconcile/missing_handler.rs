@@ -27,6 +27,8 @@ const LONGEST_BLIND_PAUSE: Duration = Duration::from_secs(5);
 const UNVERIFIED: Backoff = Backoff::new(Duration::from_secs(15), Duration::from_secs(300));
 /// What remains of a backoff when its cause is gone. A server that keeps dropping connections causes no more launches.
 const SHORTENED_PAUSE: Duration = Duration::from_secs(10);
+/// A lost notification is reported for this long if its handler empties the queue and keeps running.
+const LOSS_REPORTED: Duration = Duration::from_secs(30);
 
 /// The result of polling a queue. A field is `None` if the login may not see it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -61,8 +63,13 @@ pub(super) struct MissingHandler {
     unverified: u32,
     /// When our last process was seen to have exited. For a while afterwards, signs of a reader are attributed to it.
     ended_at: Option<Instant>,
-    /// Whether messages were found for which no notification came. Reset when no message waits.
-    lost: bool,
+    /// When messages were found for which no notification came. Reset when no message waits.
+    lost_at: Option<Instant>,
+    /// Whether a notification is due for the next message. It is not until the queue was seen empty, because the
+    /// notification for earlier messages may have gone to another activator or configuration.
+    expects_notification: bool,
+    /// The number of notifications that have arrived.
+    notifications: u64,
     /// Whether this daemon has just taken over from its peer. The peer's handlers are gone and its notifications will
     /// not come again, so no other reader is about to start.
     has_taken_over: bool,
@@ -109,7 +116,9 @@ impl MissingHandler {
             return NextStep::LookAgain(due);
         }
         // Without the monitor, another activator may have got the notification.
-        self.lost |= self.futile == 0 && look.monitor.is_some() && !look.is_read();
+        if self.expects_notification && self.futile == 0 && look.monitor.is_some() && !look.is_read() {
+            self.lost_at = Some(now);
+        }
         self.waiting_since = None;
         NextStep::Launch
     }
@@ -152,20 +161,33 @@ impl MissingHandler {
         self.futile = 0;
     }
 
-    /// Records that the event notification is not to blame: another activator may have got the notification, or this one
-    /// could not act on it.
+    /// Records that no notification is missed for the messages that wait now: another activator may have got it, this
+    /// one could not act on it, or another warning explains the silence.
     pub(super) fn excuse_notification(&mut self) {
-        self.lost = false;
+        (self.lost_at, self.expects_notification) = (None, false);
+    }
+
+    /// Records how many notifications have arrived so far. A further one shows that they work, however late it is.
+    pub(super) fn count_notifications(&mut self, notifications: u64) {
+        if std::mem::replace(&mut self.notifications, notifications) != notifications {
+            self.excuse_notification();
+        }
+    }
+
+    /// Records that no message waits, although a handler may still run.
+    pub(super) fn saw_empty_queue(&mut self, now: Instant) {
+        self.lost_at.take_if(|at| now >= *at + LOSS_REPORTED);
     }
 
     /// Whether messages were found for which no notification came.
     pub(super) fn is_lost(&self) -> bool {
-        self.lost
+        self.lost_at.is_some()
     }
 
     /// Resets the backoff and the warnings, because no message waits.
     fn rest(&mut self) {
-        *self = Self { launches: self.launches, ended_at: self.ended_at, ..Self::default() };
+        let Self { launches, ended_at, notifications, .. } = *self;
+        *self = Self { launches, ended_at, notifications, expects_notification: true, ..Self::default() };
     }
 
     /// Our last process has exited. If messages wait, it may have made no progress.
@@ -203,8 +225,8 @@ impl Look {
 #[cfg(test)]
 mod tests {
     use super::{
-        FIRST_PAUSE, LONGEST_BLIND_PAUSE, LONGEST_PAUSE, Look, MissingHandler, NOTIFICATION_TIMEOUT,
-        NextStep, READING,
+        FIRST_PAUSE, LONGEST_BLIND_PAUSE, LONGEST_PAUSE, LOSS_REPORTED, Look, MissingHandler,
+        NOTIFICATION_TIMEOUT, NextStep, READING,
     };
     use crate::activator::monitoring::status::Handlers;
     use crate::client::MonitorState;
@@ -218,10 +240,49 @@ mod tests {
         Handlers { running, launches, ..Handlers::default() }
     }
 
+    /// The state after a poll of an empty queue.
+    fn at_rest(now: Instant) -> MissingHandler {
+        let mut judge = MissingHandler::default();
+        judge.judge(&look(false, MonitorState::Inactive), handlers(0, 0), now);
+        judge
+    }
+
+    /// Lets a message wait until polling launches a handler.
+    fn launched_by_polling(mut judge: MissingHandler, now: Instant) -> MissingHandler {
+        let waits = look(true, MonitorState::Notified);
+        judge.judge(&waits, handlers(0, 0), now);
+        assert_eq!(judge.judge(&waits, handlers(0, 0), now + NOTIFICATION_TIMEOUT), NextStep::Launch);
+        judge
+    }
+
+    #[test]
+    fn a_notification_that_was_due_before_the_first_poll_or_during_another_fault_is_not_lost() {
+        let now = Instant::now();
+        assert!(!launched_by_polling(MissingHandler::default(), now).is_lost());
+
+        let mut judge = at_rest(now);
+        judge.excuse_notification();
+        assert!(!launched_by_polling(judge, now).is_lost());
+    }
+
+    #[test]
+    fn a_loss_ends_with_the_next_notification_or_some_time_after_the_last_message() {
+        let now = Instant::now();
+        let mut judge = launched_by_polling(at_rest(now), now);
+        judge.count_notifications(0);
+        judge.saw_empty_queue(now + LOSS_REPORTED);
+        assert!(judge.is_lost());
+
+        let mut notified = judge.clone();
+        notified.count_notifications(1);
+        judge.saw_empty_queue(now + 2 * LOSS_REPORTED);
+        assert!(!notified.is_lost() && !judge.is_lost());
+    }
+
     #[test]
     fn without_the_monitor_a_handler_starts_but_no_notification_counts_as_lost() {
         let now = Instant::now();
-        let mut judge = MissingHandler::default();
+        let mut judge = at_rest(now);
         let waits = Look { ready: Some(true), monitor: None };
         judge.judge(&waits, handlers(0, 0), now);
         assert_eq!(judge.judge(&waits, handlers(0, 0), now + NOTIFICATION_TIMEOUT), NextStep::Launch);
@@ -231,7 +292,7 @@ mod tests {
     #[test]
     fn messages_without_reader_start_a_handler_once_a_notification_would_have_come() {
         let now = Instant::now();
-        let (mut judge, lost) = (MissingHandler::default(), look(true, MonitorState::Notified));
+        let (mut judge, lost) = (at_rest(now), look(true, MonitorState::Notified));
         assert_eq!(judge.judge(&lost, handlers(0, 0), now), NextStep::LookAgain(now + NOTIFICATION_TIMEOUT));
         assert_eq!(judge.judge(&lost, handlers(0, 0), now + NOTIFICATION_TIMEOUT), NextStep::Launch);
         assert!(judge.is_lost());
@@ -244,7 +305,7 @@ mod tests {
     #[test]
     fn the_servers_own_timer_goes_first_while_somebody_reads() {
         let now = Instant::now();
-        let (mut judge, read) = (MissingHandler::default(), look(true, MonitorState::ReceivesOccurring));
+        let (mut judge, read) = (at_rest(now), look(true, MonitorState::ReceivesOccurring));
         assert_eq!(judge.judge(&read, handlers(0, 0), now), NextStep::LookAgain(now + READING));
         assert_eq!(judge.judge(&read, handlers(0, 0), now + READING), NextStep::Launch);
         assert!(!judge.is_lost());
@@ -261,7 +322,7 @@ mod tests {
     #[test]
     fn a_message_that_came_while_the_last_handler_ended_does_not_wait_for_the_servers_timer() {
         let now = Instant::now();
-        let (mut judge, read) = (MissingHandler::default(), look(true, MonitorState::ReceivesOccurring));
+        let (mut judge, read) = (at_rest(now), look(true, MonitorState::ReceivesOccurring));
         assert_eq!(judge.judge(&read, handlers(1, 1), now), NextStep::Fine);
         assert_eq!(judge.judge(&read, handlers(0, 1), now), NextStep::LookAgain(now + NOTIFICATION_TIMEOUT));
         assert_eq!(judge.judge(&read, handlers(0, 1), now + NOTIFICATION_TIMEOUT), NextStep::Launch);

@@ -33,6 +33,7 @@ mod stored;
 mod sweep;
 mod switching;
 pub(crate) mod taken_watch;
+mod undrained;
 mod watch_guard;
 mod watched;
 
@@ -183,9 +184,11 @@ impl Reconciler {
 
     async fn look_now(&mut self, request: LookRequest) {
         self.full_look_at = Instant::now();
-        self.round().await;
-        // The caller may have stopped waiting.
-        let _ = request.send(());
+        let stop = self.parts.stop.clone();
+        if stop.run_until_cancelled(self.round()).await.is_some() {
+            // The caller may have stopped waiting.
+            let _ = request.send(());
+        }
     }
 
     /// Runs one round and returns when the next is due.

@@ -117,6 +117,9 @@ impl Watched {
         } else if let Some(again) = self.scale(broker, parts).await? {
             self.check_at = again;
         }
+        if let Some(id) = self.counted_as.filter(|_| self.target.is_some()) {
+            self.held.sample(broker, &self.app, id).await?;
+        }
         self.probe(broker, parts).await
     }
 
@@ -147,6 +150,7 @@ impl Watched {
             // The poll is outdated, and the change causes another check.
             return Ok(());
         }
+        self.missing_handler.count_notifications(parts.board.notifications(&self.app.name));
         match self.missing_handler.judge(&look, handlers, Instant::now()) {
             NextStep::Fine => {}
             NextStep::LookAgain(at) => self.check_at = at,
@@ -157,6 +161,11 @@ impl Watched {
 
     async fn ask_for_launch(&mut self, broker: &Broker, parts: &Parts, monitor: Option<MonitorState>) {
         let Some(target) = self.target.clone() else { return };
+        if self.warned.iter().any(|id| findings::explains_silence(id))
+            || !parts.board.acts_on_notifications(parts.index, &self.app.name)
+        {
+            self.missing_handler.excuse_notification();
+        }
         // An error leaves the question open, and must not prevent the launch.
         if self.missing_handler.is_lost()
             && monitor == Some(MonitorState::Notified)

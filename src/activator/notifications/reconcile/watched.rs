@@ -2,7 +2,7 @@
 
 use super::availability::Availability;
 use super::findings;
-use super::hanging::{self, Backlog};
+use super::hanging::{self, Backlog, Unread};
 use super::held::{Held, count_locked, handlers_are_idle};
 use super::missing_handler::{Look, MissingHandler};
 use super::scaling::Scaling;
@@ -52,7 +52,7 @@ pub(super) struct Watched {
     pub(super) counted_as: Option<i32>,
     backlog: Backlog,
     progress: QueueProgress,
-    held: Held,
+    pub(super) held: Held,
     /// The ids of the warnings at the last inspection.
     pub(super) warned: Vec<&'static str>,
     /// Whether it is a watch's queue that only another activator serves.
@@ -180,7 +180,7 @@ impl Watched {
         self.was_visible |= is_visible;
 
         self.learn(&state);
-        let unread_since = self.follow_backlog(broker, &parts.board, &state).await?;
+        let unread = self.follow_backlog(broker, &parts.board, &state).await?;
         let to = parts.roster.borrow().addressee(parts.index, &state);
         let watcher = Watcher {
             service: &to.service,
@@ -197,8 +197,8 @@ impl Watched {
         found.retain(|found| found.id != "stuck-notified" || parts.board.job_limit(&self.app.name).is_none());
         self.follow_availability(parts, &found).await;
         found.extend(findings::of_handlers(&self.app, &self.missing_handler, self.monitor.is_some()));
-        if self.missing_handler.is_lost() && self.missing_handler.futile() == 0 {
-            found.extend(findings::lost(&self.app.on, &snapshot, &watcher, &found));
+        if self.is_notification_lost(&parts.board, &state, &found) {
+            found.push(findings::lost(&self.app.on, &snapshot, &watcher));
         }
         self.scaling.learn(&found);
         found.retain(|found| findings::is_standing(found, &watcher));
@@ -210,7 +210,7 @@ impl Watched {
         if self.app.kind.feed().is_some() && self.is_accessible && !state.can_receive {
             found.push(super::rights::no_receive(&self.app.on, &state));
         }
-        found.extend(self.attend_to_hanging(parts, unread_since).await);
+        found.extend(self.attend_to_hanging(parts, unread).await);
         found.extend(self.held.poll(broker, &parts.board, &self.app, (&self.location, &state)).await?);
         self.warn_of_taken_watch(parts, (&state, &snapshot), known_services, &mut found);
         let status = QueueStatus { held: self.held.seconds(), ..status(&state, &watcher) };
@@ -223,6 +223,19 @@ impl Watched {
         Ok(attended.look_at.into_iter().chain(pause.map(|pause| Instant::now() + pause)).min())
     }
 
+    /// Whether a notification has failed to arrive, and neither `found` nor the handlers' exits explain that.
+    fn is_notification_lost(&mut self, board: &Board, state: &QueueState, found: &[Found]) -> bool {
+        let judge = &mut self.missing_handler;
+        judge.count_notifications(board.notifications(&self.app.name));
+        if found.iter().any(|found| findings::explains_silence(found.id)) {
+            judge.excuse_notification();
+        }
+        if state.ready == Visible::Known(false) {
+            judge.saw_empty_queue(Instant::now());
+        }
+        judge.is_lost() && judge.futile() == 0
+    }
+
     /// Returns since when messages have waited without any being received. The work of another activator must not be
     /// taken for a failure of this one's handlers, or for a lost session.
     async fn follow_backlog(
@@ -230,17 +243,20 @@ impl Watched {
         broker: &Broker,
         board: &Board,
         state: &QueueState,
-    ) -> client::Result<Option<Instant>> {
-        let now = Instant::now();
-        let mut unread_since = self.backlog.see(state, now);
-        let may_hang = self.app.kind.feed().is_none() && board.handlers(&self.app.name).running > 0;
-        if !may_hang || !self.can_select || unread_since.is_none_or(|since| since == now) {
+    ) -> client::Result<Unread> {
+        let (now, running) = (Instant::now(), board.handlers(&self.app.name).running);
+        let mut unread = self.backlog.see(state, running, now);
+        let may_hang = self.app.kind.feed().is_none() && running > 0;
+        if !may_hang
+            || !self.can_select
+            || unread.since.or(unread.despite_readers).is_none_or(|since| since == now)
+        {
             self.progress = QueueProgress::default();
         } else if self.progress.poll(broker, &self.location, self.counted_as).await? {
-            unread_since = Some(self.backlog.saw_progress(now));
+            unread = self.backlog.saw_progress(now);
         }
 
-        let has_moved = unread_since == Some(now);
+        let has_moved = unread.since == Some(now);
         if has_moved && handlers_are_idle(board, &self.app, state) {
             self.held.saw_other_reader();
         }
@@ -248,7 +264,7 @@ impl Watched {
         if is_guessing && (has_moved || count_locked(broker, &self.location, state).await? > Some(0)) {
             self.missing_handler.saw_progress();
         }
-        Ok(unread_since)
+        Ok(unread)
     }
 
     /// Reads the state of the queue. Returns `None` if it is not on this server, or if another service polls it.
@@ -273,7 +289,10 @@ impl Watched {
         }
         if state.is_none() {
             self.stop_polling();
-            parts.board.look(parts.index, &self.app.name, None, nothing(), Vec::new());
+            if parts.board.lacks_database(parts.index, &self.app.name) {
+                self.availability.lose();
+                self.inspect_by(Instant::now() + WHILE_MISSING);
+            }
         }
         Ok(state)
     }
@@ -287,11 +306,15 @@ impl Watched {
     }
 
     /// Finds hanging processes, and asks the supervisor to stop them if `hang.end` is set.
-    async fn attend_to_hanging(&self, parts: &Parts, unread_since: Option<Instant>) -> Option<Found> {
+    async fn attend_to_hanging(&self, parts: &Parts, unread: Unread) -> Option<Found> {
         let now = Instant::now();
         let processes = parts.board.silences(&self.app.name);
-        let hanging = hanging::hanging(self.app.hang, &processes, unread_since, now);
-        let found = hanging::found(&self.app.on, self.app.hang, &hanging)?;
+        let hanging = hanging::hanging(self.app.hang, &processes, unread.since, now);
+        let Some(found) = hanging::found(&self.app.on, self.app.hang, &hanging) else {
+            let silent = hanging::hanging(self.app.hang, &processes, unread.despite_readers, now);
+            return hanging::found_beside_readers(&self.app.on, self.app.hang, &silent);
+        };
+
         for (process, _) in hanging.iter().filter(|_| self.app.hang.end) {
             let event = Event::Unfit { launch: process.launch, reason: found.text.clone() };
             // Sending fails only if the event loop has ended, and then every process has been asked to exit.

@@ -7,8 +7,10 @@
 mod activity;
 mod app;
 mod listener;
+mod missing_database;
 mod polls;
 mod self_check;
+mod standby;
 mod standstill;
 
 pub(crate) use activity::{Activity, Attempt};
@@ -17,7 +19,7 @@ pub(crate) use app::{Handlers, Silence, Work};
 use super::feed_totals::FeedTotals;
 use super::progress::FeedProgress;
 use super::quotes::Audience;
-use super::view::{AppStatus, ListenerState, PairRole, PairStatus, QueueStatus, Status};
+use super::view::{AppStatus, ListenerState, PairStatus, QueueStatus, Status};
 use super::warnings::Warnings;
 use crate::activator::config::{Config, QueueAddress};
 use crate::activator::launch::{LaunchId, Target};
@@ -57,6 +59,7 @@ struct State {
     /// The warnings about the activator as a whole.
     warnings: Warnings,
     log_warning: Warnings,
+    pair_warning: Warnings,
     standby_problems: Option<Vec<Problem>>,
 }
 
@@ -146,6 +149,11 @@ impl Board {
         let mut state = self.lock();
         state.listeners.get(listener).is_some_and(|it| it.error.is_none())
             && state.app(app).is_some_and(|board| board.obstacle.is_none())
+    }
+
+    /// How many notifications have arrived for an application.
+    pub(crate) fn notifications(&self, app: &str) -> u64 {
+        self.lock().app(app).map_or(0, |board| board.notifications)
     }
 
     /// Wakes the tasks that wait for changes.
@@ -271,28 +279,6 @@ impl Board {
         self.lock().with(app, |board| board.totals().retry_after = end);
     }
 
-    /// Records this activator's role in an active/standby pair, the machine of the active activator, and any error in
-    /// determining it.
-    pub(crate) fn pair(&self, role: PairRole, active_on: &str, error: Option<String>) {
-        let mut state = self.lock();
-        let since = state.pair.take().filter(|before| before.role == role).map(|before| before.since);
-        let since = since.unwrap_or_else(|| rfc3339(SystemTime::now()));
-        state.pair = Some(PairStatus { role, since, active_on: active_on.to_owned(), error });
-    }
-
-    /// Marks every enabled notification service as on standby, because the active activator listens on it.
-    pub(crate) fn stand_by(&self, config: &Config) {
-        for (index, service) in config.notifications.iter().enumerate().filter(|(_, one)| one.enabled) {
-            tracing::debug!(target: "activator", service = service.name, "handled by the active activator");
-            self.listener(index, ListenerState::Standby, None);
-        }
-    }
-
-    /// This activator's status in an active/standby pair.
-    pub(crate) fn pair_status(&self) -> Option<PairStatus> {
-        self.lock().pair.clone()
-    }
-
     /// Records that an application's queue was re-enabled.
     pub(crate) fn reenabled(&self, app: &str) {
         self.lock().with(app, |board| board.reenabled += 1);
@@ -317,7 +303,8 @@ impl Board {
 
     fn status_for(&self, audience: Audience) -> Status {
         let state = self.current();
-        let warnings = state.warnings.list().iter().chain(state.log_warning.list());
+        let warnings =
+            [&state.warnings, &state.log_warning, &state.pair_warning].into_iter().flat_map(Warnings::list);
         Status {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             started: rfc3339(self.0.started),
@@ -346,6 +333,7 @@ impl Board {
     /// Locks the state and removes the failures and warnings that have expired.
     fn current(&self) -> MutexGuard<'_, State> {
         let (mut state, now, at) = (self.lock(), SystemTime::now(), Instant::now());
+        state.forget_active_time_on_standby(now);
         state.apps.iter_mut().for_each(|app| app.pass(now, at));
         drop(state.log_warning.replace(self_check::unwritable_log().into_iter().collect(), now));
         state
@@ -365,6 +353,7 @@ impl State {
             board.app = Arc::clone(app);
             // Listener positions may have changed. The next poll fills these in again.
             board.places.clear();
+            board.database_warning = Warnings::default();
             self.apps.push(board);
         }
         self.positions = self.apps.iter().map(|board| board.app.name.clone()).zip(0..).collect();

@@ -27,8 +27,11 @@ impl Board {
         }
         let place = board.places.entry(listener).or_default();
         (place.target, place.queue, place.inspected) = (target, queue, Some(Instant::now()));
+        place.lacks_database = false;
         let changes = place.warnings.replace(found, SystemTime::now());
+        let of_database = state.update_database_warning(app);
         drop(state);
+        log_app_warnings(app, of_database);
         log_app_warnings(app, changes);
     }
 

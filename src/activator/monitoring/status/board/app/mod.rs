@@ -43,6 +43,8 @@ pub(super) struct AppBoard {
     /// Why a launch would fail, according to the latest check of its files.
     missing_program: Option<String>,
     has_given_up: bool,
+    /// Whether the peer of a pair runs the application.
+    pub(super) is_standby: bool,
     /// The number of consecutive failures, when they expire, and the time of the next launch if it is waiting for a
     /// backoff.
     failures: u32,
@@ -50,6 +52,8 @@ pub(super) struct AppBoard {
     next_launch: Option<SystemTime>,
     /// The warnings about its processes. The supervisor's records or the engine have logged most of them.
     own_warnings: Warnings,
+    /// The warning that no server has its database.
+    pub(super) database_warning: Warnings,
     /// What each listener's server shows of the queue.
     pub(super) places: HashMap<usize, QueueOnServer>,
     /// Standard error of processes whose end is not yet recorded.
@@ -68,6 +72,7 @@ pub(super) struct AppBoard {
 #[derive(Debug, Default)]
 pub(super) struct QueueOnServer {
     pub(super) target: Option<Target>,
+    pub(super) lacks_database: bool,
     pub(super) queue: QueueStatus,
     /// When the queue was last inspected.
     pub(super) inspected: Option<Instant>,
@@ -161,10 +166,12 @@ impl AppBoard {
             obstacle: None,
             missing_program: None,
             has_given_up: false,
+            is_standby: false,
             failures: 0,
             failures_until: None,
             next_launch: None,
             own_warnings: Warnings::default(),
+            database_warning: Warnings::default(),
             places: HashMap::new(),
             tails: HashMap::new(),
             started: HashMap::new(),
@@ -172,6 +179,34 @@ impl AppBoard {
             feeds: HashMap::new(),
             totals: Arc::default(),
         }
+    }
+
+    /// Forgets everything but its counters, its processes, and the check of its program, which a standby continues.
+    pub(super) fn stand_by(&mut self, now: SystemTime) {
+        let before = std::mem::replace(self, Self::new(&self.app));
+        *self = Self {
+            is_standby: true,
+            handlers: before.handlers,
+            revision: before.revision,
+            last_count: before.last_count,
+            notifications: before.notifications,
+            failed_launches: before.failed_launches,
+            failed_exits: before.failed_exits,
+            reenabled: before.reenabled,
+            children: before.children,
+            last_exit: before.last_exit,
+            missing_program: before.missing_program,
+            tails: before.tails,
+            started: before.started,
+            wrote: before.wrote,
+            feeds: before.feeds,
+            totals: before.totals,
+            // These are found again below, and keep their time if they still apply.
+            own_warnings: before.own_warnings,
+            ..Self::new(&before.app)
+        };
+        self.totals().stand_by();
+        self.warn(now);
     }
 
     /// Copies the supervisor's counts, and returns whether they have changed. `at` is the same moment as `now`.
@@ -463,6 +498,7 @@ impl AppBoard {
         let own = self.own_warnings_for(audience);
         let warnings = own
             .into_iter()
+            .chain(self.database_warning.list().iter().cloned())
             .chain(of_places.chain(dead_letters).chain(jobs).chain(delivery).cloned())
             .map(|warning| audience.warning(warning))
             .collect();

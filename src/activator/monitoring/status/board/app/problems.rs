@@ -34,6 +34,10 @@ impl AppBoard {
         let mut found = Vec::new();
         let obstacle = self.obstacle.as_ref().or(self.missing_program.as_ref());
         found.extend(obstacle.map(|reason| self.cannot_launch(reason)));
+        if self.is_standby {
+            return found;
+        }
+
         if self.has_given_up {
             found.push(self.given_up());
         } else if self.failures > 1 && self.obstacle.is_none() {
