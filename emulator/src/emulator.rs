@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::acceptor::Acceptor;
 use crate::clock::Clock;
-use crate::engine::{BrokerCounters, CoreOptions, IdSource, Secret, WorkCounters};
+use crate::engine::{BrokerCounters, CoreOptions, IdSource, RecordedError, Secret, WorkCounters};
 use crate::error::SqlError;
 use crate::faults::Faults;
 use crate::instance::Instance;
@@ -138,6 +138,19 @@ impl Emulator {
     #[doc(hidden)]
     pub fn work_counters(&self, application: &str) -> WorkCounters {
         self.instance.call(|core| core.work_counters(application))
+    }
+
+    /// Records every Error message from now on, for ssbroker's own tests. The record grows until a
+    /// [`reset`](Emulator::reset), which ends it.
+    #[doc(hidden)]
+    pub fn record_errors(&self) {
+        self.instance.call(|core| core.record_errors());
+    }
+
+    /// The Error messages that have reached a queue since [`record_errors`](Emulator::record_errors), oldest first.
+    #[doc(hidden)]
+    pub fn recorded_errors(&self) -> Vec<RecordedError> {
+        self.instance.call(|core| core.recorded_errors())
     }
 
     /// The handle for injecting faults.

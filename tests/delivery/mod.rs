@@ -28,6 +28,7 @@
 mod census;
 mod checks;
 mod consumers;
+mod error_record;
 mod examples;
 mod faults;
 mod isolation;

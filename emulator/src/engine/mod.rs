@@ -33,6 +33,7 @@ pub use broker::begin_dialog::{BeginDialog, Related};
 pub use broker::conversation::End;
 pub(crate) use broker::delivery::remote::handshake::ConnectionFault;
 pub(crate) use broker::delivery::remote::packet::{Outgoing, Packet};
+pub use broker::error_record::{ErrorRemoval, RecordedError};
 pub use broker::event_notifications::{NewNotification, NotifyOn};
 pub use broker::held_events::EventFault;
 pub use broker::receive::{Filter, Receive, Waiting};

@@ -9,6 +9,7 @@ pub(super) mod begin_dialog;
 pub(super) mod conversation;
 pub(super) mod delivery;
 pub(super) mod error_numbers;
+pub(super) mod error_record;
 pub(super) mod event_notifications;
 pub(super) mod held_events;
 pub(super) mod hooks;

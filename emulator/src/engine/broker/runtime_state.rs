@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::activation::{Monitor, Tasks};
 use super::delivery::late_errors::LateError;
 use super::delivery::remote::Transport;
+use super::error_record::ErrorRecord;
 use super::held_events::HeldEvents;
 use super::subscriptions::Subscriptions;
 use crate::engine::instance::core::Core;
@@ -86,6 +87,8 @@ pub(crate) struct BrokerState {
     pub(crate) overdue: BTreeSet<Uuid>,
     /// Counts.
     pub(crate) counters: BrokerCounters,
+    /// The Error messages so far, if a test has asked for them.
+    pub(crate) error_record: ErrorRecord,
     /// Activated procedures.
     pub(crate) tasks: Tasks,
     /// Pending errors for the senders of rejected messages.
@@ -120,6 +123,7 @@ pub(crate) struct Remembered {
     overdue: BTreeSet<Uuid>,
     late_errors: usize,
     packets: usize,
+    error_events: usize,
 }
 
 impl BrokerState {
@@ -130,6 +134,7 @@ impl BrokerState {
             overdue: self.overdue.clone(),
             late_errors: self.late_errors.len(),
             packets: self.transport.outbox.len(),
+            error_events: self.error_record.len(),
         }
     }
 
@@ -139,10 +144,11 @@ impl BrokerState {
         self.overdue = remembered.overdue;
         self.late_errors.truncate(remembered.late_errors);
         self.transport.outbox.truncate(remembered.packets);
+        self.error_record.truncate(remembered.error_events);
     }
 
-    /// Copies from `other` the state that belongs to its stored queues and conversations, and drops the subscriptions
-    /// and simulated faults. Waiting sessions, running procedures and counters are kept.
+    /// Copies from `other` the state that belongs to its stored queues and conversations, and drops the subscriptions,
+    /// the simulated faults and the record of errors. Waiting sessions, running procedures and counters are kept.
     pub(crate) fn copy_stored_parts(&mut self, other: &BrokerState) {
         *self = BrokerState {
             monitors: other.monitors.clone(),

@@ -106,6 +106,7 @@ impl Tx<'_> {
     /// Puts a message into the queue of an endpoint.
     pub(in crate::engine) fn enqueue(&mut self, queue: QueueKey, endpoint: &Endpoint, arrival: Arrival) {
         self.core.broker.counters.messages_delivered += 1;
+        self.record_arrival(endpoint, &arrival);
         self.store(queue, endpoint, arrival, MessageStatus::Ready)
     }
 
@@ -171,8 +172,12 @@ impl Tx<'_> {
 
     /// Deletes the messages in the transmission queue that are addressed to an endpoint's peer.
     pub(super) fn drop_pending(&mut self, handle: Uuid) {
-        let orders: Vec<i64> = self.state().transmission.of_handle(handle).map(|row| row.order).collect();
-        orders.into_iter().for_each(|order| self.put_transmission(order, None))
+        let rows: Vec<_> =
+            self.state().transmission.of_handle(handle).map(|row| (row.order, row.kind)).collect();
+        for (order, kind) in rows {
+            self.record_dropped(handle, kind);
+            self.put_transmission(order, None);
+        }
     }
 
     fn store(&mut self, queue: QueueKey, endpoint: &Endpoint, arrival: Arrival, status: MessageStatus) {
@@ -196,7 +201,14 @@ impl Tx<'_> {
 
     fn clear_messages(&mut self, queue: QueueKey, handle: Uuid) {
         let orders = self.state().queues.get(&queue).map(|state| state.orders_of(handle)).unwrap_or_default();
-        orders.into_iter().for_each(|order| self.put_message(queue, order, None))
+        for order in orders {
+            if let Some(message) =
+                self.state().queues.get(&queue).and_then(|state| state.message(order)).cloned()
+            {
+                self.record_removal(&message);
+            }
+            self.put_message(queue, order, None);
+        }
     }
 
     /// Removes received rows. Retained rows stay, with status 0.
@@ -205,6 +217,7 @@ impl Tx<'_> {
             let message = self.state().queues.get(&queue).and_then(|state| state.message(*order)).cloned();
             // The row is gone already when the same transaction ended the conversation.
             let Some(message) = message else { continue };
+            self.record_removal(&message);
             let kept = (message.status == MessageStatus::Received)
                 .then(|| Arc::new(StoredMessage { taken_by: None, ..StoredMessage::clone(&message) }));
             self.put_message(queue, *order, kept);
