@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::errors::Testimony;
 use super::scenario::MessageId;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +32,10 @@ pub(super) struct Ledger {
     pub(super) in_doubt: BTreeSet<MessageId>,
     /// Orders that were still missing at the target when `flush` or `close` reported success.
     pub(super) falsely_confirmed: BTreeSet<MessageId>,
+    /// Producers whose `flush` or `retire_idle` has not succeeded. A pool reports an unsent message only once.
+    pub(super) warned: BTreeSet<usize>,
+    /// What the producers know about Error messages.
+    pub(super) errors: Testimony,
     /// Producers that closed successfully while no reply could be unread.
     pub(super) closed: BTreeSet<usize>,
     /// The errors that consumers of the scenario stopped with.

@@ -2,12 +2,14 @@
 //!
 //! A seed selects a scenario (`scenario`): producers, consumers, handler behaviour, tables and faults. `run` plays it
 //! with `producers`, `consumers` and `faults` in a `world` of its own, and then lets healthy workers drain the queues.
-//! `checks` compares the `ledger` of sent messages with a `census` of where they are.
+//! `checks` compares the `ledger` of sent messages with a `census` of where they are. `errors` accounts for every
+//! Error message.
 //!
 //! `isolation` has scenarios of its own for the second invariant, that one message's trouble does not spread. `sharing` has
 //! scenarios for the third, that the users of a shared dialog cannot harm each other. `jobs` and `leases` have those for
 //! the fourth and fifth, that a job takes effect once and that a healthy job starts once. `procedures` checks that a user's
-//! own SQL never costs other work. `peers` accounts for the errors, late replies and timers of hand-written targets.
+//! own SQL never costs other work. `peers` accounts for the errors, late replies and timers of hand-written targets, and
+//! combines each cause of an Error message with the readers of a sender's queue.
 //!
 //! Seeds from one million on put the target service on another server, behind a link that delays and loses messages and
 //! acknowledgements.
@@ -28,7 +30,7 @@
 mod census;
 mod checks;
 mod consumers;
-mod error_record;
+mod errors;
 mod examples;
 mod faults;
 mod isolation;
@@ -36,6 +38,7 @@ mod job_control;
 mod jobs;
 mod leases;
 mod ledger;
+mod logins;
 mod peers;
 mod procedures;
 mod producers;

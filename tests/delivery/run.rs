@@ -1,6 +1,7 @@
 //! Plays the steps of one scenario, drains the queues and audits the result.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,13 +12,14 @@ use tokio::time::Instant;
 use super::census::{Census, Place};
 use super::checks::Audit;
 use super::consumers::{self, Consumer, Stop};
+use super::errors::{Evidence, Fate};
 use super::faults::{self, excuse_future_replies};
 use super::producers::{Producer, replicas};
 use super::scenario::{
     ConsumerKind, Fault, MessageId, Mode, Order, ProducerKind, Queue, Scenario, Step, Tables,
 };
-use super::world::{PUMP_LOG, World, poll, queue_name};
-use crate::support::{Embedded, Transfer};
+use super::world::{PUMP_LOG, Site, World, poll, queue_name};
+use crate::support::{Embedded, Log, Transfer};
 
 /// A run that takes longer than this is stuck.
 const STUCK: Duration = Duration::from_secs(300);
@@ -40,6 +42,8 @@ const AUDIT_PAUSES: [u64; 5] = [0, 0, 50, 500, 2000];
 pub(super) struct Outcome {
     /// The number of orders and replies whose send succeeded.
     pub(super) accepted: usize,
+    /// What has become of the Error messages.
+    pub(super) fates: BTreeSet<Fate>,
     pub(super) violations: Vec<String>,
     /// All traffic of the code under test. Only in virtual time.
     pub(super) transfers: Vec<Transfer>,
@@ -56,7 +60,12 @@ pub(super) struct Run {
     outages: Vec<JoinHandle<()>>,
 }
 
-pub(super) async fn play(scenario: Scenario, server: Embedded, remote: Option<Embedded>) -> Outcome {
+pub(super) async fn play(
+    scenario: Scenario,
+    server: Embedded,
+    remote: Option<Embedded>,
+    log: &Log,
+) -> Outcome {
     let limit = if scenario.mode == Mode::Virtual { STUCK_IN_VIRTUAL_TIME } else { STUCK };
     let world = Arc::new(World::create(scenario, server, remote).await);
     let producers =
@@ -78,7 +87,7 @@ pub(super) async fn play(scenario: Scenario, server: Embedded, remote: Option<Em
         stage = "the final drain".to_owned();
         tracing::info!(target: "simulation", "{stage}");
         run.stop_consumers(Stop::Graceful).await;
-        drain_and_audit(&world).await
+        drain_and_audit(&world, log).await
     };
     let outcome = tokio::time::timeout(limit, playing).await;
     let outcome = outcome.unwrap_or_else(|_| Outcome::failed(format!("stuck in {stage}")));
@@ -157,8 +166,10 @@ impl Run {
             let orders: Vec<&Order> = scenario.orders_of(index).filter(|order| order.wave == wave).collect();
             producer.send(&orders).await;
             if scenario.retires_dialogs() {
-                let _ = tokio::time::timeout(LONGEST_CLOSE, producer.retire_idle()).await;
-            } else if scenario.is_remote() && scenario.seed % 4 == 0 && wave == 0 {
+                if tokio::time::timeout(LONGEST_CLOSE, producer.retire_idle()).await != Ok(true) {
+                    world.ledger().warned.insert(index);
+                }
+            } else if scenario.seed % 4 == 0 && wave == 0 {
                 let flushed = tokio::time::timeout(LONGEST_CLOSE, producer.flush()).await == Ok(true);
                 check_confirmed(world, index, flushed).await;
             }
@@ -229,21 +240,27 @@ impl Run {
     }
 }
 
-/// Once `flush` or `close` of a pool has succeeded, none of the accepted orders may be only on their way.
+/// Once `flush` or `close` of a pool has succeeded, none of the accepted orders may be only on their way or unsent.
 async fn check_confirmed(world: &World, producer: usize, is_confirmed: bool) {
     let (scenario, kind) = (&world.scenario, world.scenario.producers[producer].kind);
+    if !is_confirmed {
+        world.ledger().warned.insert(producer);
+        return;
+    }
     // A process that has replaced another one does not know all of its dialogs.
-    if !(is_confirmed && scenario.is_remote() && kind.uses_pool() && kind != ProducerKind::Delayed)
-        || replicas::restart(scenario)
-    {
+    if !kind.uses_pool() || kind == ProducerKind::Delayed || replicas::restart(scenario) {
         return;
     }
     let census = Census::take(world).await;
     let mut ledger = world.ledger();
     let accepted = ledger.accepted().filter(|number| scenario.orders[*number].producer == producer);
-    let is_pending = |id: &MessageId| census.places_of(*id).eq([&Place::TransmissionQueue]);
-    let pending: Vec<MessageId> = accepted.map(MessageId::Order).filter(is_pending).collect();
-    ledger.falsely_confirmed.extend(pending);
+    let is_missing = |id: &MessageId| match census.places_of(*id).collect::<Vec<_>>()[..] {
+        [Place::TransmissionQueue] => true,
+        [Place::Unsent] => !ledger.warned.contains(&producer),
+        _ => false,
+    };
+    let missing: Vec<MessageId> = accepted.map(MessageId::Order).filter(is_missing).collect();
+    ledger.falsely_confirmed.extend(missing);
 }
 
 /// Waits until the servers have exchanged all that they can, which may take a retry.
@@ -255,7 +272,7 @@ async fn await_servers(world: &World) {
 
 /// A census can miss a message that a requester is just handing over, and ending one side of a conversation creates
 /// work for the other. So the audit is repeated: a real violation does not go away.
-async fn drain_and_audit(world: &Arc<World>) -> Outcome {
+async fn drain_and_audit(world: &Arc<World>, log: &Log) -> Outcome {
     let mut outcome = Outcome::default();
     for pause in AUDIT_PAUSES {
         tokio::time::sleep(Duration::from_millis(pause)).await;
@@ -276,11 +293,25 @@ async fn drain_and_audit(world: &Arc<World>) -> Outcome {
         let ledger = world.ledger().clone();
         let audit = Audit { scenario: &world.scenario, ledger: &ledger, census: &census };
         (outcome.accepted, outcome.violations) = (audit.accepted().count(), audit.violations());
+
+        let errors = error_evidence(world, log).await;
+        outcome.fates = errors.fates();
+        outcome.violations.extend(errors.violations());
         if outcome.violations.is_empty() {
             break;
         }
     }
     outcome
+}
+
+async fn error_evidence(world: &World, log: &Log) -> Evidence {
+    let servers: Vec<_> = world.sites().iter().map(Site::emulator).collect();
+    let testimony = async || {
+        let mut testimony = world.ledger().errors.clone();
+        testimony.printed.extend(consumers::printed_lines(world));
+        testimony
+    };
+    Evidence::collect(&servers, async |sql: &str| world.query_all(sql).await, log, testimony).await
 }
 
 /// A drain that stalls is cut short and continues in the next round. A slow one goes on, because the machine may be busy.

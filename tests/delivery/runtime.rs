@@ -7,25 +7,34 @@ use ssbroker::client::test_hooks::Simulation;
 use ssbroker_emulator::value::Timestamp;
 use ssbroker_emulator::{Clock, EmulatorBuilder, IdSource};
 use tokio::runtime::Builder;
+use tracing::Dispatch;
 use uuid::Uuid;
 
 use super::run::{Outcome, play};
 use super::scenario::{Mode, Scenario};
-use crate::support::{Embedded, builder, linked_servers};
+use super::seeds::Selection;
+use crate::support::{Embedded, Log, builder, linked_servers};
 
 /// Virtual time starts on 1 January 2030.
 const START: Duration = Duration::from_secs(1_893_456_000);
 
 pub(super) fn run(scenario: Scenario) -> Outcome {
+    let log = &Log::without_driver(Selection::is_single());
     match scenario.mode {
         Mode::Virtual if scenario.is_remote() => seeded(scenario.seed, async |emulator| {
             let [server, remote] = linked_servers(emulator, ["db1", "db2"]).await;
-            play(scenario, server, Some(remote)).await
+            play(scenario, server, Some(remote), log).await
         }),
-        Mode::Virtual => on_virtual_time(scenario.seed, async |server| play(scenario, server, None).await),
+        Mode::Virtual => {
+            on_virtual_time(scenario.seed, async |server| play(scenario, server, None, log).await)
+        }
         Mode::Real => {
-            let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-            runtime.block_on(async { play(scenario, Embedded::start().await, None).await })
+            // The runtime's threads write to this thread's log until they end.
+            let subscriber = tracing::dispatcher::get_default(Dispatch::clone);
+            let share_log = move || std::mem::forget(tracing::dispatcher::set_default(&subscriber));
+            let mut builder = Builder::new_multi_thread();
+            let runtime = builder.worker_threads(2).on_thread_start(share_log).enable_all().build().unwrap();
+            runtime.block_on(async { play(scenario, Embedded::start().await, None, log).await })
         }
     }
 }

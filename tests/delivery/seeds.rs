@@ -1,5 +1,6 @@
 //! Selects the seeds, runs them concurrently and reports the failures.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::io::Write;
 use std::ops::Range;
@@ -8,6 +9,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use super::errors::Fate;
 use super::run::Outcome;
 use super::runtime;
 use super::scenario::{Mode, Scenario};
@@ -54,6 +56,11 @@ impl Selection {
         }
     }
 
+    /// Whether the environment selects a single seed, whose log is then printed.
+    pub(super) fn is_single() -> bool {
+        matches!(Self::from_environment(0..0), Self::One(_))
+    }
+
     /// The seed of the run with this index, or `None` when the selection is used up.
     pub(super) fn seed(self, index: u64, elapsed: Duration) -> Option<u64> {
         match self {
@@ -69,15 +76,17 @@ pub(super) struct Summary {
     seeds: u64,
     elapsed: Duration,
     pub(super) accepted: usize,
+    /// What has become of the Error messages of all runs.
+    pub(super) fates: BTreeSet<Fate>,
     pub(super) failed: Vec<u64>,
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { seeds, elapsed, accepted, failed } = self;
+        let Self { seeds, elapsed, accepted, fates, failed } = self;
         write!(
             f,
-            "{seeds} seeds in {elapsed:.0?}, {accepted} accepted messages, {} failed: {failed:?}",
+            "{seeds} seeds in {elapsed:.0?}, {accepted} accepted messages, errors {fates:?}, {} failed: {failed:?}",
             failed.len()
         )
     }
@@ -104,6 +113,7 @@ pub(super) fn run(mode: Mode, selection: Selection, play: fn(Scenario) -> Outcom
             summary.seeds += 1;
             summary.elapsed = start.elapsed();
             summary.accepted += outcome.accepted;
+            summary.fates.extend(&outcome.fates);
             if !outcome.violations.is_empty() {
                 summary.failed.push(seed);
                 summary.failed.sort_unstable();
@@ -136,9 +146,6 @@ pub(super) fn run_twice(scenario: Scenario) -> Outcome {
 fn run_logged(scenario: &Scenario, play: fn(Scenario) -> Outcome, verbose: bool) -> Outcome {
     if verbose {
         println!("seed {}\n{scenario}", scenario.seed);
-        let log = tracing_subscriber::fmt().with_env_filter("info,tiberius=off").with_test_writer();
-        // The other threads of a run in real time log too.
-        let _ = tracing::subscriber::set_global_default(log.finish());
     }
     catch_unwind(|| play(scenario.clone())).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().map_or("see the message above", String::as_str);

@@ -9,9 +9,10 @@ use ssbroker_emulator::Emulator;
 use tempfile::TempDir;
 
 use super::ledger::Ledger;
+use super::logins::{as_user, create_user, grants_of_receiver};
 use super::scenario::{Mode, ProducerKind, Queue, Scenario, Tables};
 use crate::activator::daemon::program;
-use crate::support::{Embedded, Link, TABLES_WITHOUT_PUMP};
+use crate::support::{Embedded, Link, TABLES_WITHOUT_PUMP, run_script};
 
 pub(super) const DATABASE: &str = "Sales";
 /// The `Application Name` of the code under test. Planned faults hit only its connections.
@@ -23,6 +24,9 @@ pub(super) const ORDER: &str = "order";
 pub(super) const REPLY: &str = "reply";
 pub(super) const CONTRACT: &str = "current";
 pub(super) const REJECTED_CONTRACT: &str = "retired";
+
+/// The user of the consumers that [`Scenario::restricts_consumers`] describes.
+const RESTRICTED: &str = "consumer";
 
 const OBJECTS: &str = "
     CREATE MESSAGE TYPE [order] VALIDATION = WELL_FORMED_XML;
@@ -56,13 +60,16 @@ pub(super) struct World {
 pub(super) struct Site {
     server: Embedded,
     /// The broker of the workers on this server.
-    pub(super) application: Broker,
+    application: Broker,
+    /// Replaces it for the consumers of orders, if they have only the documented grants.
+    restricted: Option<Broker>,
     observer: Broker,
 }
 
 impl Site {
     async fn create(scenario: &Scenario, server: Embedded, services: &str, application: &str) -> Self {
         let (emulator, mode) = (&server.emulator, scenario.mode);
+        emulator.record_errors();
         let master = Broker::connect(&direct(emulator, "master", mode)).await.unwrap();
         master.batch(&format!("CREATE DATABASE {DATABASE}")).await.unwrap();
         let observer = Broker::connect(&direct(emulator, DATABASE, mode)).await.unwrap();
@@ -78,7 +85,13 @@ impl Site {
         if scenario.has_producer(ProducerKind::Procedure) {
             observer.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
         }
-        Self { application: Broker::connect(application).await.unwrap(), server, observer }
+
+        let mut restricted = None;
+        if scenario.restricts_consumers() && services.contains(TARGET_SERVICE) {
+            grant_to_consumer(&observer, scenario).await;
+            restricted = Some(Broker::connect(&as_user(application, RESTRICTED)).await.unwrap());
+        }
+        Self { application: Broker::connect(application).await.unwrap(), restricted, server, observer }
     }
 
     pub(super) fn emulator(&self) -> &Emulator {
@@ -150,6 +163,12 @@ impl World {
         &self.sites[if queue == Queue::Orders { self.sites.len() - 1 } else { 0 }]
     }
 
+    /// The broker of the workers that read this queue.
+    pub(super) fn consumer_of(&self, queue: Queue) -> &Broker {
+        let site = self.site_of(queue);
+        site.restricted.as_ref().filter(|_| queue == Queue::Orders).unwrap_or(&site.application)
+    }
+
     pub(super) fn connection_string(&self) -> String {
         connection_string(self.emulator(), &self.link, self.scenario.mode)
     }
@@ -182,6 +201,15 @@ impl World {
         command
     }
 
+    /// The same with the login of this queue's consumers.
+    pub(super) fn command_for(&self, queue: Queue) -> tokio::process::Command {
+        let mut command = self.command();
+        if queue == Queue::Orders && self.scenario.restricts_consumers() {
+            command.env("SSBROKER_CONNECTION", as_user(&self.connection_string(), RESTRICTED));
+        }
+        command
+    }
+
     /// Runs a statement of the test itself on the producers' server.
     pub(super) async fn query(&self, sql: &str) -> Results {
         self.sites[0].query(sql).await
@@ -208,6 +236,20 @@ impl World {
             count += site.count(places).await;
         }
         count
+    }
+}
+
+async fn grant_to_consumer(owner: &Broker, scenario: &Scenario) {
+    // The pump comes with the roles.
+    if !scenario.has_producer(ProducerKind::Procedure) {
+        run_script(owner, include_str!("../../sql/18-roles.sql")).await;
+    }
+    let grants = grants_of_receiver(RESTRICTED, TARGET, queue_name(Queue::Orders));
+    owner.batch(&(create_user(RESTRICTED) + &grants)).await.unwrap();
+    owner.batch(&format!("GRANT INSERT ON dbo.stored TO [{RESTRICTED}];")).await.unwrap();
+    // A change of owner drops the permissions on a service.
+    if scenario.is_remote() {
+        owner.batch(&format!("GRANT SEND ON SERVICE::[{TARGET}] TO public;")).await.unwrap();
     }
 }
 

@@ -14,7 +14,9 @@ use super::scenario::{self, ConsumerKind, Queue};
 use super::world::World;
 
 pub(super) use handler::outage_file;
-pub(super) use processes::{OUTPUT_OF_FEED, output_size, read_output};
+pub(super) use processes::{
+    OUTPUT_OF_FEED, create_events_queue, output_size, printed_lines, read_output, start_activator,
+};
 pub(super) use workers::{WORKER, drain, expire_leases};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

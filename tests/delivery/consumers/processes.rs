@@ -1,7 +1,7 @@
 //! Consumers with processes: a feed of the activator, and `ssbroker receive`. Each process writes its own output file.
 
 use std::fs::{self, File};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -14,6 +14,7 @@ use crate::delivery::scenario::{MessageId, Poison, Queue};
 use crate::delivery::world::{DATABASE, World, queue_name};
 
 const OUTPUT: &str = "output-";
+const ERRORS: &str = "errors-";
 pub(crate) const OUTPUT_OF_FEED: &str = "output-feed-";
 
 pub(super) async fn run_feed(world: &World, queue: Queue, stop: StopSignal) -> Result<(), String> {
@@ -27,20 +28,11 @@ pub(super) async fn run_activator(
     keys: &str,
     stop: StopSignal,
 ) -> Result<(), String> {
-    world
-        .query(&format!(
-            "IF OBJECT_ID(N'dbo.{queue:?}Events') IS NULL BEGIN
-                 BEGIN TRANSACTION;
-                 CREATE QUEUE dbo.{queue:?}Events;
-                 CREATE SERVICE [{queue:?}Events] ON QUEUE dbo.{queue:?}Events
-                     ([http://schemas.microsoft.com/SQL/Notifications/PostEventNotification]);
-                 COMMIT;
-             END"
-        ))
-        .await;
-    let daemon = Daemon::start(parse(&(configuration(world, queue) + keys)));
-    // One notification starts the first handler at once. The activator's own polling starts the later ones.
-    daemon.notify(&format!("{queue:?}")).await.map_err(|error| format!("{error:?}"))?;
+    let name = format!("{queue:?}");
+    world.query(&create_events_queue(&name)).await;
+    let daemon =
+        start_activator(&world.path(&format!("state-{name}")), &world.connection_string(), &name, keys)
+            .await?;
     match stop.await {
         Ok(Stop::Graceful) => daemon.stop().await,
         _ => daemon.crash().await,
@@ -48,14 +40,33 @@ pub(super) async fn run_activator(
     Ok(())
 }
 
-fn configuration(world: &World, queue: Queue) -> String {
+/// The script for the notification queue that [`start_activator`] needs.
+pub(crate) fn create_events_queue(queue: &str) -> String {
     format!(
-        "[state]\ndir = {:?}\n\
-         [[notification]]\nname = \"{queue:?}Events\"\nconnection = {:?}\n\
-         [[app]]\nname = \"{queue:?}\"\non = {{ database = {DATABASE:?}, schema = \"dbo\", queue = \"{queue:?}\" }}\n",
-        world.path(&format!("state-{queue:?}")),
-        world.connection_string()
+        "IF OBJECT_ID(N'dbo.{queue}Events') IS NULL BEGIN
+             BEGIN TRANSACTION;
+             CREATE QUEUE dbo.{queue}Events;
+             CREATE SERVICE [{queue}Events] ON QUEUE dbo.{queue}Events
+                 ([http://schemas.microsoft.com/SQL/Notifications/PostEventNotification]);
+             COMMIT;
+         END"
     )
+}
+
+pub(crate) async fn start_activator(
+    state: &Path,
+    connection: &str,
+    queue: &str,
+    keys: &str,
+) -> Result<Daemon, String> {
+    let daemon = Daemon::start(parse(&format!(
+        "[state]\ndir = {state:?}\n\
+         [[notification]]\nname = \"{queue}Events\"\nconnection = {connection:?}\n\
+         [[app]]\nname = {queue:?}\non = {{ database = {DATABASE:?}, schema = \"dbo\", queue = {queue:?} }}\n{keys}"
+    )));
+    // One notification starts the first handler at once. The activator's own polling starts the later ones.
+    daemon.notify(queue).await.map_err(|error| format!("{error:?}"))?;
+    Ok(daemon)
 }
 
 fn feed_keys(world: &World) -> String {
@@ -80,8 +91,8 @@ pub(super) async fn run_receive(world: &World, queue: Queue, mut stop: StopSigna
     loop {
         let run = RUNS.fetch_add(1, Ordering::Relaxed);
         let (output, errors) =
-            (world.path(&format!("{OUTPUT}receive-{run}")), world.path(&format!("errors-{run}")));
-        let mut command = world.command();
+            (world.path(&format!("{OUTPUT}receive-{run}")), world.path(&format!("{ERRORS}{run}")));
+        let mut command = world.command_for(queue);
         command.args(["receive", queue_name(queue)]);
         if let Some(settings) = world.scenario.settings {
             command.args(["--max", &settings.batch.to_string()]);
@@ -110,6 +121,13 @@ pub(super) async fn run_receive(world: &World, queue: Queue, mut stop: StopSigna
 /// The number of bytes that all processes have written so far.
 pub(crate) fn output_size(world: &World) -> u64 {
     world.files(OUTPUT).iter().map(|file| fs::metadata(file).unwrap().len()).sum()
+}
+
+/// What `ssbroker receive` has printed so far.
+pub(crate) fn printed_lines(world: &World) -> Vec<String> {
+    let files = [world.files(&format!("{OUTPUT}receive-")), world.files(ERRORS)].concat();
+    let texts: Vec<String> = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
+    texts.iter().flat_map(|text| text.lines()).map(str::to_owned).collect()
 }
 
 pub(crate) fn read_output(world: &World, census: &mut Census) {

@@ -62,7 +62,7 @@ impl LongHandler for Handlers {
 
 fn worker(world: &Arc<World>, queue: Queue, healthy: bool) -> Worker<impl Handler> {
     let handlers = Arc::new(Handlers { world: Arc::clone(world), healthy });
-    world.site_of(queue).application.worker(queue_name(queue), move |delivery: ssbroker::Delivery| {
+    world.consumer_of(queue).worker(queue_name(queue), move |delivery: ssbroker::Delivery| {
         let handlers = Arc::clone(&handlers);
         async move {
             let work = handlers.work_for(WORKER, delivery.message()).await;
@@ -119,7 +119,7 @@ pub(super) async fn run_long_worker(
     signal: StopSignal,
 ) -> Result<(), String> {
     let handlers = Handlers { world: Arc::clone(world), healthy: false };
-    let mut worker = world.site_of(queue).application.long_worker(queue_name(queue), handlers);
+    let mut worker = world.consumer_of(queue).long_worker(queue_name(queue), handlers);
     if let Some(settings) = world.scenario.settings {
         worker = worker.tasks(settings.readers);
     }
@@ -162,7 +162,7 @@ pub(crate) async fn drain(world: &Arc<World>, queue: Queue) -> ssbroker::Result<
     if world.scenario.tables == Tables::All && site.count(&["ssbroker.work_items"]).await > 0 {
         expire_leases(world).await;
         let handlers = Handlers { world: Arc::clone(world), healthy: true };
-        let worker = site.application.long_worker(queue_name(queue), handlers);
+        let worker = world.consumer_of(queue).long_worker(queue_name(queue), handlers);
         worker.drain_then_exit(IDLE).run(std::future::pending()).await?;
     }
     let mut worker = worker(world, queue, true).drain_then_exit(IDLE);

@@ -2,6 +2,9 @@
 CREATE TABLE dbo.Seen (event varchar(10) NOT NULL, job nvarchar(50) NOT NULL);
 -- The jobs that the target has yet to answer. Those without a time wait for their conversation timer.
 CREATE TABLE dbo.Waiting (handle uniqueidentifier NOT NULL, job nvarchar(50) NOT NULL, due datetime2 NULL);
+-- The Error messages that a Rust handler has finished.
+CREATE TABLE dbo.Handled (handle uniqueidentifier NOT NULL, code int NOT NULL);
+GRANT INSERT ON dbo.Handled TO public;
 CREATE CONTRACT unaccepted ([DEFAULT] SENT BY ANY);
 GO
 -- The first word of a job says what to do with it.

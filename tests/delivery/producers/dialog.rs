@@ -30,6 +30,7 @@ pub(super) async fn end(origin: &Origin, dialog: Option<Dialog>) -> bool {
     let Some(dialog) = dialog else { return false };
     let endpoints = endpoints(&origin.world).await;
     let works = endpoints.iter().any(|each| each.handle == dialog.handle().as_uuid() && each.state == "CO");
+    origin.world.ledger().errors.ended_on_request.extend(works.then(|| dialog.handle().as_uuid()));
     works && dialog.end().await.is_ok()
 }
 
@@ -85,6 +86,9 @@ pub(super) async fn end_by_command(origin: &Origin, handles: &[String]) -> bool 
     for handle in handles {
         let output =
             origin.world.command().args(["end", handle]).stdin(Stdio::null()).output().await.unwrap();
+        let printed =
+            [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+        origin.world.ledger().errors.printed.extend(printed.concat().lines().map(str::to_owned));
         ended &= output.status.success();
     }
     ended

@@ -87,8 +87,9 @@ impl Producer {
         }
     }
 
-    pub(super) async fn retire_idle(&self) {
-        join_all(self.processes.iter().map(Process::retire_idle)).await;
+    /// Returns whether all processes succeeded.
+    pub(super) async fn retire_idle(&self) -> bool {
+        join_all(self.processes.iter().map(Process::retire_idle)).await.into_iter().all(|retired| retired)
     }
 
     /// Returns whether all processes have confirmed the delivery of their messages.
@@ -141,14 +142,14 @@ impl Process {
     }
 
     /// Retires the dialogs of the producer's pool, if it has one.
-    async fn retire_idle(&self) {
+    async fn retire_idle(&self) -> bool {
         let pool = match &self.state {
             State::Sender(sender) | State::Transaction(sender) | State::Handler(sender) => sender.pool(),
             State::Outbox(pool) | State::Delayed(pool) => pool,
-            _ => return,
+            _ => return true,
         };
         // A dialog that cannot be retired stays open, which the audit allows.
-        let _ = pool.retire_idle(Duration::ZERO).await;
+        pool.retire_idle(Duration::ZERO).await.is_ok()
     }
 
     async fn flush(&self) -> bool {

@@ -8,6 +8,7 @@ use crate::delivery::world::{ORDER, TARGET};
 /// Sends a wave in transactions of three orders, and rolls the second one back.
 pub(super) async fn send(origin: &Origin, orders: &[&Order]) {
     let Origin { service, contract, .. } = origin;
+    origin.world.ledger().errors.sharing_services.insert(service.clone());
     let size = if orders.len() > 10 { orders.len() } else { 3 };
     for (index, orders) in orders.chunks(size).enumerate() {
         let (end, outcome) =

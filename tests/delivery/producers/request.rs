@@ -43,7 +43,15 @@ pub(super) async fn send(origin: &Origin, replicas: &[Broker], orders: &[&Order]
 
 /// Keeps the replica alive until the end of the run, so that it also sees late replies.
 async fn wait(world: Arc<World>, _replica: Broker, number: usize, pending: PendingReply) {
-    match pending.reply().await {
+    let handle = pending.conversation().as_uuid();
+    let reply = pending.reply().await;
+    match reply.as_ref().map_err(|error| (error.kind(), error.conversation_error())) {
+        Err((_, Some(cause))) => _ = world.ledger().errors.handled.insert((handle, cause.code)),
+        Err((ErrorKind::ReplyTimeout, _)) => _ = world.ledger().errors.timed_out.insert(handle),
+        _ => {}
+    }
+
+    match reply {
         // A reply to another request is not noted, so the checks report this one as lost.
         Ok(reply) if MessageId::in_body(reply.body.as_bytes()) != Some(MessageId::Reply(number)) => {}
         Ok(_) => _ = world.ledger().answered.insert(number),

@@ -217,6 +217,13 @@ impl Scenario {
         self.settings.is_some_and(|settings| settings.retire_idle)
     }
 
+    /// Whether the workers and the command that read orders have only the documented grants. Such a login could not
+    /// end the dialogs that a producer has begun from that queue.
+    pub(crate) fn restricts_consumers(&self) -> bool {
+        let is_only_target = self.producers.iter().all(|producer| producer.queue == Queue::Replies);
+        self.tables == Tables::All && is_only_target && self.seed % 7 < 4
+    }
+
     pub(crate) fn orders_of(&self, producer: usize) -> impl Iterator<Item = &Order> {
         self.orders.iter().filter(move |order| order.producer == producer)
     }
@@ -310,6 +317,9 @@ impl fmt::Display for Scenario {
         let settings =
             self.settings.map_or("default settings".to_owned(), |settings| format!("{settings:?}"));
         writeln!(f, "  tables: {:?}; {settings}; requests take up to {} ms", self.tables, self.max_delay)?;
+        if self.restricts_consumers() {
+            writeln!(f, "  the consumers of orders have only the documented grants")?;
+        }
         if let Some(delay) = self.server_delay {
             writeln!(f, "  the target is on another server, {delay} ms away")?;
         }
