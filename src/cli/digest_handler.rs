@@ -61,7 +61,7 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
     }
 }
 
-/// Fires at the first signal. The batch in flight is finished first.
+/// Fires at the first signal. The batch in flight is finished first, without the rest of its `--work`.
 fn stop_on_signal() -> Result<CancellationToken, CliError> {
     let mut signals = StopSignals::listen()?;
     let stop = CancellationToken::new();
@@ -81,7 +81,7 @@ async fn answer(mut batch: Batch, work: Duration, stop: &CancellationToken) -> R
         match &message.kind {
             MessageKind::User if message.message_type == REQUEST => {
                 if !work.is_zero() {
-                    tokio::time::sleep(work).await;
+                    stop.run_until_cancelled(tokio::time::sleep(work)).await;
                 }
                 answer.replies.extend(reply_to(&message)?);
             }

@@ -201,6 +201,16 @@ fn handlers_grow_with_the_backlog_each_step_after_a_notification() {
     println!("{}", demo.numbers);
 }
 
+#[test]
+fn an_interruption_kills_no_busy_handler_and_cuts_no_connection() {
+    let child = command(&["--messages", "8", "--work", "5m", "--min", "2"]).spawn().unwrap();
+    wait_for(|| (handlers_of(child.id()).len() >= 2).then_some(()));
+    assert!(Command::new("kill").arg(child.id().to_string()).status().unwrap().success());
+    let demo = finish(child);
+    let has_warned = ["killing", "lost its connection"].iter().any(|warning| demo.said.contains(warning));
+    assert!(demo.code == Some(5) && !has_warned, "{}", demo.said);
+}
+
 /// When a handler is killed by SIGKILL mid-run, its messages return to the queue. Another handler answers each exactly
 /// once.
 #[test]

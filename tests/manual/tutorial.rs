@@ -83,7 +83,7 @@ fn until_logged(text: &str, count: usize) -> String {
 // The README's Rust block is a doctest.
 #[test]
 fn the_readme_runs_jobs_in_an_empty_database() {
-    let [_build, _init, _run, jobs, _docker] = shell_blocks("README.md");
+    let [_build, _demo, _init, _run, jobs, _docker] = shell_blocks("README.md");
     let sql = Page::read("README.md").code("sql").concat();
     let table = "CREATE TABLE dbo.Customers (address nvarchar(200));";
 
@@ -102,13 +102,23 @@ fn the_readme_runs_jobs_in_an_empty_database() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn the_demo_of_the_readme_grows_from_min_to_max() {
+    let [_build, demo, _init, _run, _jobs, _docker] = shell_blocks("README.md");
+    let printed = run_script(&format!("{} 2>&1", demo.trim_end()));
+    for expected in ["(1 alive)", "(2 alive)", "(3 alive)", "(4 alive)", "everything verified"] {
+        assert!(printed.contains(expected), "{expected} in {printed}");
+    }
+}
+
+#[test]
 fn the_readme_launches_a_program_for_an_existing_queue() {
     const APPLICATION: &str = "mkdir shop; cd shop; touch log
         echo 'CREATE QUEUE OrderQueue; CREATE SERVICE orders ON QUEUE OrderQueue ([DEFAULT])' | ssbroker setup run -
         ssbroker send orders orders teapot
         printf '#!/bin/sh\\necho reader started\\nexec ssbroker receive dbo.OrderQueue --wait 1m\\n' > order-reader
         chmod +x order-reader\n";
-    let [_build, init, run, _jobs, _docker] = shell_blocks("README.md");
+    let [_build, _demo, init, run, _jobs, _docker] = shell_blocks("README.md");
     let readme = Page::read("README.md");
     let [_dependencies, app] = readme.code("toml")[..] else { panic!("the README has other blocks") };
 
@@ -129,7 +139,7 @@ fn the_readme_launches_a_program_for_an_existing_queue() {
 #[test]
 #[ignore = "slow"]
 fn the_lines_for_docker_run_on_the_emulator() {
-    let [_build, _init, _run, _jobs, docker] = shell_blocks("README.md");
+    let [_build, _demo, _init, _run, _jobs, docker] = shell_blocks("README.md");
     let (_compose, lines) = docker.split_once('\n').unwrap();
     let start = start_emulator().replace(" --database Shop", "");
     run_script(&format!("{start}{}ssbroker queues -d Shop", lines.replace(",14322", CHOSEN_PORT)));

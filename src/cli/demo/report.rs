@@ -12,6 +12,10 @@ use super::traffic::Outcome;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct HandlerRun {
     pub(super) pid: u32,
+    /// How long after the first handler it started.
+    pub(super) started: Duration,
+    /// How many handlers were running then, including this one.
+    pub(super) alive: u64,
     pub(super) lasted: Option<Duration>,
 }
 
@@ -98,9 +102,11 @@ impl fmt::Display for Report {
             it.launches, it.notifications, it.max_alive
         )?;
         for run in &self.handlers.runs {
+            let started = run.started.as_secs_f64();
+            write!(f, "  process {:>8}  started at {started:>5.1} s ({} alive), ", run.pid, run.alive)?;
             match run.lasted {
-                Some(lasted) => writeln!(f, "  process {:>8}  {:>8.3} s", run.pid, lasted.as_secs_f64())?,
-                None => writeln!(f, "  process {:>8}  still running", run.pid)?,
+                Some(lasted) => writeln!(f, "ran for {:.3} s", lasted.as_secs_f64())?,
+                None => writeln!(f, "still running")?,
             }
         }
         writeln!(

@@ -116,10 +116,14 @@ impl Stage {
         Ok(QueueName::in_schema("dbo", "DigestReplyQueue")?)
     }
 
+    pub(super) fn running_handlers(&self) -> u64 {
+        self.watched.handlers().alive
+    }
+
     /// Waits until the handlers have emptied their queues and exited, so that none has to be interrupted.
     pub(super) async fn let_handlers_finish(&self) {
         let deadline = Instant::now() + FINISH_TIMEOUT;
-        while self.watched.handlers().alive > 0 && Instant::now() < deadline {
+        while self.running_handlers() > 0 && Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
@@ -202,6 +206,7 @@ struct Watched {
 struct Watch {
     handlers: Handlers,
     alive: u64,
+    first_launch: Option<Instant>,
     /// Runs are no longer collected after the report, because `--keep` launches handlers without end.
     is_reported: bool,
 }
@@ -223,10 +228,12 @@ impl Watched {
         match record {
             Record::Notified { .. } | Record::AtMax { .. } => watch.handlers.notifications += 1,
             Record::Launched { pid, .. } => {
-                if !watch.is_reported {
-                    watch.handlers.runs.push(HandlerRun { pid: *pid, lasted: None });
-                }
                 watch.alive += 1;
+                if !watch.is_reported {
+                    let (started, alive) =
+                        (watch.first_launch.get_or_insert_with(Instant::now).elapsed(), watch.alive);
+                    watch.handlers.runs.push(HandlerRun { pid: *pid, started, alive, lasted: None });
+                }
                 watch.handlers.max_alive = watch.handlers.max_alive.max(watch.alive);
             }
             Record::Exited { pid: Some(pid), lasted, .. } => {

@@ -20,7 +20,7 @@ use crate::cli::terminal;
 use crate::client::workers::Ending;
 use crate::client::{
     Batch, ContractName, ConversationHandle, Message, MessageKind, MessageTypeName, PoolOptions, Receiver,
-    Sender, ServiceName,
+    Sender, ServiceName, counted,
 };
 
 /// The number of concurrent dialogs, and of tasks that send on them.
@@ -35,6 +35,8 @@ const MOST_UNDER_WAY: u32 = 256 << 10;
 const MOST_OF_ONE: u32 = MOST_UNDER_WAY / (2 * WIDTH as u32);
 /// How often progress is printed without a progress bar.
 const PACE: Duration = Duration::from_secs(10);
+/// How often the number of handlers beside the progress bar is updated.
+const REFRESH: Duration = Duration::from_millis(200);
 /// How long the targets may take to end the dialogs after the last reply.
 const FAREWELL: Duration = Duration::from_secs(15);
 
@@ -82,7 +84,9 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
         bar: progress_bar(source.items.len() as u64, quiet),
     });
     let receiver = stage.broker().receive(stage.reply_queue()?).open().await?;
-    let mut collector = tokio::spawn(collect(Arc::clone(&shared), receiver));
+    // An interruption drops the set, which ends the collector before it could lose its server.
+    let mut collector = JoinSet::new();
+    collector.spawn(collect(Arc::clone(&shared), receiver));
     let work = async {
         let skipped = send_all(&shared, source).await?;
         wait_for_replies(&shared).await;
@@ -93,10 +97,10 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
     };
     let skipped = tokio::select! {
         skipped = work => skipped?,
-        ended = &mut collector => return Err(collector_error(ended)),
-        never = tell_progress(&shared) => match never {},
+        Some(ended) = collector.join_next() => return Err(collector_error(ended)),
+        never = tell_progress(&shared, stage) => match never {},
     };
-    collector.abort();
+    collector.shutdown().await;
     shared.bar.finish_and_clear();
     let ledger = shared.ledger();
     let received = *shared.progress.borrow();
@@ -104,14 +108,18 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
     Ok(Outcome { counts, received, lost, skipped: skipped + source.skipped })
 }
 
-/// Prints a progress line periodically when no progress bar is drawn.
-async fn tell_progress(shared: &TrafficState) -> Infallible {
-    let mut pace = tokio::time::interval_at(Instant::now() + PACE, PACE);
+/// Shows the number of handlers beside the progress bar. When no bar is drawn, it prints a progress line periodically.
+async fn tell_progress(shared: &TrafficState, stage: &Stage) -> Infallible {
+    let interval = if shared.bar.is_hidden() { PACE } else { REFRESH };
+    let mut pace = tokio::time::interval_at(Instant::now() + interval, interval);
     loop {
         pace.tick().await;
+        let handlers = format!(", {} running", counted(stage.running_handlers(), "handler"));
         if shared.bar.is_hidden() {
             let (verified, length) = (shared.bar.position(), shared.bar.length().unwrap_or_default());
-            terminal::remark(format_args!("{verified} of {length} verified"));
+            terminal::remark(format_args!("{verified} of {length} verified{handlers}"));
+        } else {
+            shared.bar.set_message(handlers);
         }
     }
 }
@@ -144,12 +152,14 @@ async fn send_all(shared: &Arc<TrafficState>, source: &Source) -> Result<u64, Cl
     }
 }
 
-/// Splits the items into requests, limited by count and by size.
+/// Splits the items into requests, limited by count and by size. A request uses one dialog, which only one handler can
+/// read at a time, so even a few items are spread over the dialogs.
 fn chunks(items: &[Item]) -> Vec<&[Item]> {
+    let most = items.len().div_ceil(WIDTH).min(CHUNK_MESSAGES);
     let mut chunks = Vec::new();
     let (mut start, mut bytes) = (0, 0);
     for (at, item) in items.iter().enumerate() {
-        if at > start && (at - start == CHUNK_MESSAGES || bytes + item.size > CHUNK_BYTES) {
+        if at > start && (at - start == most || bytes + item.size > CHUNK_BYTES) {
             chunks.push(&items[start..at]);
             (start, bytes) = (at, 0);
         }
@@ -286,7 +296,7 @@ fn check_reply(shared: &TrafficState, message: &Message) {
 /// A progress bar that is only drawn on a terminal.
 fn progress_bar(length: u64, quiet: bool) -> ProgressBar {
     let target = if quiet { ProgressDrawTarget::hidden() } else { ProgressDrawTarget::stderr() };
-    let style = ProgressStyle::with_template("{bar:40} {pos} of {len} verified, {per_sec}, {eta} left");
+    let style = ProgressStyle::with_template("{bar:40} {pos} of {len} verified, {per_sec}, {eta} left{msg}");
     let style = style.expect("the template is a constant");
     ProgressBar::with_draw_target(Some(length), target).with_style(style)
 }
@@ -314,8 +324,9 @@ mod tests {
             let items = Source::synthetic(count, size).items;
             chunks(&items).iter().map(|chunk| chunk.len()).collect::<Vec<_>>()
         };
-        assert_eq!(sizes(250, 10), [100, 100, 50]);
-        assert_eq!(sizes(3, 3 << 20), [1, 1, 1]);
+        assert_eq!(sizes(850, 10), [100, 100, 100, 100, 100, 100, 100, 100, 50]);
+        assert_eq!(sizes(12, 10), [2; 6]);
+        assert_eq!(sizes(16, 3 << 20), [1; 16]);
         assert!(sizes(0, 1).is_empty());
     }
 }
