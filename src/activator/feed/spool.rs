@@ -2,6 +2,7 @@
 
 use super::Assignment;
 use crate::activator::platform;
+use crate::activator::state::state_file;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -38,8 +39,8 @@ impl Spool {
         }
         let path = self.dir.join(format!("{}-{id}.body", assignment.launch));
         let spooled = Spooled(Some(path.clone()));
-        let mut file: File =
-            platform::for_own_user(OpenOptions::new().write(true).create_new(true)).open(path)?;
+        let create = || platform::for_own_user(OpenOptions::new().write(true).create_new(true)).open(&path);
+        let mut file: File = state_file::create_in_subfolder(&path, platform::make_passable_folder, create)?;
         file.write_all(bytes)?;
         if let Some(owner) = assignment.owner {
             platform::give_to(&file, owner)?;

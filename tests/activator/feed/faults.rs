@@ -241,6 +241,22 @@ async fn a_large_body_comes_as_a_file_that_is_gone_afterwards() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deleted_subfolders_of_the_state_are_created_again() {
+    let stage = Stage::new().await;
+    let daemon = stage.python(&handler("pass"), &format!("{QUICK}\nfeed = {{ file_above = \"1KiB\" }}"));
+    let state = stage.file("state");
+    crate::activator::site::until(&state, "fed", |_| Some(())).await;
+    let subfolders = ["bodies", "pipes", "runs"].map(|name| state.join(name));
+    subfolders.iter().for_each(|folder| std::fs::remove_dir_all(folder).unwrap());
+
+    stage.send(&"x".repeat(5_000)).await;
+    stage.replies(1).await;
+    daemon.stop().await;
+    let [bodies, pipes, runs] = subfolders.map(|folder| folder.is_dir());
+    assert!(bodies && runs && (pipes || !cfg!(target_os = "linux")));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handler_that_is_told_to_stop_answers_what_it_has_and_ends_well() {
     let stage = Stage::new().await;
     let slow =

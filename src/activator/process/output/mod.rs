@@ -19,6 +19,7 @@ pub(crate) use tail::Tail;
 use crate::activator::launch::LaunchId;
 use crate::activator::platform;
 use crate::activator::process::reaper::Reaper;
+use crate::activator::state::state_file;
 use pipes::Pipes;
 use std::collections::{HashSet, VecDeque};
 use std::ffi::OsStr;
@@ -217,13 +218,13 @@ impl Runs {
 /// Only the daemon uses the folder, so an existing file is one that was created in advance. A plain open is tried
 /// first, because opening with the create flag would wait for other files that are being created.
 fn create(path: &Path, owner: Option<(u32, u32)>) -> io::Result<File> {
-    let stocked = OpenOptions::new().append(true).open(path);
-    let file = match stocked {
+    let open = || match OpenOptions::new().append(true).open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            platform::for_own_user(OpenOptions::new().append(true).create_new(true)).open(path)?
+            platform::for_own_user(OpenOptions::new().append(true).create_new(true)).open(path)
         }
-        stocked => stocked?,
+        stocked => stocked,
     };
+    let file = state_file::create_in_subfolder(path, platform::make_private_folder, open)?;
     if let Some(owner) = owner {
         // A script that reopens /dev/stderr does so with its own permissions.
         platform::give_to(&file, owner)?;
@@ -297,6 +298,21 @@ mod tests {
         runs.finish(launch).unwrap();
         let left: Vec<_> = runs.dir.read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
         assert_eq!(left, [std::ffi::OsString::from(format!("{launch}.err"))]);
+    }
+
+    #[test]
+    fn a_deleted_folder_is_created_again_and_an_obstacle_is_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let runs = Runs::open(folder.path()).unwrap();
+        runs.fill_stock();
+        std::fs::remove_dir_all(&runs.dir).unwrap();
+        runs.create(runs.next_id(), None).unwrap();
+        assert!(has_mode(&runs.dir, 0o700));
+
+        std::fs::remove_dir_all(&runs.dir).unwrap();
+        std::fs::write(&runs.dir, "").unwrap();
+        let error = runs.create(runs.next_id(), None).unwrap_err().to_string();
+        assert!(error.contains(&runs.dir.display().to_string()), "{error}");
     }
 
     #[test]

@@ -12,6 +12,7 @@ use crate::activator::launch::LaunchId;
 use crate::activator::platform::trampoline::Surroundings;
 use crate::activator::platform::{self, Environment, Program, Streams};
 use crate::activator::process::reaper::Reaper;
+use crate::activator::state::state_file;
 use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io::{self, PipeWriter};
@@ -53,7 +54,8 @@ impl Pipes {
     /// Creates the pipe for an output file, and returns the handler's end and its path.
     pub(super) fn create(&self, file: &Path, owner: Option<(u32, u32)>) -> io::Result<(File, PathBuf)> {
         let pipe = self.path(file);
-        let end = platform::make_named_pipe(&pipe)?;
+        let make_pipe = || platform::make_named_pipe(&pipe);
+        let end = state_file::create_in_subfolder(&pipe, platform::make_private_folder, make_pipe)?;
         if let Some(owner) = owner {
             platform::give_to(&end, owner)?;
         }
