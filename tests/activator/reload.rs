@@ -221,3 +221,29 @@ async fn c058_a_reload_never_lets_a_second_process_run_beside_the_first() {
     assert_eq!(daemon.launched(1).await.len(), 1);
     daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn status_reaches_an_activator_whose_file_has_got_a_syntax_error() {
+    let (folder, site) = (tempfile::TempDir::new().unwrap(), super::site::Site::new(&["Orders"]).await);
+    let (state, apps) = (folder.path().join("state"), super::daemon::shell("Orders", "exit 0", ""));
+    let daemon = site.daemon(&state, &apps);
+    super::site::until(&state, "Orders", |_| Some(())).await;
+    let text = super::site::config_text(&state, "server=x", &apps) + "\nmax = four\n[[app\n";
+    std::fs::write(folder.path().join("activator.toml"), text).unwrap();
+    let status = async |options: &[&str]| {
+        let mut command = tokio::process::Command::new(super::daemon::program());
+        let command = command.args(["activator", "status"]).args(options).current_dir(folder.path());
+        let output = command.output().await.unwrap();
+        (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    };
+
+    for options in [&[][..], &["--config", "activator.toml"]] {
+        let (code, said) = status(options).await;
+        let is_complete =
+            ["Orders", "not valid TOML", "is still running"].iter().all(|part| said.contains(part));
+        assert!(code == Some(0) && is_complete, "{said}");
+    }
+    daemon.stop().await;
+    let (code, said) = status(&["--config", "activator.toml"]).await;
+    assert!(code == Some(1) && said.contains("--state"), "{said}");
+}

@@ -131,6 +131,18 @@ pub(crate) fn state_dir(path: &Path) -> Result<PathBuf, LoadError> {
     }
 }
 
+/// Returns the state folder of a file that [`state_dir`] rejects, if its errors leave no doubt about that folder.
+pub(crate) fn state_dir_despite_errors(path: &Path) -> Option<PathBuf> {
+    let decoded = decode(&source::read(path).ok()?.0, None).ok()?;
+    let names_state = |line: &str| !line.trim_start().starts_with('#') && line.contains("state");
+    if !is_toml(path, &decoded) || !decoded.text.lines().any(names_state) {
+        return Some(StateSettings::default().dir);
+    }
+
+    let written = toml::state_dir_despite_errors(&decoded.text)?;
+    place::path(&written, std::path::absolute(path).ok()?.parent()?).ok()
+}
+
 /// Like [`load`], but from bytes in memory. `path` names the file in errors and is not opened. Relative paths in the
 /// configuration are resolved against `folder`.
 ///

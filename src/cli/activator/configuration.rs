@@ -57,15 +57,3 @@ pub(super) fn load(
         Err(unreadable) => Err(CliError::usage("no configuration").because(unreadable)),
     }
 }
-
-/// The state folder that a configuration names. If that setting is invalid, prints the errors and returns `None`.
-pub(super) fn state_dir(file: &Path) -> Result<Option<PathBuf>, CliError> {
-    match config::state_dir(file) {
-        Ok(dir) => Ok(Some(dir)),
-        Err(LoadError::Invalid(faults)) => {
-            faults.iter().for_each(terminal::remark);
-            Ok(None)
-        }
-        Err(unreadable) => Err(CliError::usage("no configuration").because(unreadable)),
-    }
-}

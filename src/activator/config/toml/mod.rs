@@ -52,6 +52,13 @@ pub(crate) fn read(text: &str, report: &mut Report) -> Option<RawConfig> {
     Some(RawConfig { has_comments: has_comments(text), ..config(&mut root, report) })
 }
 
+/// Reads `state.dir` from a text that is not valid TOML.
+pub(super) fn state_dir_despite_errors(text: &str) -> Option<String> {
+    let document = (text.len() <= LONGEST_RECOVERED).then(|| DeTable::parse_recoverable(text).0)?;
+    let state = document.get_ref().get("state")?.get_ref().as_table()?;
+    state.get("dir")?.get_ref().as_str().map(str::to_owned)
+}
+
 /// The error message for a value that is an unquoted word, as in `max = four`.
 fn bare_word(text: &str, offset: usize) -> Option<String> {
     let start = text[..offset].rfind('\n').map_or(0, |newline| newline + 1);
