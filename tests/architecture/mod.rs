@@ -182,6 +182,7 @@ const ABSENCES: &[Absence] = &[
             "src/activator/pair/terms.rs",
             "src/activator/scaler/metadata.rs",
             "src/activator/monitoring/metrics.rs",
+            "src/activator/monitoring/status/exits.rs",
             "src/activator/config/diff",
             "src/client/setup/inventory.rs",
             "src/client/setup/parts.rs",

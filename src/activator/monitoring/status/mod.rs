@@ -4,6 +4,7 @@
 //! service manager read from it. [`view`] defines the format that scripts rely on.
 
 pub(crate) mod board;
+mod exits;
 mod failure_run;
 mod feed_totals;
 mod progress;

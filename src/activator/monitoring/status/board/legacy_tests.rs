@@ -3,7 +3,8 @@
 use super::Board;
 use crate::activator::launch::{LaunchId, Outcome};
 use crate::activator::monitoring::readiness::judge;
-use crate::activator::monitoring::status::{ListenerState, Warning};
+use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::{ListenerState, QueueStatus, Warning};
 use crate::activator::supervisor::Record;
 use crate::activator::supervisor::testing::config;
 use std::time::SystemTime;
@@ -39,7 +40,10 @@ fn five_exit_codes_in_a_row_raise_a_warning_until_an_exit_with_0() {
 
     let warnings = exit(&board, 1, 7, false);
     assert!(matches!(&warnings[..], [only] if only.id == "exits-with-error"), "{warnings:?}");
-    assert!(warnings[0].text.contains("5 times") && warnings[0].text.contains("recently 7"), "{warnings:?}");
+    assert!(
+        warnings[0].text.contains("5 times") && warnings[0].text.contains(&Outcome::Code(7).to_string()),
+        "{warnings:?}"
+    );
     assert_eq!(board.counts().0[0].failed_exits, 9);
     assert_eq!(judge(&board.public_status(), &board.readiness_facts()), Ok("ready".to_owned()));
 
@@ -47,7 +51,22 @@ fn five_exit_codes_in_a_row_raise_a_warning_until_an_exit_with_0() {
 }
 
 #[test]
-fn a_stop_and_a_handler_that_is_not_legacy_raise_no_such_warning() {
+fn a_stop_raises_no_such_warning() {
     assert_eq!(exit(&board("legacy = true"), 8, 143, true), []);
-    assert_eq!(exit(&board(""), 8, 1, false), []);
+}
+
+#[test]
+fn exit_codes_count_only_while_the_server_answers_and_the_queue_is_enabled() {
+    let board = board("legacy = true");
+    let warns = || exit(&board, 5, 1, false).iter().any(|warning| warning.id == "exits-with-error");
+    board.lose_sight(0);
+    assert!(!warns());
+
+    board.begin_look(0);
+    let disabled = Found { id: "queue-disabled", text: String::new(), cure: String::new() };
+    board.look(0, "app0", None, QueueStatus::default(), vec![disabled]);
+    assert!(!warns());
+
+    board.look(0, "app0", None, QueueStatus::default(), Vec::new());
+    assert!(warns());
 }

@@ -120,10 +120,13 @@ impl Board {
     /// Records that a full poll has reached this listener's server. Returns whether that was unreachable at any time since
     /// the previous one began.
     pub(crate) fn begin_look(&self, index: usize) -> bool {
-        self.lock()
-            .listeners
-            .get_mut(index)
-            .is_some_and(|listener| std::mem::take(&mut listener.is_out_of_sight))
+        let mut state = self.lock();
+        let listener = state.listeners.get_mut(index);
+        let was_unreachable = listener.is_some_and(|listener| std::mem::take(&mut listener.is_out_of_sight));
+        if was_unreachable {
+            state.follow_outages();
+        }
+        was_unreachable
     }
 
     /// Whether the server of this listener needs an early poll, because it was unreachable and the listener is not

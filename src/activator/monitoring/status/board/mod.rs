@@ -8,6 +8,7 @@ mod activity;
 mod app;
 mod listener;
 mod missing_database;
+mod outages;
 mod polls;
 mod self_check;
 mod standby;
@@ -391,6 +392,7 @@ impl State {
                 board.set_obstacle(Some(reason.clone()), now);
             }),
             Record::Exited { launch, app, outcome, asked, .. } => {
+                self.follow_outage(app);
                 self.with(app, |board| board.end(*launch, *outcome, *asked, now));
             }
             Record::LeftBehind { launch, app, .. } => {
@@ -409,6 +411,7 @@ impl State {
         if let Some(listener) = self.listeners.get_mut(index) {
             (listener.depth, listener.is_out_of_sight) = (None, true);
         }
+        self.follow_outages();
     }
 
     fn with(&mut self, app: &str, change: impl FnOnce(&mut AppBoard)) {

@@ -30,6 +30,7 @@ impl Board {
         place.lacks_database = false;
         let changes = place.warnings.replace(found, SystemTime::now());
         let of_database = state.update_database_warning(app);
+        state.follow_outage(app);
         drop(state);
         log_app_warnings(app, of_database);
         log_app_warnings(app, changes);

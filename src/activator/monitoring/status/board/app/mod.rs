@@ -2,6 +2,7 @@
 
 mod problems;
 
+use super::super::exits::{Exit, Exits};
 use super::super::feed_totals::FeedTotals;
 use super::super::progress::{FeedProgress, Owner};
 use super::super::quotes::Audience;
@@ -32,8 +33,8 @@ pub(super) struct AppBoard {
     pub(super) notifications: u64,
     pub(super) failed_launches: u64,
     pub(super) failed_exits: u64,
-    /// The exit codes of a legacy handler since its last 0: how many they are, and the latest.
-    error_exits: Option<(u32, i32)>,
+    /// The recent exits of handlers that receive by themselves.
+    exits: Exits,
     /// How often its queue was re-enabled.
     pub(super) reenabled: u64,
     children: Vec<ChildStatus>,
@@ -159,7 +160,7 @@ impl AppBoard {
             notifications: 0,
             failed_launches: 0,
             failed_exits: 0,
-            error_exits: None,
+            exits: Exits::default(),
             reenabled: 0,
             children: Vec::new(),
             last_exit: None,
@@ -395,6 +396,7 @@ impl AppBoard {
     /// Records that a process has ended. `was_asked` says whether the activator had asked it to.
     pub(super) fn end(&mut self, launch: LaunchId, outcome: Outcome, was_asked: bool, now: SystemTime) {
         let is_excused = self.feeds.get(&launch).is_some_and(|feed| feed.has_lost_job());
+        let started = self.started.get(&launch).copied();
         self.forget(launch);
         if outcome != Outcome::Code(0) && !is_excused {
             self.failed_exits += 1;
@@ -404,15 +406,18 @@ impl AppBoard {
 
         let is_ignored = self.app.ignores_exit_code() && matches!(outcome, Outcome::Code(code) if code != 0);
         self.handlers.has_ignored_exit_code = is_ignored;
-        match outcome {
-            Outcome::Code(0) => self.error_exits = None,
-            Outcome::Code(code) if is_ignored && !was_asked => {
-                let earlier = self.error_exits.map_or(0, |(count, _)| count);
-                self.error_exits = Some((earlier.saturating_add(1), code));
-            }
-            _ => {}
+        if self.app.kind.feed().is_none() {
+            self.exits.record(Exit { outcome, was_asked, is_ignored, started }, Instant::now());
         }
         self.warn(now);
+    }
+
+    /// Records whether its server or its queue is known to be unusable. `at` is the same moment as `now`.
+    pub(super) fn set_outage(&mut self, is_in_outage: bool, now: SystemTime, at: Instant) {
+        self.exits.set_outage(is_in_outage, at);
+        if is_in_outage {
+            self.warn(now);
+        }
     }
 
     /// Removes a launch from the processes of this application.

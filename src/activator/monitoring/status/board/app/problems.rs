@@ -2,6 +2,7 @@
 
 use super::AppBoard;
 use crate::activator::monitoring::status::board::polls::log_app_warnings;
+use crate::activator::monitoring::status::exits::Failing;
 use crate::activator::monitoring::status::feed_totals::CONSUMER_FAILING;
 use crate::activator::monitoring::status::quotes::Audience;
 use crate::activator::monitoring::status::view::Warning;
@@ -10,10 +11,8 @@ use crate::activator::text::commands::{history, kick};
 use crate::activator::text::moments::rfc3339;
 use std::time::{Instant, SystemTime};
 
-/// The id of the warning that a legacy handler keeps exiting with a code other than 0.
+/// The id of the warning that a handler which receives by itself fails often.
 const EXITS_WITH_ERROR: &str = "exits-with-error";
-/// How many such exits in a row raise it.
-const ERROR_EXITS_FOR_WARNING: u32 = 5;
 
 impl AppBoard {
     /// Updates the warnings about its processes, and logs those that nothing else logs.
@@ -80,14 +79,20 @@ impl AppBoard {
     }
 
     fn exits_with_error(&self) -> Option<Found> {
-        let (count, code) = self.error_exits.filter(|(count, _)| *count >= ERROR_EXITS_FOR_WARNING)?;
         let name = &self.app.name;
-        (self.app.enabled && self.app.ignores_exit_code()).then(|| Found {
-            id: EXITS_WITH_ERROR,
-            text: format!(
-                "the legacy handler of {name} exited {count} times in a row with a code other than 0, most recently \
-                 {code}; if it receives without a transaction, each crash can lose a message"
+        let seen = match self.exits.failing(self.app.ignores_exit_code(), Instant::now())? {
+            Failing::InARow { count, last } => {
+                format!(
+                    "the legacy handler of {name} failed {count} times in a row, most recently with {last}"
+                )
+            }
+            Failing::Often { failures, exits, last } => format!(
+                "the handler of {name} failed in {failures} of {exits} runs within ten minutes, most recently with {last}"
             ),
+        };
+        self.app.enabled.then(|| Found {
+            id: EXITS_WITH_ERROR,
+            text: format!("{seen}; if it receives without a transaction, each crash can lose a message"),
             cure: format!(
                 "find the cause with `{}`; if the program always exits with this code \
                  although it works, start it from a script that turns this code into 0",
