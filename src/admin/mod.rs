@@ -4,6 +4,7 @@
 
 pub(crate) mod activator_checks;
 pub(crate) mod destinations;
+pub(crate) mod disabled_queues;
 pub(crate) mod ending;
 mod failing_messages;
 pub(crate) mod jobs;

@@ -2,8 +2,12 @@
 //! never re-enables a queue that an operator disabled.
 
 use super::daemon::{eventually, program, shell, signal, within};
-use super::site::{Site, config_text, cured, login, until, warning};
+use super::site::{Site, config_text, cured, login, order, until, warning};
+use crate::support::until_number;
 use ssbroker::activator::Record;
+use ssbroker::activator::control::Request;
+use ssbroker::activator::status::Warning;
+use ssbroker::client::Broker;
 use std::path::Path;
 use tempfile::TempDir;
 
@@ -164,4 +168,119 @@ async fn what_it_takes_is_named_and_granting_it_is_enough() {
     site.run("USE Sales;").await;
     cured(state.path(), "Orders", "right-alter").await;
     switched_on(&site).await;
+}
+
+/// Waits until the text of `queue-disabled` says this about `reenable`.
+async fn plans(state: &Path, plan: &str) {
+    let says = |text: &str| text.contains(&format!("`reenable` will enable it {plan}"));
+    until(state, "Orders", |app| app.warnings.iter().any(|warning| says(&warning.text)).then_some(())).await;
+}
+
+/// Waits until the activator has polled the disabled queue, and has found no event for it.
+async fn leaves_disabled(site: &Site, state: &Path) {
+    let lacks_event =
+        |one: &Warning| one.id == "reenable-untold" || one.text.contains("if rollbacks were the cause");
+    until(state, "Orders", |app| app.warnings.iter().any(lacks_event).then_some(())).await;
+    assert!(!is_on(site).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_attempt_that_meets_a_lock_is_repeated_and_not_counted() {
+    let (state, site) = (TempDir::new().unwrap(), site().await);
+    site.send("Orders", 1).await;
+    let other = Broker::connect(&site.embedded.emulator.connection_string("Sales")).await.unwrap();
+    let mut reader = other.receive("dbo.Orders").open().await.unwrap();
+    let batch = reader.next().await.unwrap();
+    poison(&site).await;
+
+    let _daemon = site.daemon(state.path(), &app("{ after = \"0s\", at_most = 1 }"));
+    let told = warning(state.path(), "Orders", "reenable-failed").await;
+    assert!(told.text.contains("1222"), "{told:?}");
+    batch.commit().await.unwrap();
+    let told = warning(state.path(), "Orders", "queue-reenabled").await;
+    assert!(told.text.contains("1 of at most 1") && is_on(&site).await, "{told:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pause_keeps_the_event_until_resume() {
+    let (state, site) = (TempDir::new().unwrap(), site().await);
+    let _daemon = site.daemon(state.path(), &app("{ after = \"0s\" }"));
+    until(state.path(), "Orders", |app| app.notification.clone()).await;
+    order(state.path(), Request::Pause { app: None }).await;
+    poison(&site).await;
+    plans(state.path(), "after `ssbroker activator resume Orders`").await;
+    assert!(!is_on(&site).await);
+    order(state.path(), Request::Resume { app: None }).await;
+    switched_on(&site).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_event_that_arrives_after_the_queue_was_seen_enabled_does_not_count() {
+    let (state, site) = (TempDir::new().unwrap(), site().await);
+    site.run("ALTER QUEUE dbo.Notifications WITH STATUS = OFF;").await;
+    poison(&site).await;
+    // The age of an event is known only to a tenth of a second.
+    site.run("WAITFOR DELAY '00:00:00.500'; ALTER QUEUE dbo.Orders WITH STATUS = ON;").await;
+    let daemon = site.daemon(state.path(), &app("{ after = \"0s\" }"));
+    until(state.path(), "Orders", |app| app.notification.clone()).await;
+
+    site.run("ALTER QUEUE dbo.Orders WITH STATUS = OFF; ALTER QUEUE dbo.Notifications WITH STATUS = ON;")
+        .await;
+    until_number(&site.owner, "SELECT COUNT(*) FROM sys.transmission_queue", |count| count == 0).await;
+    site.drained("Notifications").await;
+    leaves_disabled(&site, state.path()).await;
+    assert!(!daemon.stop().await.iter().any(|record| matches!(record, Record::QueueDisabled { .. })));
+}
+
+/// The event goes to the test, which plays another active activator.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow, portable"]
+async fn another_activator_gets_the_time_to_act_on_its_event() {
+    let (state, site) = (TempDir::new().unwrap(), site().await);
+    poison(&site).await;
+    site.run("RECEIVE * FROM dbo.Notifications; RECEIVE * FROM dbo.Notifications;").await;
+    let _daemon = site.daemon(state.path(), &app("{ after = \"1h\" }"));
+    plans(state.path(), "if rollbacks were the cause").await;
+    tokio::time::sleep(std::time::Duration::from_secs(6)).await;
+    plans(state.path(), "if rollbacks were the cause").await;
+}
+
+/// Starts one activator of a pair. Dropping it kills it.
+fn paired(site: &Site, state: &Path, reenable: &str) -> tokio::process::Child {
+    let (file, connection) =
+        (state.join("activator.toml"), site.embedded.emulator.connection_string("Sales"));
+    let rest = format!("{}\n[pair]\nlease = \"//notify\"\ntakeover = \"60s\"\n", app(reenable));
+    std::fs::write(&file, config_text(state, &connection, &rest)).unwrap();
+    run(&file)
+}
+
+/// Kills an activator, and releases its lease so that the test need not wait for it to expire.
+async fn crash(site: &Site, mut activator: tokio::process::Child) {
+    activator.kill().await.unwrap();
+    site.run("UPDATE ssbroker.leases SET holder = NULL WHERE name = N'//notify';").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_successor_in_a_pair_acts_on_the_event_and_its_predecessor_then_does_not() {
+    let (one, two, site) = (TempDir::new().unwrap(), TempDir::new().unwrap(), site().await);
+    for batch in include_str!("../../sql/14-leases.sql").split("\nGO\n").filter(|batch| !batch.is_empty()) {
+        site.run(batch).await;
+    }
+    let first = paired(&site, one.path(), "{ after = \"1h\" }");
+    poison(&site).await;
+    plans(one.path(), "at ").await;
+    site.drained("Notifications").await;
+    crash(&site, first).await;
+
+    let second = paired(&site, two.path(), "{ after = \"0s\" }");
+    switched_on(&site).await;
+    let cleared =
+        "SELECT COUNT(*) FROM ssbroker.leases WHERE host = N'Sales.dbo.Orders' AND milliseconds = 0";
+    until_number(&site.owner, cleared, |count| count == 1).await;
+    crash(&site, second).await;
+
+    // The first one still has the event in its state folder.
+    site.run("ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
+    let _first = paired(&site, one.path(), "{ after = \"0s\" }");
+    leaves_disabled(&site, one.path()).await;
 }

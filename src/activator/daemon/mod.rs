@@ -249,11 +249,12 @@ impl Activator {
         };
         let runs = Arc::new(runs.map_err(output)?);
         let feeds = Arc::new(feed::FeedResources::open(dir).map_err(output)?);
-        let reenabling = Reenabling::open(dir, Instant::now(), SystemTime::now());
+        let pair = Pair::join(&self.config, program.clone(), reaper.clone(), board.clone());
+        let mut reenabling = Reenabling::open(dir, Instant::now(), SystemTime::now());
+        reenabling.shared = pair.as_ref().map(Pair::shared_events);
         let (config, sender, ids) = (Arc::clone(&self.config), self.inbox.sender(), Arc::clone(&runs));
         let listeners = Listeners::new(config, sender, board.clone(), reenabling.clone());
         let table = self.config.history.table.clone();
-        let pair = Pair::join(&self.config, program.clone(), reaper.clone(), board.clone());
         let mut event_loop = EventLoop {
             supervisor: Supervisor::new(Arc::clone(&self.config), move || ids.next_id()),
             journal: JournalWriter::new(journal),
@@ -276,6 +277,7 @@ impl Activator {
             due: VecDeque::new(),
             phase: Phase::Recovering,
         };
+        event_loop.supervisor.await_first_polls(Instant::now());
         event_loop.recover(replay).await;
         runs.prune().map_err(output)?;
         runs.fill_stock();

@@ -13,6 +13,7 @@ mod terms;
 use crate::activator::config::{Config, ConnectionString, NotificationService, PairSettings};
 use crate::activator::connections::{self, Health, Link};
 use crate::activator::monitoring::status::Board;
+use crate::activator::notifications::reenabling::SharedEvents;
 use crate::activator::platform;
 use crate::activator::process::reaper::Reaper;
 use crate::client::leases::NewHolder;
@@ -44,6 +45,8 @@ pub(crate) struct Pair {
     lease: String,
     connection: ConnectionString,
     link: watch::Sender<Link>,
+    /// A second connection to the database of the lease, so that no other request can delay a renewal.
+    events_link: watch::Sender<Link>,
     turns: mpsc::Receiver<Turn>,
     stop: CancellationToken,
     keeper: JoinSet<()>,
@@ -56,6 +59,7 @@ impl Pair {
         let PairSettings { lease, takeover, .. } = config.pair.clone()?;
         let service = service(config, &lease)?;
         let link = watch::Sender::new(connections::of(service).ok()?);
+        let events_link = watch::Sender::new(connections::of(service).ok()?);
         let (sender, turns) = mpsc::channel(1);
         let (stop, terms) = (CancellationToken::new(), Terms::of(takeover));
         let me = NewHolder { id: Uuid::new_v4(), host: platform::host_name(), lasts: terms.free_after };
@@ -72,7 +76,13 @@ impl Pair {
         };
         let mut tasks = JoinSet::new();
         tasks.spawn(keeper.run());
-        Some(Self { lease, connection: service.connection.clone(), link, turns, stop, keeper: tasks })
+        let connection = service.connection.clone();
+        Some(Self { lease, connection, link, events_link, turns, stop, keeper: tasks })
+    }
+
+    /// The events about disabled queues that both activators know.
+    pub(crate) fn shared_events(&self) -> SharedEvents {
+        SharedEvents::new(self.events_link.subscribe())
     }
 
     /// Switches to a new connection for the lease, if the reloaded configuration has changed it.
@@ -82,6 +92,7 @@ impl Pair {
             && let Ok(link) = connections::of(service)
         {
             self.connection = service.connection.clone();
+            self.events_link.send_replace(Link::new(link.options().clone()));
             self.link.send_replace(link);
         }
     }

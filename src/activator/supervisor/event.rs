@@ -140,6 +140,13 @@ pub(crate) enum AnyEvent {
     Recovered {
         app: String,
     },
+    /// A listener's poll has found the application's queue enabled or disabled, or with `None` no longer polls it. A
+    /// queue whose state the login cannot see counts as enabled.
+    QueueSeen {
+        app: String,
+        listener: usize,
+        is_enabled: Option<bool>,
+    },
 }
 
 impl From<Event> for AnyEvent {

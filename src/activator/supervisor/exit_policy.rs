@@ -21,6 +21,8 @@ pub(crate) struct ExitPolicy {
     rate: Option<Rate>,
     /// Failures in a row.
     failures: u32,
+    /// Exits in a row while the queue was disabled. They lengthen only their own pause.
+    disabled_exits: u32,
     /// End of the pause after the last failure.
     pause_until: Option<Instant>,
     /// When the queue last became usable again.
@@ -75,6 +77,7 @@ impl ExitPolicy {
             backoff,
             rate,
             failures: 0,
+            disabled_exits: 0,
             pause_until: None,
             recovered_at: None,
             early_end: None,
@@ -103,21 +106,34 @@ impl ExitPolicy {
             self.pause_until = None;
             return Consequence::GiveUp { failures };
         }
-        let delay = self.pause(chance);
-        self.pause_until = Some(now + delay);
+        let delay = self.pause(failures, chance);
         self.told_until = Some(now + delay + self.backoff.reset_after);
+        Consequence::Pause { delay: self.begin_pause(delay, lasted, now), failures }
+    }
 
+    /// A process has exited because the queue is disabled. That begins a pause, but is not a failure.
+    pub(crate) fn found_queue_disabled(&mut self, lasted: Option<Duration>, now: Instant, chance: f64) {
+        if !self.has_given_up && self.pause_until.is_none_or(|until| until <= now) {
+            self.disabled_exits = self.disabled_exits.saturating_add(1);
+            self.begin_pause(self.pause(self.disabled_exits, chance), lasted, now);
+        }
+    }
+
+    /// Returns the length of the pause, which is shorter if the process may have failed in an outage that is over.
+    fn begin_pause(&mut self, delay: Duration, lasted: Option<Duration>, now: Instant) -> Duration {
+        self.pause_until = Some(now + delay);
         let since_recovery = self.recovered_at.map(|at| now.saturating_duration_since(at));
         if since_recovery
             .is_some_and(|since| since < AFTER_OUTAGE && lasted.is_none_or(|lasted| lasted > since))
         {
             self.shorten_pause(now);
         }
-        Consequence::Pause { delay: self.pause_until.map_or(delay, |until| until - now), failures }
+        self.pause_until.map_or(delay, |until| until - now)
     }
 
     /// Records that the server is back, or that the queue is enabled again. Stopped restarts stay stopped.
     pub(crate) fn recovered(&mut self, now: Instant) {
+        self.disabled_exits = 0;
         if self.has_given_up {
             return;
         }
@@ -145,6 +161,7 @@ impl ExitPolicy {
     /// An operator allows an immediate restart.
     pub(crate) fn forgive(&mut self) {
         (self.failures, self.told_until) = (0, None);
+        self.disabled_exits = 0;
         self.has_given_up = false;
         self.pause_until = None;
     }
@@ -218,9 +235,9 @@ impl ExitPolicy {
     }
 
     /// The backoff. It doubles with each failure up to the maximum, and jitter then shortens it.
-    fn pause(&self, chance: f64) -> Duration {
+    fn pause(&self, failures: u32, chance: f64) -> Duration {
         let backoff = crate::client::Backoff::new(self.backoff.first, self.backoff.max);
-        let longest = backoff.longest(self.failures.saturating_sub(1));
+        let longest = backoff.longest(failures.saturating_sub(1));
         longest.mul_f64(1.0 - SPREAD * chance.clamp(0.0, 1.0))
     }
 }

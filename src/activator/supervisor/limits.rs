@@ -23,6 +23,8 @@ pub(super) struct Ended {
     /// Its failure starts no pause: either the next process gets another connection string, or the failure belongs to
     /// a message.
     pub(super) is_excused: bool,
+    /// Whether its queue was disabled when it was launched.
+    pub(super) had_disabled_queue: bool,
     pub(super) needs_successor: bool,
     /// How long it ran; `None` for a process adopted from an earlier daemon.
     pub(super) lasted: Option<Duration>,
@@ -79,11 +81,17 @@ impl Supervisor {
         };
 
         let has_failed = has_failed(ended.ending, outcome, state.app.kind == Kind::Resident);
-        if has_failed && !ended.is_excused {
-            self.count_failure(ended, now, out);
-        } else if !has_failed && outcome == Outcome::Code(0) {
+        if !has_failed && outcome == Outcome::Code(0) {
             state.policy.succeeded();
         }
+        // Some handlers exit with 0 when they cannot receive, so any exit slows the launches into a disabled queue.
+        let is_queue_to_blame = state.queue.is_disabled() || (has_failed && ended.had_disabled_queue);
+        if is_queue_to_blame && !ended.is_excused && ended.ending != Some(EndReason::Asked) {
+            state.policy.found_queue_disabled(ended.lasted, now, ended.launch.chance());
+        } else if has_failed && !ended.is_excused {
+            self.count_failure(ended, now, out);
+        }
+
         if has_failed || ended.needs_successor || ended.outcome == Outcome::Unknown {
             self.keep_notice(ended.app, out);
         } else if outcome != ended.outcome && !self.apps[ended.app].is_retired {
@@ -205,7 +213,8 @@ impl Supervisor {
         let runs = running.filter_map(|launch| launch.deadline);
         let waiting = self.apps.iter().enumerate().filter(|(index, _)| self.waits_for_time(*index));
         let opening = waiting.filter_map(|(_, state)| state.policy.opens_at());
-        runs.chain(opening).filter(|_| self.stage == Stage::Running)
+        let first_polls = self.apps.iter().filter_map(|state| state.queue.suspected_until);
+        runs.chain(opening).chain(first_polls).filter(|_| self.stage == Stage::Running)
     }
 
     /// Whether the application has a launch due that only the backoff or the launch rate can delay.

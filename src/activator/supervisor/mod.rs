@@ -6,6 +6,7 @@
 //! `takeover` the processes of an earlier daemon, and `feeds` the rules for feed-mode handlers.
 
 mod added_watches;
+mod disabled_queue;
 mod event;
 mod exit_policy;
 mod feeds;
@@ -141,6 +142,9 @@ impl Supervisor {
                 self.restore_source(launch, &service, target);
             }
             AnyEvent::Recovered { app } => self.recovered(&app, now, &mut actions),
+            AnyEvent::QueueSeen { app, listener, is_enabled } => {
+                self.queue_seen(&app, listener, is_enabled, now, &mut actions);
+            }
         }
         actions
     }
@@ -251,6 +255,7 @@ impl Supervisor {
         }
         let Source { listener, target } =
             state.last.clone().expect("permits are given for a notification, which is kept");
+        state.queue.is_short |= state.queue.allows_only_one();
         for permit in permits {
             let launch = (self.ids)();
             state.policy.launched(now);
@@ -271,6 +276,7 @@ impl Supervisor {
                 is_fed: state.app.kind.feed().is_some(),
                 expects_no_signal: state.app.expects_no_signal(),
                 has_old_connection: false,
+                had_disabled_queue: state.queue.is_disabled(),
                 has_read_a_message: false,
                 needs_successor: false,
             };
@@ -393,9 +399,18 @@ impl Supervisor {
             running: state.slots.occupied(),
         }));
         if self.stage == Stage::Running {
-            let Launch { app, ending, needs_successor, .. } = launch;
+            let Launch { app, ending, needs_successor, had_disabled_queue, .. } = launch;
             let is_excused = launch.has_old_connection || launch.has_read_a_message;
-            let ended = Ended { launch: id, app, ending, is_excused, needs_successor, lasted, outcome };
+            let ended = Ended {
+                launch: id,
+                app,
+                ending,
+                is_excused,
+                had_disabled_queue,
+                needs_successor,
+                lasted,
+                outcome,
+            };
             self.judge_exit(&ended, now, out);
             self.act_on_pending(launch.app, now, out);
             self.keep_alive(launch.app, now, out);
@@ -451,6 +466,7 @@ impl Supervisor {
         self.stop_tick(now, out);
         if self.stage == Stage::Running {
             self.end_overdue(now, out);
+            self.end_suspicions(now, out);
             self.act_on_waiting(now, out);
         }
     }

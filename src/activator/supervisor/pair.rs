@@ -23,6 +23,7 @@ impl Supervisor {
             let services = self.config.notifications.iter().enumerate();
             let enabled = services.filter(|(_, service)| service.enabled);
             actions.extend(enabled.map(|(listener, _)| Action::Listen { listener }));
+            self.await_first_polls(now);
             self.act_on_waiting(now, &mut actions);
         }
         actions

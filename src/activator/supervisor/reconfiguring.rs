@@ -114,6 +114,8 @@ impl Supervisor {
     fn leave_listener(&mut self, gone: usize, out: &mut Vec<Action>) {
         for index in 0..self.apps.len() {
             let state = &mut self.apps[index];
+            state.queue.forget(gone);
+            state.resize();
             if let Some(source) = state.last.as_mut().filter(|source| source.listener == gone) {
                 source.listener = resident::home(&self.config, &state.app).listener;
                 self.journal_pending(index, out);

@@ -40,7 +40,7 @@ impl Supervisor {
     /// How many processes a resident application is missing.
     pub(super) fn missing(&self, index: usize) -> u32 {
         let state = &self.apps[index];
-        let wanted = if state.is_launchable() { wanted(&state.app) } else { 0 };
+        let wanted = if state.is_launchable() { wanted(&state.app).min(state.slots.max()) } else { 0 };
         wanted.saturating_sub(state.slots.occupied())
     }
 }

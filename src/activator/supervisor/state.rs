@@ -3,6 +3,7 @@
 //! It has only the rules that concern a single application. The parent module changes it.
 
 use super::added_watches::AddedWatch;
+use super::disabled_queue::QueueSwitch;
 use super::record::Record;
 use crate::activator::config::Application;
 use crate::activator::launch::{ImageStamp, Source, Target};
@@ -19,6 +20,7 @@ pub(super) struct AppState {
     /// The source of the last notification. Launches without a notification of their own use it too.
     pub(super) last: Option<Source>,
     pub(super) policy: ExitPolicy,
+    pub(super) queue: QueueSwitch,
     /// Why the last launch failed, until one succeeds. The same reason is not logged again.
     pub(super) last_failure: Option<(String, Option<ImageStamp>)>,
     /// Whether an operator has paused the application.
@@ -56,6 +58,8 @@ pub(super) struct Launch {
     pub(super) expects_no_signal: bool,
     /// Whether a reload has replaced the connection string that it was launched with.
     pub(super) has_old_connection: bool,
+    /// Whether its queue was disabled when it was launched.
+    pub(super) had_disabled_queue: bool,
     /// Whether its feed has reported that it has read a message.
     pub(super) has_read_a_message: bool,
     /// Whether another handler is to start when this one has exited, even if it has not failed.
@@ -105,6 +109,7 @@ impl AppState {
             slots: Slots::new(app.min, app.max),
             policy: ExitPolicy::new(app.backoff.clone(), app.rate),
             app,
+            queue: QueueSwitch::default(),
             last: None,
             last_failure: None,
             paused: false,
@@ -135,7 +140,13 @@ impl AppState {
 
     pub(super) fn limit_jobs(&mut self, limit: Option<u32>) {
         self.job_limit = limit;
-        self.slots.resize(self.app.min, self.app.max.min(limit.unwrap_or(u32::MAX)));
+        self.resize();
+    }
+
+    /// Applies `max`, and the limits that its queue sets.
+    pub(super) fn resize(&mut self) {
+        let of_queue = if self.queue.allows_only_one() { Some(1) } else { self.job_limit };
+        self.slots.resize(self.app.min, self.app.max.min(of_queue.unwrap_or(u32::MAX)));
     }
 
     /// Whether its messages are to be handled.
@@ -152,6 +163,9 @@ impl AppState {
     pub(super) fn reconfigure(&mut self, app: Arc<Application>) {
         let job_limit =
             self.job_limit.filter(|_| app.on == self.app.on && app.kind.launches_feeds_for_jobs());
+        if app.on != self.app.on {
+            self.queue = QueueSwitch::default();
+        }
         self.policy.renew(app.backoff.clone(), app.rate);
         self.app = app;
         self.limit_jobs(job_limit);

@@ -41,6 +41,7 @@ impl Supervisor {
             expects_no_signal: self.apps[index].app.expects_no_signal(),
             listener: None,
             has_old_connection: false,
+            had_disabled_queue: false,
             has_read_a_message: false,
             needs_successor: false,
         };

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::{
-    activator_checks, job_control, later, notification_queue, queues, repairs, search, selected,
-    stored_messages,
+    activator_checks, disabled_queues, job_control, later, notification_queue, queues, repairs, search,
+    selected, stored_messages,
 };
 use crate::admin::{Place, Selector};
 use crate::client::{ConversationHandle, QueueLocation, QueueName};
@@ -46,6 +46,11 @@ fn activator_texts() -> Vec<String> {
         activator_checks::object_permission("ssbroker.runs", "INSERT").text().to_owned(),
         activator_checks::poison_handling(&QueueLocation::from(&queue), 1).text().to_owned(),
         activator_checks::ownership(&queue).text().to_owned(),
+        disabled_queues::enable(&QueueLocation::from(&queue)).text().to_owned(),
+        disabled_queues::event_age("2016-09-08T10:01:06.363").text().to_owned(),
+        disabled_queues::record_event("disabled/1", "Shop.dbo.Orders", 1).text().to_owned(),
+        disabled_queues::read_event("disabled/1").text().to_owned(),
+        disabled_queues::mark_event("disabled/1", 7, 0).text().to_owned(),
         activator_checks::DATABASE_USER.to_owned(),
         activator_checks::SEVERAL_RECEIVERS.to_owned(),
         queues::depths("other ] database", false).text().to_owned(),

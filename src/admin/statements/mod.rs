@@ -3,6 +3,7 @@
 pub(crate) mod activator_checks;
 pub(crate) mod containing;
 pub(crate) mod destinations;
+pub(crate) mod disabled_queues;
 #[cfg(test)]
 pub(crate) mod examples;
 pub(crate) mod job_control;

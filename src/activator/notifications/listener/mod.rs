@@ -6,6 +6,7 @@
 //! ending it drops the notification. It consumes only its own notifications ([`shared_queue`]), and makes no
 //! decisions about launches.
 
+mod disabled_queue;
 mod incoming;
 mod set;
 mod shared_queue;
@@ -15,6 +16,7 @@ pub(crate) use set::Listeners;
 use crate::activator::connections::{Health, Link};
 use crate::activator::inbox::{EventSender, Until};
 use crate::activator::monitoring::status::{Board, ListenerState};
+use crate::activator::notifications::reenabling::Reenabling;
 use crate::activator::text::errors;
 use crate::client::{
     self, Backoff, Batch, Connectivity, ConversationHandle, Ending, Error, ErrorKind, QueueName, Receiver,
@@ -45,6 +47,7 @@ pub(crate) struct Listener {
     service: String,
     link: Link,
     board: Board,
+    reenabling: Reenabling,
     events: EventSender,
     stop: CancellationToken,
     health: Health,
@@ -78,6 +81,7 @@ impl Listener {
         service: &str,
         link: Link,
         board: Board,
+        reenabling: Reenabling,
         events: EventSender,
         stop: CancellationToken,
     ) -> Self {
@@ -86,6 +90,7 @@ impl Listener {
             service: service.to_owned(),
             link,
             board,
+            reenabling,
             events,
             stop,
             health: Health::default(),
@@ -175,9 +180,13 @@ impl Listener {
             self.board.heard(self.index);
             for message in messages {
                 match Incoming::read(self.index, message) {
-                    Incoming::Event(event) => {
-                        outcomes.push(self.events.send(event, Until::Safe).await.map_err(not_handled)?);
-                    }
+                    Incoming::Event(event) => match self.admit(&event).await {
+                        Ok(true) => {
+                            outcomes.push(self.events.send(event, Until::Safe).await.map_err(not_handled)?)
+                        }
+                        Ok(false) => {}
+                        Err(error) => return batch.give_back().await.and(Err(error)),
+                    },
                     Incoming::Ended { conversation, why } => {
                         self.tell_ended(conversation, &why);
                         ended.push(conversation);

@@ -26,6 +26,7 @@ pub(crate) struct Listeners {
     all: CancellationToken,
     events: EventSender,
     board: Board,
+    reenabling: Reenabling,
     /// The reconcilers, one for each listener, which use its connection.
     reconcilers: Reconcilers,
     links: Links,
@@ -49,9 +50,10 @@ impl Listeners {
             tasks: JoinSet::new(),
             stops: HashMap::new(),
             all: CancellationToken::new(),
-            reconcilers: Reconcilers::new(config, board.clone(), reenabling, events.clone()),
+            reconcilers: Reconcilers::new(config, board.clone(), reenabling.clone(), events.clone()),
             events,
             board,
+            reenabling,
             links: Links::default(),
         }
     }
@@ -69,6 +71,7 @@ impl Listeners {
             link,
             self.events.clone(),
             self.board.clone(),
+            self.reenabling.clone(),
             stop.clone(),
         ));
         self.stops.insert(index, stop);
@@ -125,10 +128,13 @@ async fn listen(
     link: Link,
     events: EventSender,
     board: Board,
+    reenabling: Reenabling,
     stop: CancellationToken,
 ) {
-    let begin =
-        || Listener::new(index, &service, link.clone(), board.clone(), events.clone(), stop.clone()).run();
+    let begin = || {
+        let (board, reenabling) = (board.clone(), reenabling.clone());
+        Listener::new(index, &service, link.clone(), board, reenabling, events.clone(), stop.clone()).run()
+    };
     let tell = |fault: &JoinError| {
         let reason = format!("an internal error: {fault}");
         tracing::error!(target: "activator", service, "listening failed with {reason}; restarting it");

@@ -25,6 +25,8 @@ pub(super) struct Availability {
     /// What the last inspection saw; `None` if the login cannot see it.
     pub(super) is_enabled: Option<bool>,
     is_lost: bool,
+    /// What the supervisor was last told, as in [`AnyEvent::QueueSeen`].
+    reported: Option<bool>,
     /// The time of the last probe, and the number of launches until then.
     probed: Option<(Instant, u64)>,
     /// How many BROKER_QUEUE_DISABLED events have been noticed.
@@ -39,6 +41,21 @@ impl Availability {
 }
 
 impl Watched {
+    /// Tells the supervisor if the queue has been disabled or enabled, or is no longer polled here.
+    pub(super) async fn report_to_supervisor(&mut self, parts: &Parts) {
+        let is_enabled = self.target.as_ref().map(|_| self.availability.is_enabled != Some(false));
+        let before = std::mem::replace(&mut self.availability.reported, is_enabled);
+        if before == is_enabled {
+            return;
+        }
+
+        if before == Some(false) {
+            self.missing_handler.excuse_exits(parts.board.handlers(&self.app.name));
+        }
+        let event = AnyEvent::QueueSeen { app: self.app.name.clone(), listener: parts.index, is_enabled };
+        parts.events.report(event, Receipt::none()).await;
+    }
+
     /// Learns from the findings of an inspection whether the queue can be used, and reports a recovery.
     pub(super) async fn follow_availability(&mut self, parts: &Parts, found: &[Found]) {
         let is_lost = found.iter().any(|found| UNUSABLE.contains(&found.id));
@@ -67,9 +84,14 @@ impl Watched {
         if std::mem::replace(&mut self.availability.times_disabled, handlers.times_disabled)
             != handlers.times_disabled
         {
+            self.switching.may_have_row = true;
             self.availability.lose();
             self.inspect_by(now);
             return Ok(());
+        }
+        if self.switching.waits_for_resume && !handlers.paused {
+            self.switching.waits_for_resume = false;
+            self.inspect_by(now);
         }
 
         let Availability { is_enabled, is_lost, probed, .. } = self.availability;
@@ -86,7 +108,11 @@ impl Watched {
 
         if probed.is_none_or(|(at, launches)| now >= at + interval || launches != handlers.launches) {
             self.availability.probed = Some((now, handlers.launches));
-            if broker.admin().is_queue_enabled(&self.location).await? != is_enabled {
+            let is_enabled_now = broker.admin().is_queue_enabled(&self.location).await?;
+            if is_enabled_now == Some(true) {
+                self.seen_enabled(parts, now);
+            }
+            if is_enabled_now != is_enabled {
                 self.availability.lose();
                 self.inspect_by(now);
             }

@@ -16,6 +16,8 @@ use crate::diagnosis::watching::Watcher;
 
 /// The exact name of the contract of event notifications.
 pub(crate) const CONTRACT: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
+/// The id of the warning that an application's queue is disabled.
+pub(super) const QUEUE_DISABLED: &str = "queue-disabled";
 /// The warnings that explain why no notification arrives.
 const EXPLAIN_SILENCE: [&str; 9] = [
     "notification-missing",
@@ -120,7 +122,9 @@ pub(super) fn lost(on: &QueueAddress, snapshot: &Snapshot, watcher: &Watcher<'_>
 pub(super) fn explain_launch(warned: &[&str], judge: &MissingHandler) -> bool {
     match judge.futile() {
         0 => warned.iter().any(|id| explains_silence(id)),
-        _ => warned.iter().any(|id| matches!(*id, "exits-without-receive" | "messages-left")),
+        _ => {
+            warned.iter().any(|id| matches!(*id, "exits-without-receive" | "messages-left" | QUEUE_DISABLED))
+        }
     }
 }
 

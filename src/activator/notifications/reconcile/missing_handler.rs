@@ -151,6 +151,14 @@ impl MissingHandler {
         self.not_before = self.not_before.min(self.ended_at.map(|ended| ended + SHORTENED_PAUSE));
     }
 
+    /// Records that the handlers which have exited so far could not receive, because the queue was disabled.
+    pub(super) fn excuse_exits(&mut self, handlers: Handlers) {
+        self.futile = 0;
+        if handlers.running == 0 {
+            self.launches = handlers.launches;
+        }
+    }
+
     /// How many handlers in a row exited and left messages, without any RECEIVE that the login could see.
     pub(super) fn futile(&self) -> u32 {
         self.futile
@@ -389,6 +397,17 @@ mod tests {
         }
         assert_eq!(judge.judge(&Look::default(), handlers(0, 7), now), NextStep::Fine);
         assert_eq!(judge.judge(&look(false, MonitorState::Inactive), exited(8), now), NextStep::Fine);
+    }
+
+    #[test]
+    fn exits_while_the_queue_was_disabled_are_not_held_against_the_handler() {
+        let (mut judge, now) = (MissingHandler::default(), Instant::now());
+        for launches in 1..5 {
+            judge.judge(&look(true, MonitorState::Notified), handlers(0, launches), now);
+        }
+        judge.excuse_exits(handlers(0, 5));
+        judge.judge(&look(true, MonitorState::Notified), handlers(0, 5), now);
+        assert_eq!(judge.futile(), 0);
     }
 
     #[test]

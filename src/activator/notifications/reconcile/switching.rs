@@ -6,129 +6,267 @@
 //! [`Reenabling`]: crate::activator::notifications::reenabling::Reenabling
 
 use super::Parts;
-use super::findings::bracketed;
+use super::findings::{QUEUE_DISABLED, bracketed};
 use super::rights;
 use super::watched::Watched;
 use crate::activator::config::Reenable;
 use crate::activator::launch::Target;
 use crate::activator::monitoring::status::warnings::Found;
-use crate::activator::notifications::reenabling::Decision;
+use crate::activator::notifications::reenabling::{Decision, is_open};
 use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
-use crate::client::{Broker, Error, QueueState, Visible};
+use crate::admin::disabled_queues::{EventRow, EventStage};
+use crate::client::{self, Broker, Error, QueueState, Visible};
+use crate::printable::shell_command;
 use std::time::{Duration, Instant, SystemTime};
+use uuid::Uuid;
 
-/// How long to wait for the BROKER_QUEUE_DISABLED event of a disabled queue. Without that event, an operator is assumed
-/// to have disabled the queue.
+/// How long to wait for the BROKER_QUEUE_DISABLED event of a disabled queue.
 const TOLD_WITHIN: Duration = Duration::from_secs(5);
+/// The time from a failed attempt to the next.
+const NEXT_ATTEMPT: Duration = Duration::from_secs(5);
+
+/// What the polls of one queue remember about re-enabling it.
+#[derive(Debug, Default)]
+pub(super) struct Switching {
+    /// When a poll first found the queue disabled.
+    off_since: Option<Instant>,
+    /// Whether only a pause of the application keeps the queue disabled.
+    pub(super) waits_for_resume: bool,
+    /// Whether the pair's row has been read since this activator became the active one.
+    has_taken_over: bool,
+    /// Whether the pair's row may hold an event that has to be cleared.
+    pub(super) may_have_row: bool,
+}
 
 /// The warnings and the next poll time that result from handling a queue's enabled state.
 #[derive(Debug, Default)]
-pub(super) struct Attended {
-    pub(super) found: Vec<Found>,
+struct Attended {
+    found: Option<Found>,
+    /// What `reenable` will do, for the text of `queue-disabled`.
+    plan: Option<String>,
     /// The latest time for the next poll.
-    pub(super) look_at: Option<Instant>,
+    look_at: Option<Instant>,
 }
 
 impl Attended {
     fn told(found: Found) -> Self {
-        Self { found: vec![found], look_at: None }
+        Self { found: Some(found), ..Self::default() }
     }
 
-    fn at(look_at: Instant) -> Self {
-        Self { found: Vec::new(), look_at: Some(look_at) }
+    fn planned(plan: impl Into<String>, look_at: Option<Instant>) -> Self {
+        Self { found: None, plan: Some(plan.into()), look_at }
+    }
+
+    fn retrying(found: Option<Found>) -> Self {
+        Self { found, plan: None, look_at: Some(Instant::now() + NEXT_ATTEMPT) }
     }
 }
 
 impl Watched {
-    /// Acts on the queue's enabled state, as seen by a poll that began at `looked_at`.
+    /// Acts on the queue's enabled state, as seen by a poll that began at `looked_at`, and adds its warnings to `found`.
+    /// Returns the latest time for the next poll.
     pub(super) async fn attend(
         &mut self,
         broker: &Broker,
         parts: &Parts,
         state: &QueueState,
         looked_at: Instant,
-    ) -> Attended {
+        found: &mut Vec<Found>,
+    ) -> Option<Instant> {
+        self.switching.waits_for_resume = false;
         let (Some(target), Visible::Known(Some(details))) = (self.target.clone(), &state.details) else {
-            return Attended::default();
+            return None;
         };
-        if details.is_receive_enabled {
-            self.off_since = None;
-            parts.reenabling.seen_on(&parts.link.address(), &target, looked_at);
+        let broker_id = state.database.broker_id;
+        self.switching.may_have_row |= !details.is_receive_enabled;
+
+        let attended = match self.app.reenable {
+            _ if details.is_receive_enabled => {
+                self.seen_enabled(parts, looked_at);
+                // If the row cannot be cleared for long, the lease cannot be renewed either, which is reported.
+                let cleared = self.clear_row(broker, parts, broker_id, &target).await;
+                cleared.map_or_else(|_| Attended::retrying(None), |()| Attended::default())
+            }
+            None => Attended::default(),
+            Some(_) if !state.can_alter => Attended::told(rights::no_alter(&self.app.on, state)),
+            Some(settings) => {
+                let attended = self.attend_to_disabled(broker, parts, broker_id, &target, settings).await;
+                attended.unwrap_or_else(|error| Attended::retrying(Some(failed(&target, &error))))
+            }
+        };
+
+        if let Some(plan) = attended.plan
+            && let Some(disabled) = found.iter_mut().find(|found| found.id == QUEUE_DISABLED)
+        {
+            disabled.text = format!("{}; {plan}", disabled.text);
         }
-        let Some(settings) = self.app.reenable else { return Attended::default() };
-        let mut attended = match details.is_receive_enabled {
-            true => Attended::default(),
-            false if !state.can_alter => Attended::told(rights::no_alter(&self.app.on, state)),
-            false => self.attend_to_one_that_is_off(broker, parts, &target, settings).await,
-        };
-        attended.found.extend(recently(parts, &target, settings));
-        attended
+        found.extend(attended.found);
+        found.extend(self.app.reenable.and_then(|settings| recently(parts, &target, settings)));
+        attended.look_at
     }
 
-    async fn attend_to_one_that_is_off(
+    /// Records that a request which was sent at `asked_at` has found the queue enabled.
+    pub(super) fn seen_enabled(&mut self, parts: &Parts, asked_at: Instant) {
+        self.switching.off_since = None;
+        if let Some(target) = &self.target {
+            parts.reenabling.seen_on(&parts.link.address(), target, asked_at);
+        }
+    }
+
+    async fn attend_to_disabled(
         &mut self,
         broker: &Broker,
         parts: &Parts,
+        broker_id: Uuid,
         target: &Target,
         settings: Reenable,
-    ) -> Attended {
-        let now = Instant::now();
-        let off_since = *self.off_since.get_or_insert(now);
-        match parts.reenabling.decide(&parts.link.address(), target, settings, now) {
-            Decision::Wait(due) => Attended::at(parts.reenabling.time_of(due)),
-            Decision::SwitchOn(count) => self.switch_on(broker, parts, target, (count, settings), now).await,
+    ) -> client::Result<Attended> {
+        let row = self.inherit_row(parts, broker_id, target).await?;
+        let (now, is_paused) = (Instant::now(), parts.board.handlers(&self.app.name).paused);
+        let off_since = *self.switching.off_since.get_or_insert(now);
+
+        let (attended, stage) = match parts.reenabling.decide(
+            &parts.link.address(),
+            target,
+            settings,
+            is_paused,
+            now,
+        ) {
+            Decision::Untold => return Ok(wait_for_event(parts, target, settings, off_since)),
+            Decision::Wait(due) => {
+                let plan = format!("`reenable` will enable it at {}", rfc3339(wall_time(due)));
+                return Ok(Attended::planned(plan, Some(parts.reenabling.time_of(due))));
+            }
+            Decision::SwitchOn(count) => {
+                return self.switch_on(broker, parts, target, (count, settings), now).await;
+            }
+            Decision::Paused => {
+                self.switching.waits_for_resume = true;
+                let resume = shell_command("activator resume", &[&self.app.name], "");
+                (
+                    Attended::planned(format!("`reenable` will enable it after `{resume}`"), None),
+                    EventStage::Waiting,
+                )
+            }
             Decision::GaveUp { is_news } => {
                 let found = gave_up(target, settings);
                 if is_news {
-                    tracing::error!(
-                        target: "activator", app = self.app.name, "{}; {}", found.text, found.cure
-                    );
+                    tracing::error!(target: "activator", app = self.app.name, "{}; {}", found.text, found.cure);
                 }
-                Attended::told(found)
+                (Attended::told(found), EventStage::GivenUp)
             }
-            Decision::Untold | Decision::InHand if off_since.elapsed() < TOLD_WITHIN => {
-                Attended::at(off_since + TOLD_WITHIN)
-            }
-            Decision::Untold | Decision::InHand => Attended::told(untold(target)),
+        };
+
+        // Only an operator ends these two states, so the row is renewed to keep it from expiring.
+        if let (Some(shared), Some(row)) = (&parts.reenabling.shared, row) {
+            shared.mark(broker_id, target, row, stage).await?;
         }
+        Ok(attended)
     }
 
     async fn switch_on(
-        &self,
+        &mut self,
         broker: &Broker,
         parts: &Parts,
         target: &Target,
         (count, settings): (usize, Reenable),
         decided_at: Instant,
-    ) -> Attended {
+    ) -> client::Result<Attended> {
+        broker.admin().reenable_queue(&self.location).await?;
+        parts.reenabling.switched_on(&parts.link.address(), target, decided_at);
+        self.switching.off_since = None;
+
         let app = &self.app.name;
+        parts.board.reenabled(app);
         tracing::warn!(
             target: "activator", app,
-            "re-enabling queue {target}, which the server disabled after five rollbacks: {count} of at most {} \
+            "re-enabled queue {target}, which the server disabled after five rollbacks: {count} of at most {} \
              times within an hour",
             settings.at_most
         );
-        match broker.enable_queue(&self.location).await {
-            Ok(()) => {
-                parts.board.reenabled(app);
-                // Poll again immediately, to find its waiting messages and to clear its warnings.
-                Attended::at(Instant::now())
-            }
-            Err(error) => {
-                if error.server_number().is_some() {
-                    parts.reenabling.refused(&parts.link.address(), target, decided_at);
-                }
-                Attended::told(failed(target, &error))
-            }
-        }
+        // Poll again immediately, to find its waiting messages and to clear its warnings.
+        Ok(Attended::planned("`reenable` has just enabled it", Some(Instant::now())))
     }
+
+    /// Reads the pair's row of the queue, and returns it if its event still counts.
+    async fn read_row(
+        &mut self,
+        parts: &Parts,
+        broker_id: Uuid,
+        target: &Target,
+    ) -> client::Result<Option<EventRow>> {
+        let Some(shared) = &parts.reenabling.shared else { return Ok(None) };
+        let row = shared.read(broker_id, target).await?;
+        if !std::mem::replace(&mut self.switching.has_taken_over, true) {
+            parts.reenabling.take_over(&parts.link.address(), target, row, Instant::now());
+        }
+        Ok(row.filter(is_open))
+    }
+
+    /// Continues with the event in the pair's row of a disabled queue, and returns that row.
+    async fn inherit_row(
+        &mut self,
+        parts: &Parts,
+        broker_id: Uuid,
+        target: &Target,
+    ) -> client::Result<Option<EventRow>> {
+        let row = self.read_row(parts, broker_id, target).await?;
+        let (Some(shared), Some(row)) = (&parts.reenabling.shared, row) else { return Ok(None) };
+        let (server, now) = (parts.link.address(), Instant::now());
+        if parts.reenabling.is_outdated(&server, target, row.age, now) {
+            shared.mark(broker_id, target, row, EventStage::Cleared).await?;
+            return Ok(None);
+        }
+        parts.reenabling.inherit(&server, target, row, now);
+        Ok(Some(row))
+    }
+
+    /// Clears the pair's row of an enabled queue.
+    async fn clear_row(
+        &mut self,
+        broker: &Broker,
+        parts: &Parts,
+        broker_id: Uuid,
+        target: &Target,
+    ) -> client::Result<()> {
+        let Some(shared) = &parts.reenabling.shared else { return Ok(()) };
+        self.switching.may_have_row |= self.app.reenable.is_some() && !self.switching.has_taken_over;
+        if !self.switching.may_have_row {
+            return Ok(());
+        }
+
+        // The row may be newer than the poll, so the queue is checked again after it was read.
+        if let Some(row) = self.read_row(parts, broker_id, target).await? {
+            if broker.admin().is_queue_enabled(&self.location).await? != Some(true) {
+                return Ok(());
+            }
+            shared.mark(broker_id, target, row, EventStage::Cleared).await?;
+        }
+        self.switching.may_have_row = false;
+        Ok(())
+    }
+}
+
+/// Reports a disabled queue without an event, once the event is overdue. Outside a pair, another active activator may
+/// have received it, and gets the time to act on it.
+fn wait_for_event(parts: &Parts, target: &Target, settings: Reenable, off_since: Instant) -> Attended {
+    let for_others = if parts.reenabling.shared.is_some() { Duration::ZERO } else { settings.after };
+    let overdue_at = off_since + TOLD_WITHIN + for_others;
+    if Instant::now() < overdue_at {
+        return Attended::planned("`reenable` will enable it if rollbacks were the cause", Some(overdue_at));
+    }
+    Attended::told(untold(target))
+}
+
+fn wall_time(milliseconds: u64) -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_millis(milliseconds)
 }
 
 /// The warning that is shown for an hour after a queue was re-enabled.
 fn recently(parts: &Parts, target: &Target, settings: Reenable) -> Option<Found> {
     let times = parts.reenabling.recent(&parts.link.address(), target, Instant::now());
-    let last = SystemTime::UNIX_EPOCH + Duration::from_millis(*times.last()?);
+    let last = wall_time(*times.last()?);
     Some(Found {
         id: "queue-reenabled",
         text: format!(
@@ -164,8 +302,8 @@ fn untold(target: &Target) -> Found {
     Found {
         id: "reenable-untold",
         text: format!(
-            "queue {target} is disabled and no BROKER_QUEUE_DISABLED event came for it, so an administrator may \
-             have disabled it: it is not re-enabled"
+            "queue {target} is disabled, and this activator has no BROKER_QUEUE_DISABLED event for it, so it does not \
+             enable it; an administrator may have disabled it, or another activator may have received the event"
         ),
         cure: "enable it yourself, or check that its event notification for BROKER_QUEUE_DISABLED works"
             .to_owned(),
@@ -177,7 +315,8 @@ fn failed(target: &Target, error: &Error) -> Found {
         id: "reenable-failed",
         text: format!("cannot re-enable queue {target}: {}", errors::chain(error)),
         cure: format!(
-            "the activator retries within a minute; or: USE {}; ALTER QUEUE {}.{} WITH STATUS = ON;",
+            "the activator retries every few seconds; a lock timeout means that a transaction still uses the queue; \
+             or run: USE {}; ALTER QUEUE {}.{} WITH STATUS = ON;",
             bracketed(&target.database),
             bracketed(&target.schema),
             bracketed(&target.queue)

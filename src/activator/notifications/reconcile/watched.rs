@@ -7,6 +7,7 @@ use super::held::{Held, count_locked, handlers_are_idle};
 use super::missing_handler::{Look, MissingHandler};
 use super::scaling::Scaling;
 use super::stall::{QueueProgress, StallCheck};
+use super::switching::Switching;
 use super::{FULL, Parts, RETRY, concerns_only, nothing};
 use crate::activator::config::Application;
 use crate::activator::inbox::Until;
@@ -68,8 +69,7 @@ pub(super) struct Watched {
     is_accessible: bool,
     /// The queue's database and `object_id`, if the login can see its monitor.
     monitor: Option<(String, i32)>,
-    /// When a poll first found the queue disabled.
-    pub(super) off_since: Option<Instant>,
+    pub(super) switching: Switching,
 }
 
 impl Watched {
@@ -100,7 +100,7 @@ impl Watched {
             login: String::new(),
             is_accessible: false,
             monitor: None,
-            off_since: None,
+            switching: Switching::default(),
         })
     }
 
@@ -162,10 +162,14 @@ impl Watched {
         let looked_at = Instant::now();
         let state = self.inspect(broker, parts, here).await?;
         self.report_watch(parts, state.as_ref(), known_services).await;
-        let Some(state) = state else { return Ok(None) };
+        let Some(state) = state else {
+            self.report_to_supervisor(parts).await;
+            return Ok(None);
+        };
         if state.details == Visible::Known(None) {
             self.stop_polling();
             self.availability.lose();
+            self.report_to_supervisor(parts).await;
             let found = missing_queue(broker, &self.app).await?;
             self.warned = vec![found.id];
             parts.board.look(parts.index, &self.app.name, None, nothing(), vec![found]);
@@ -180,6 +184,7 @@ impl Watched {
         self.was_visible |= is_visible;
 
         self.learn(&state);
+        self.report_to_supervisor(parts).await;
         let unread = self.follow_backlog(broker, &parts.board, &state).await?;
         let to = parts.roster.borrow().addressee(parts.index, &state);
         let watcher = Watcher {
@@ -196,7 +201,9 @@ impl Watched {
         // A queue that holds its jobs back stays notified, because nobody receives.
         found.retain(|found| found.id != "stuck-notified" || parts.board.job_limit(&self.app.name).is_none());
         self.follow_availability(parts, &found).await;
-        found.extend(findings::of_handlers(&self.app, &self.missing_handler, self.monitor.is_some()));
+        if self.availability.is_enabled != Some(false) {
+            found.extend(findings::of_handlers(&self.app, &self.missing_handler, self.monitor.is_some()));
+        }
         if self.is_notification_lost(&parts.board, &state, &found) {
             found.push(findings::lost(&self.app.on, &snapshot, &watcher));
         }
@@ -205,8 +212,7 @@ impl Watched {
         // The queue monitor is optional for a login that can see the waiting messages itself.
         found.retain(|found| found.id != super::rights::SERVER_STATE || !self.can_select);
         found.extend(findings::jobs_on_watch(&self.app));
-        let attended = self.attend(broker, parts, &state, looked_at).await;
-        found.extend(attended.found);
+        let attend_at = self.attend(broker, parts, &state, looked_at, &mut found).await;
         if self.app.kind.feed().is_some() && self.is_accessible && !state.can_receive {
             found.push(super::rights::no_receive(&self.app.on, &state));
         }
@@ -220,7 +226,7 @@ impl Watched {
             if has_news { Some(RETRY) } else { time_until_late(&snapshot).map(|time| time.max(RETRY)) };
         self.warned = found.iter().map(|found| found.id).collect();
         parts.board.look(parts.index, &self.app.name, self.target.clone(), status, found);
-        Ok(attended.look_at.into_iter().chain(pause.map(|pause| Instant::now() + pause)).min())
+        Ok(attend_at.into_iter().chain(pause.map(|pause| Instant::now() + pause)).min())
     }
 
     /// Whether a notification has failed to arrive, and neither `found` nor the handlers' exits explain that.

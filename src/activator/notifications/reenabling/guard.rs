@@ -1,9 +1,9 @@
 //! Decides whether a disabled queue is re-enabled now.
 //!
-//! Pure; the time is passed in as milliseconds since 1970, which stay valid after a restart. Three conditions must
-//! hold: the server reported that it disabled the queue, the queue has been disabled long enough, and it was not
-//! re-enabled too often in the last hour. Once that limit is reached, the queue stays disabled until an operator
-//! enables it.
+//! Pure; the time is passed in as milliseconds since 1970, which stay valid after a restart. Four conditions must
+//! hold: the server reported that it disabled the queue, the application is not paused, the queue has been disabled
+//! long enough, and it was not re-enabled too often in the last hour. Once that limit is reached, the queue stays
+//! disabled until an operator enables it.
 
 use crate::activator::config::Reenable;
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,8 @@ pub(super) struct Guard {
     switched_on: Vec<u64>,
     /// It was re-enabled too often.
     gave_up: bool,
+    /// A pause has held the report back, so that it does not expire.
+    is_kept: bool,
 }
 
 /// What to do about a disabled queue.
@@ -28,11 +30,11 @@ pub(super) struct Guard {
 pub(crate) enum Decision {
     /// Do nothing: the server has not reported that it disabled the queue, so an operator may have done it.
     Untold,
-    /// Nothing to do: it has been re-enabled this time, or that is in progress.
-    InHand,
+    /// Do nothing until the application is resumed.
+    Paused,
     /// Re-enable it at this time.
     Wait(u64),
-    /// Re-enable it now. The number is its count within the last hour, including this time.
+    /// Re-enable it now, and ask again if that fails. The number is its count within the last hour, including this time.
     SwitchOn(usize),
     /// Do nothing until an operator enables the queue. `is_news` is set the first time.
     GaveUp {
@@ -47,7 +49,13 @@ impl Guard {
         self.told = Some(now);
     }
 
-    /// Whether the server reported the queue as disabled, and nothing has been done yet.
+    /// Records a report that the peer received at this time, unless one is known already.
+    pub(super) fn inherit(&mut self, told: u64, gave_up: bool) {
+        self.told.get_or_insert(told);
+        self.gave_up |= gave_up;
+    }
+
+    /// Whether the server reported the queue as disabled, and it has not been seen enabled since.
     pub(super) fn is_told(&self) -> bool {
         self.told.is_some()
     }
@@ -55,20 +63,22 @@ impl Guard {
     /// A poll that began at `looked_at` found the queue enabled. A later report from the server still counts.
     pub(super) fn seen_on(&mut self, looked_at: u64) {
         if self.told.is_none_or(|told| told < looked_at) {
-            (self.told, self.gave_up) = (None, false);
+            (self.told, self.gave_up, self.is_kept) = (None, false, false);
         }
     }
 
     /// Decides what to do about the disabled queue.
-    pub(super) fn decide(&mut self, settings: Reenable, now: u64) -> Decision {
+    pub(super) fn decide(&mut self, settings: Reenable, is_paused: bool, now: u64) -> Decision {
         self.forget_before(now.saturating_sub(HOUR));
         if self.gave_up {
             return Decision::GaveUp { is_news: false };
         }
         let Some(told) = self.told else { return Decision::Untold };
-        if self.switched_on.last().is_some_and(|last| *last >= told) {
-            return Decision::InHand;
+        if is_paused {
+            self.is_kept = true;
+            return Decision::Paused;
         }
+
         let after = u64::try_from(settings.after.as_millis()).unwrap_or(u64::MAX);
         let due = told.saturating_add(after);
         if due > now {
@@ -78,13 +88,14 @@ impl Guard {
             self.gave_up = true;
             return Decision::GaveUp { is_news: true };
         }
-        self.switched_on.push(now);
-        Decision::SwitchOn(self.switched_on.len())
+        Decision::SwitchOn(self.switched_on.len() + 1)
     }
 
-    /// The server rejected the attempt at `at` to enable the queue, so that attempt does not count.
-    pub(super) fn refused(&mut self, at: u64) {
-        self.switched_on.retain(|switched_on| *switched_on != at);
+    /// The attempt that was decided at `at` has enabled the queue. An attempt that fails or is interrupted changes
+    /// nothing, so it is repeated.
+    pub(super) fn switched_on(&mut self, at: u64) {
+        self.switched_on.push(at);
+        self.seen_on(at.saturating_add(1));
     }
 
     /// When it was re-enabled within the last hour, oldest first.
@@ -93,12 +104,12 @@ impl Guard {
         self.switched_on.iter().copied().filter(|at| *at >= since).collect()
     }
 
-    /// Forgets an earlier daemon's report if it is too old, because an operator may have enabled and disabled the
+    /// Forgets a report from before a restart or a takeover if it is too old, because an operator may have enabled and disabled the
     /// queue since. Returns whether any state is left.
     pub(super) fn taken_up(&mut self, now: u64) -> bool {
         let since = now.saturating_sub(HOUR);
         self.forget_before(since);
-        if !self.gave_up {
+        if !self.gave_up && !self.is_kept {
             self.told = self.told.filter(|told| *told >= since);
         }
         *self != Self::default()
@@ -123,11 +134,20 @@ mod tests {
         settings
     }
 
+    /// Decides for an application that is not paused, and lets an attempt succeed.
+    fn act(guard: &mut Guard, settings: Reenable, now: u64) -> Decision {
+        let decision = guard.decide(settings, false, now);
+        if matches!(decision, Decision::SwitchOn(_)) {
+            guard.switched_on(now);
+        }
+        decision
+    }
+
     #[test]
     fn a_queue_of_which_the_server_has_said_nothing_stays_off() {
         let mut guard = Guard::default();
         for minutes in 0..300 {
-            assert_eq!(guard.decide(settings(0, 1000), START + minutes * 60_000), Decision::Untold);
+            assert_eq!(act(&mut guard, settings(0, 1000), START + minutes * 60_000), Decision::Untold);
         }
     }
 
@@ -135,11 +155,9 @@ mod tests {
     fn it_waits_and_switches_on_once_for_each_time_it_was_told() {
         let (mut guard, settings) = (Guard::default(), settings(30_000, 3));
         guard.told(START);
-        assert_eq!(guard.decide(settings, START + 29_999), Decision::Wait(START + 30_000));
-        assert_eq!(guard.decide(settings, START + 30_000), Decision::SwitchOn(1));
-        assert_eq!(guard.decide(settings, START + 30_001), Decision::InHand);
-        guard.seen_on(START + 31_000);
-        assert_eq!(guard.decide(settings, START + 40_000), Decision::Untold, "a person switched it off");
+        assert_eq!(act(&mut guard, settings, START + 29_999), Decision::Wait(START + 30_000));
+        assert_eq!(act(&mut guard, settings, START + 30_000), Decision::SwitchOn(1));
+        assert_eq!(act(&mut guard, settings, START + 40_000), Decision::Untold, "a person switched it off");
         assert_eq!(guard.recent(START + 40_000), [START + 30_000]);
     }
 
@@ -154,7 +172,7 @@ mod tests {
             guard.told(now);
             let decision = loop {
                 now += 500;
-                match guard.decide(settings, now) {
+                match act(&mut guard, settings, now) {
                     Decision::Wait(due) => assert!(due > now),
                     decision => break decision,
                 }
@@ -176,16 +194,16 @@ mod tests {
     fn what_was_given_up_is_news_once_and_stays_so_until_it_is_seen_on() {
         let (mut guard, settings) = (Guard::default(), settings(0, 1));
         guard.told(START);
-        assert_eq!(guard.decide(settings, START), Decision::SwitchOn(1));
+        assert_eq!(act(&mut guard, settings, START), Decision::SwitchOn(1));
         guard.told(START + 1);
-        assert_eq!(guard.decide(settings, START + 1), Decision::GaveUp { is_news: true });
+        assert_eq!(act(&mut guard, settings, START + 1), Decision::GaveUp { is_news: true });
         for later in [2, HOUR, 10 * HOUR] {
             guard.told(START + later);
-            assert_eq!(guard.decide(settings, START + later), Decision::GaveUp { is_news: false });
+            assert_eq!(act(&mut guard, settings, START + later), Decision::GaveUp { is_news: false });
         }
         guard.seen_on(START + 11 * HOUR);
         guard.told(START + 12 * HOUR);
-        assert_eq!(guard.decide(settings, START + 12 * HOUR), Decision::SwitchOn(1));
+        assert_eq!(act(&mut guard, settings, START + 12 * HOUR), Decision::SwitchOn(1));
     }
 
     #[test]
@@ -199,24 +217,45 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_of_the_server_does_not_count() {
+    fn an_attempt_that_has_not_succeeded_is_repeated_and_does_not_count() {
         let (mut guard, settings) = (Guard::default(), settings(0, 1));
         guard.told(START);
-        assert_eq!(guard.decide(settings, START), Decision::SwitchOn(1));
-        guard.refused(START);
-        assert_eq!(guard.decide(settings, START + 5), Decision::SwitchOn(1));
+        for later in 0..5 {
+            assert_eq!(guard.decide(settings, false, START + later), Decision::SwitchOn(1));
+        }
+        assert!(guard.recent(START + 5).is_empty());
+    }
+
+    #[test]
+    fn a_report_that_arrives_before_the_answer_to_an_attempt_still_counts() {
+        let mut guard = Guard::default();
+        guard.told(START + 5);
+        guard.switched_on(START);
+        assert_eq!(guard.decide(settings(0, 3), false, START + 6), Decision::SwitchOn(2));
+    }
+
+    #[test]
+    fn a_pause_keeps_the_report_also_over_a_late_restart_unless_the_queue_is_seen_enabled() {
+        let (mut guard, settings) = (Guard::default(), settings(0, 1));
+        guard.told(START);
+        assert_eq!(guard.decide(settings, true, START), Decision::Paused);
+        assert!(guard.taken_up(START + 5 * HOUR));
+        assert_eq!(guard.decide(settings, false, START + 5 * HOUR), Decision::SwitchOn(1));
+
+        guard.seen_on(START + 5 * HOUR);
+        assert_eq!(guard, Guard::default());
     }
 
     #[test]
     fn a_clock_that_is_set_back_allows_nothing_more() {
         let (mut guard, settings) = (Guard::default(), settings(0, 1));
         guard.told(START);
-        guard.decide(settings, START);
+        act(&mut guard, settings, START);
         guard.told(START - 10 * HOUR);
-        assert_eq!(guard.decide(settings, START - 10 * HOUR), Decision::InHand);
+        assert_eq!(act(&mut guard, settings, START - 10 * HOUR), Decision::GaveUp { is_news: true });
         guard.seen_on(START - 9 * HOUR);
         guard.told(START + 1);
-        assert_eq!(guard.decide(settings, START + 1), Decision::GaveUp { is_news: true });
+        assert_eq!(act(&mut guard, settings, START + 1), Decision::GaveUp { is_news: true });
     }
 
     #[test]
