@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use uuid::Uuid;
 
 use super::{
     View, ViewColumn, binary_name, bit, datetime, fixed, name, optional, public_name, required,
-    unset_datetime,
+    unset_datetime, visible,
 };
 use crate::engine::{
-    BrokerRows, DatabaseId, DialogSecurity, Endpoint, Group, MessageKind, Op, State, TransmissionRow, Tx,
+    BrokerRows, DatabaseId, DialogSecurity, Endpoint, Group, MessageKind, Op, Securable, State,
+    TransmissionRow, Tx,
 };
 use crate::value::{Length, SqlType, Value};
 
@@ -56,16 +58,18 @@ impl Page {
         let State { endpoints, groups, transmission, .. } = tx.state();
         match wanted {
             BrokerRows::Endpoints(database, Some(handle)) => {
-                self.cut(endpoints.get(handle).into_iter().filter(|it| it.database == database), endpoint_row)
+                self.cut(shown(tx, database, endpoints.get(handle).into_iter()), endpoint_row)
             }
             BrokerRows::Endpoints(database, None) if self.id.is_some() && !self.by_handle => {
                 let sides = [true, false].into_iter().filter_map(|side| endpoints.side(self.id?, side));
-                self.cut(sides.filter(|it| it.database == database), endpoint_row)
+                self.cut(shown(tx, database, sides), endpoint_row)
             }
             BrokerRows::Endpoints(database, None) if self.by_handle => {
-                self.cut(endpoints.after(self.after).filter(|it| it.database == database), endpoint_row)
+                self.cut(shown(tx, database, endpoints.after(self.after)), endpoint_row)
             }
-            BrokerRows::Endpoints(database, None) => self.cut(endpoints.of_database(database), endpoint_row),
+            BrokerRows::Endpoints(database, None) => {
+                self.cut(shown(tx, database, endpoints.of_database(database)), endpoint_row)
+            }
             BrokerRows::Groups(database) => {
                 let row = |it: &Group| vec![it.id.into(), it.service.0.into(), bit(it.is_system)];
                 match self.id {
@@ -92,6 +96,27 @@ impl Page {
         let page: Vec<Arc<T>> = all.take(self.limit).skip(self.skip).cloned().collect();
         Box::new(page.into_iter().map(move |it| row(&it)))
     }
+}
+
+/// The endpoints that the view of this database shows to the acting principal.
+fn shown<'s>(
+    tx: &Tx<'_>,
+    database: DatabaseId,
+    endpoints: impl Iterator<Item = &'s Arc<Endpoint>>,
+) -> impl Iterator<Item = &'s Arc<Endpoint>> {
+    let mut by_service = HashMap::default();
+    endpoints.filter(move |it| {
+        it.database == database && *by_service.entry(it.service).or_insert_with(|| is_revealed(tx, it))
+    })
+}
+
+/// It is documented that metadata visibility applies to endpoints, but not which permission reveals one. Assumed: any
+/// permission on its queue or its service.
+fn is_revealed(tx: &Tx<'_>, endpoint: &Endpoint) -> bool {
+    let database = endpoint.database;
+    let service = tx.state().database(database).and_then(|it| it.services.get(endpoint.service));
+    service.is_some_and(|service| visible(tx, Securable::Object(database, service.queue)))
+        || visible(tx, Securable::Service(database, endpoint.service))
 }
 
 const ENDPOINTS: &[ViewColumn] = &[

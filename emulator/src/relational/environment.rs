@@ -56,6 +56,11 @@ pub(crate) trait Environment {
     /// Returns a mutable reference to the table variable `@name`.
     fn table_variable_mut(&mut self, name: &str) -> Option<&mut TableVariable>;
 
+    /// Like [`table_variable_mut`](Self::table_variable_mut) for a caller that only inserts, which is cheaper to undo.
+    fn table_variable_to_extend(&mut self, name: &str) -> Option<&mut TableVariable> {
+        self.table_variable_mut(name)
+    }
+
     /// Returns the type and value of `@@name` (the name includes `@@`), or `None` if it does not exist (137).
     fn global(&self, name: &str) -> Option<(SqlType, Value)>;
 

@@ -70,7 +70,7 @@ pub(crate) use tables::create_table::{check_new_table, create_table};
 #[cfg(test)]
 pub(crate) use tables::definition::table_definition;
 pub(crate) use tables::rename::rename;
-pub(crate) use tables::variable::TableVariable;
+pub(crate) use tables::variable::{TableExtent, TableVariable};
 pub(crate) use types::create_type::create_type;
 pub(crate) use types::declared::{DatabaseTypes, Declared, TableType, TypedXml, Types};
 pub(crate) use types::type_name;

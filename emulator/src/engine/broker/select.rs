@@ -80,8 +80,8 @@ impl Tx<'_> {
         self.read_conversation(rows, None, hint, read)
     }
 
-    /// Like [`read_broker`](Self::read_broker). If `read` accesses only the endpoints of one conversation, only the
-    /// effects that show in them are applied first.
+    /// Like [`read_broker`](Self::read_broker). If `read` accesses only the endpoints or the pending messages of
+    /// one conversation, only the effects that show in them are applied first.
     pub(crate) fn read_conversation<T>(
         &mut self,
         rows: BrokerRows,
@@ -99,7 +99,7 @@ impl Tx<'_> {
             }
         };
         let effects = match conversation {
-            Some(id) if self.has_effects() => self.effects_on_endpoints(id),
+            Some(id) if self.has_effects() => self.effects_on(id, rows),
             _ => self.transaction.log.effects().to_vec(),
         };
         if effects.is_empty() && others == Others::AsTheyAre {
@@ -112,15 +112,20 @@ impl Tx<'_> {
         })
     }
 
-    /// The effects of this transaction that show in the endpoints of a conversation.
-    fn effects_on_endpoints(&mut self, conversation: Uuid) -> Vec<Effect> {
+    /// The effects of this transaction that show in these rows of a conversation.
+    fn effects_on(&mut self, conversation: Uuid, rows: BrokerRows) -> Vec<Effect> {
         let indexed = self.transaction.log.effect_index().resume(self.core.state.catalog_version());
         for position in indexed..self.transaction.log.effects().len() {
             let affects = self.affected_by(&self.transaction.log.effects()[position]);
             self.transaction.log.effect_index().push(affects);
         }
 
-        let positions = self.transaction.log.effect_index().positions(conversation);
+        let index = self.transaction.log.effect_index();
+        let positions = match rows {
+            // Each message of a series can be held.
+            BrokerRows::Transmission(..) => index.all_positions(conversation),
+            _ => index.positions(conversation),
+        };
         positions.into_iter().map(|position| self.transaction.log.effects()[position].clone()).collect()
     }
 

@@ -91,6 +91,15 @@ impl EffectIndex {
         positions
     }
 
+    /// Like [`positions`](Self::positions), but with the effects in the middle of each series.
+    pub(in crate::engine) fn all_positions(&self, conversation: Uuid) -> Vec<usize> {
+        let with_replaced = |last: usize| std::iter::successors(Some(last), |it| self.entries[*it].replaced);
+        let mut positions: Vec<usize> =
+            self.positions(conversation).into_iter().flat_map(with_replaced).collect();
+        positions.sort_unstable();
+        positions
+    }
+
     /// The last effect of a series, unless it is also the first. An effect that belongs to no series ends them all.
     fn replaceable(&self, conversation: Uuid, series: Series) -> Option<usize> {
         let newest_first = self.by_conversation.get(&conversation)?.iter().rev();

@@ -15,7 +15,7 @@ use crate::error::SqlError;
 use crate::interpreter::errors;
 use crate::interpreter::session::cursor::{Captured, Cursors};
 use crate::interpreter::session::state::SessionState;
-use crate::relational::{ChangedColumns, CursorPlace, Environment, SessionFacts, TableVariable};
+use crate::relational::{ChangedColumns, CursorPlace, Environment, SessionFacts, TableExtent, TableVariable};
 use crate::tsql::ast::cursor::CursorName;
 use crate::tsql::ast::name::eq_ignore_case;
 use crate::value::{SqlType, Timestamp, Value};
@@ -24,6 +24,14 @@ use crate::value::{SqlType, Timestamp, Value};
 pub(super) const CANCELLED: i32 = 3617;
 /// How many rows a statement processes between two checks for a cancellation.
 const WORK_BETWEEN_CHECKS: u64 = 16_384;
+
+/// What restores a table variable.
+enum TableBefore {
+    /// A copy. It shares the rows, so the next change copies them all.
+    Whole(TableVariable),
+    /// Where the table ended before an insert.
+    Extent(TableExtent),
+}
 
 /// The environment of one attempt at an operation.
 pub(in crate::interpreter) struct Scope<'s> {
@@ -35,7 +43,7 @@ pub(in crate::interpreter) struct Scope<'s> {
     facts: Box<KnownFacts>,
     trancount: i32,
     assigned: Vec<(usize, Value)>,
-    tables_before: Vec<(usize, TableVariable)>,
+    tables_before: Vec<(usize, TableBefore)>,
     /// The new last identity value, if an INSERT has set it.
     identity: Option<Option<i64>>,
     /// Whether statements are only being compiled.
@@ -114,9 +122,11 @@ impl<'s> Scope<'s> {
     pub(in crate::interpreter) fn close(self, done: bool) {
         self.state.facts = Some(self.facts);
         if !done {
-            for (slot, table) in self.tables_before {
-                if let Some(changed) = self.variables.table_mut(slot) {
-                    *changed = table;
+            for (slot, before) in self.tables_before.into_iter().rev() {
+                let Some(changed) = self.variables.table_mut(slot) else { continue };
+                match before {
+                    TableBefore::Whole(table) => *changed = table,
+                    TableBefore::Extent(extent) => changed.truncate(extent),
                 }
             }
             return;
@@ -182,9 +192,19 @@ impl Environment for Scope<'_> {
 
     fn table_variable_mut(&mut self, name: &str) -> Option<&mut TableVariable> {
         let slot = self.find(name)?;
-        if !self.tables_before.iter().any(|(saved, _)| *saved == slot) {
+        let mut saved = self.tables_before.iter().filter(|(saved, _)| *saved == slot);
+        if !saved.any(|(_, before)| matches!(before, TableBefore::Whole(_))) {
             let before = self.variables.table(slot)?.clone();
-            self.tables_before.push((slot, before));
+            self.tables_before.push((slot, TableBefore::Whole(before)));
+        }
+        self.variables.table_mut(slot)
+    }
+
+    fn table_variable_to_extend(&mut self, name: &str) -> Option<&mut TableVariable> {
+        let slot = self.find(name)?;
+        if !self.tables_before.iter().any(|(saved, _)| *saved == slot) {
+            let before = self.variables.table(slot)?.extent();
+            self.tables_before.push((slot, TableBefore::Extent(before)));
         }
         self.variables.table_mut(slot)
     }

@@ -158,8 +158,10 @@ impl Stored {
 pub(super) fn store(shape: &Shape, rows: Vec<Vec<Value>>, ctx: &mut Context<'_, '_>) -> Op<Stored> {
     match &shape.place {
         RowStore::Variable(name) => {
-            let table =
-                ctx.env.table_variable_mut(name).ok_or_else(|| errors::undeclared_table_variable(name))?;
+            let table = ctx
+                .env
+                .table_variable_to_extend(name)
+                .ok_or_else(|| errors::undeclared_table_variable(name))?;
             let mut stored: Vec<Arc<[Value]>> = rows.iter().map(|row| row.clone().into()).collect();
             let failure = table.insert_all(rows).err();
             if let Some(failure) = &failure {

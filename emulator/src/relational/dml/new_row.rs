@@ -239,7 +239,9 @@ fn bind_stored(text: Option<&str>, scope: &Scope<'_>, ctx: &mut Context<'_, '_>)
 fn next_identity(shape: &Shape, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let next = match &shape.place {
         RowStore::Table(key) => ctx.tx.next_identity(*key),
-        RowStore::Variable(name) => ctx.env.table_variable_mut(name).and_then(|table| table.next_identity()),
+        RowStore::Variable(name) => {
+            ctx.env.table_variable_to_extend(name).and_then(|table| table.next_identity())
+        }
     };
     let Some(next) = next else { return Ok(Value::Null) };
     ctx.env.identity_inserted(next);

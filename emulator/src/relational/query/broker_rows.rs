@@ -110,7 +110,7 @@ pub(super) fn view_rows(
     };
     let conversation = match rows {
         BrokerRows::Endpoints(_, Some(handle)) if handle.is_nil() => Some(Uuid::nil()),
-        BrokerRows::Endpoints(_, Some(handle)) => {
+        BrokerRows::Endpoints(_, Some(handle)) | BrokerRows::Transmission(_, Some(handle)) => {
             ctx.tx.state().endpoints.get(handle).map(|it| it.conversation_id)
         }
         BrokerRows::Endpoints(_, None) => id,

@@ -24,10 +24,26 @@ pub(crate) struct TableVariable {
     keys: Vec<KeyDef>,
     /// Shared with the procedures and functions that it is passed to.
     rows: Arc<Vec<Vec<Value>>>,
+    checked: Arc<CheckedRows>,
     last_identity: Option<i64>,
     /// The table type that it was declared with.
     ty: Option<Arc<TableType>>,
     is_parameter: bool,
+}
+
+/// The first rows of a table that are known to satisfy its constraints, so that an insert checks only its own rows.
+#[derive(Debug, Clone, Default)]
+struct CheckedRows {
+    count: usize,
+    /// Their values for each unique key.
+    key_values: Vec<HashSet<Vec<u8>>>,
+}
+
+/// Where a table variable ends.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct TableExtent {
+    rows: usize,
+    last_identity: Option<i64>,
 }
 
 impl TableVariable {
@@ -90,12 +106,29 @@ impl TableVariable {
         let mut rows = Arc::unwrap_or_clone(std::mem::take(&mut self.rows));
         let before = rows.len();
         rows.extend(new);
-        let checked = self.check(&rows).map_err(|error| self.first_failure(&rows, before, error));
-        if checked.is_err() {
+        let mut outcome = Ok(());
+        if !self.accepts_new(&rows) {
+            self.checked = Arc::default();
+            outcome = self.check(&rows).map_err(|error| self.first_failure(&rows, before, error));
+        }
+        if outcome.is_err() {
             rows.truncate(before);
         }
         self.rows = Arc::new(rows);
-        checked
+        outcome
+    }
+
+    pub(crate) fn extent(&self) -> TableExtent {
+        TableExtent { rows: self.rows.len(), last_identity: self.last_identity }
+    }
+
+    /// Undoes the inserts since the table had this extent.
+    pub(crate) fn truncate(&mut self, extent: TableExtent) {
+        self.last_identity = extent.last_identity;
+        if self.rows.len() > extent.rows {
+            Arc::make_mut(&mut self.rows).truncate(extent.rows);
+            self.checked = Arc::default();
+        }
     }
 
     /// Gives rows, by their positions, new values, all or none.
@@ -116,11 +149,13 @@ impl TableVariable {
             return Err(self.first_failure(&rows, before, error));
         }
         self.rows = Arc::new(rows);
+        self.checked = Arc::default();
         Ok(())
     }
 
     /// Removes rows by their positions.
     pub(crate) fn delete(&mut self, places: &HashSet<usize>) {
+        self.checked = Arc::default();
         let mut place = 0;
         Arc::make_mut(&mut self.rows).retain(|_| {
             place += 1;
@@ -154,6 +189,24 @@ impl TableVariable {
         RowFailure { place: good - before, error }
     }
 
+    /// Whether the rows after the checked ones satisfy the constraints too. They count as checked afterwards.
+    fn accepts_new(&mut self, rows: &[Vec<Value>]) -> bool {
+        let Self { columns, keys, checked, .. } = self;
+        let checked = Arc::make_mut(checked);
+        let new = &rows[checked.count..];
+        checked.count = rows.len();
+        checked.key_values.resize_with(keys.len(), HashSet::new);
+
+        let is_complete = |row: &Vec<Value>| {
+            columns.iter().zip(row).all(|(column, value)| column.column.nullable || !value.is_null())
+        };
+        let mut unique = keys.iter().zip(&mut checked.key_values).filter(|(key, _)| key.unique);
+        new.iter().all(is_complete)
+            && unique.all(|(key, seen)| {
+                new.iter().filter(|row| key.covers(row)).all(|row| seen.insert(key_value(key, columns, row)))
+            })
+    }
+
     fn check(&self, rows: &[Vec<Value>]) -> Result<(), SqlError> {
         for (index, column) in self.columns.iter().enumerate() {
             if !column.column.nullable && rows.iter().any(|row| row[index].is_null()) {
@@ -166,15 +219,20 @@ impl TableVariable {
     fn check_key(&self, key: &KeyDef, rows: &[Vec<Value>]) -> Result<(), SqlError> {
         let mut seen = HashSet::with_capacity(rows.len());
         for row in rows.iter().filter(|row| key.covers(row)) {
-            let mut bytes = Vec::new();
-            for column in &key.columns {
-                write_key(&row[*column], self.columns[*column].column.collation, &mut bytes);
-            }
-            if !seen.insert(bytes) {
+            if !seen.insert(key_value(key, &self.columns, row)) {
                 let shown: Vec<String> = key.columns.iter().map(|column| display(&row[*column])).collect();
                 return Err(errors::duplicate_variable_key(key, &shown.join(", ")));
             }
         }
         Ok(())
     }
+}
+
+/// The bytes that are equal for two rows with the same value of this key.
+fn key_value(key: &KeyDef, columns: &[TableColumn], row: &[Value]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for column in &key.columns {
+        write_key(&row[*column], columns[*column].column.collation, &mut bytes);
+    }
+    bytes
 }
