@@ -44,7 +44,8 @@ BEGIN
         IF @has_unread = 0 AND @has_timer = 0 AND (@error IS NULL OR @noted <= DATEADD(hour, -@hours, SYSUTCDATETIME()))
         BEGIN
             IF @error IS NOT NULL
-                IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
+                IF NOT EXISTS (
+                    SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
                     PRINT [ssbroker_internal].[removal_notice](@handle, @error);
             IF @is_open = 1 END CONVERSATION @handle;
             DELETE u

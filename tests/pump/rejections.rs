@@ -57,6 +57,8 @@ async fn an_error_behind_a_reply_is_left_to_the_reader_and_one_of_the_broker_is_
     stage.sql(&end_all("far_service = N'web'", "WITH ERROR = 7 DESCRIPTION = N'no'")).await;
     stage.pass_minutes(1).await;
     assert_eq!(stage.sql("RECEIVE * FROM dbo.Replies;").await.len(), 2);
+    stage.has(0, "ssbroker_internal.separate_dialogs").await;
+    assert_eq!(stage.count(STORED).await, 0);
 
     stage.sql(&send("call", "")).await;
     stage.receive("dbo.Inbox", 1).await;

@@ -274,7 +274,7 @@ impl Waiters {
         })
     }
 
-    /// Whether the caller of this conversation was told that its request has timed out.
+    /// Whether the request on this conversation has timed out in this process.
     pub(super) fn has_timed_out(&self, conversation: ConversationHandle) -> bool {
         self.with(|state| state.timed_out.contains(&conversation))
     }

@@ -133,6 +133,7 @@ BEGIN
             message_type_name nvarchar(256),
             message_body varbinary(max)
     );
+    DECLARE @error_body varbinary(max), @store_failure nvarchar(2048);
     SAVE TRANSACTION ssb_before_end;
     BEGIN TRY
         IF @pending IS NULL
@@ -166,6 +167,21 @@ BEGIN
             SET @outcome = 'pending';
         ELSE
         BEGIN
+            SELECT @error_body = message_body
+                FROM @unread
+                WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+            IF @error_body IS NOT NULL
+            BEGIN
+                BEGIN TRY
+                    IF HAS_PERMS_BY_NAME(N'ssbroker_internal.keep_error', N'OBJECT', N'EXECUTE') = 1
+                        EXEC [ssbroker_internal].[keep_error] @handle, @error_body, 1;
+                END TRY
+                BEGIN CATCH
+                    IF XACT_STATE() <> 1
+                        THROW;
+                    SET @store_failure = ERROR_MESSAGE();
+                END CATCH;
+            END;
             END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;
             IF @keeps = 1
             BEGIN
@@ -214,7 +230,7 @@ BEGIN
         SET @outcome = 'ended';
     END CATCH;
 END;
-SELECT @outcome AS outcome, @moved AS dead_letters, @may_be_shared AS may_be_shared;
+SELECT @outcome AS outcome, @moved AS dead_letters, @may_be_shared AS may_be_shared, @error_body AS error_body, @store_failure AS store_failure;
 -- parameter @handle uniqueidentifier
 -- parameter @queue nvarchar(300)
 -- parameter @code int
