@@ -22,7 +22,7 @@ use crate::activator::monitoring::control::{ReloadHandle, ReloadRequest};
 use crate::activator::monitoring::status::Board;
 use crate::activator::monitoring::web::Web;
 use crate::activator::notifications::listener::Listeners;
-use crate::activator::notifications::reenabling::Reenabling;
+use crate::activator::notifications::reenabling::{Reenabling, SharedEvents};
 use crate::activator::pair::Pair;
 use crate::activator::platform;
 use crate::activator::process::children::Children;
@@ -251,7 +251,7 @@ impl Activator {
         let feeds = Arc::new(feed::FeedResources::open(dir).map_err(output)?);
         let pair = Pair::join(&self.config, program.clone(), reaper.clone(), board.clone());
         let mut reenabling = Reenabling::open(dir, Instant::now(), SystemTime::now());
-        reenabling.shared = pair.as_ref().map(Pair::shared_events);
+        reenabling.shared = pair.as_ref().map(|pair| SharedEvents::new(pair.events_link()));
         let (config, sender, ids) = (Arc::clone(&self.config), self.inbox.sender(), Arc::clone(&runs));
         let listeners = Listeners::new(config, sender, board.clone(), reenabling.clone());
         let table = self.config.history.table.clone();

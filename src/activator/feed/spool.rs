@@ -2,7 +2,6 @@
 
 use super::Assignment;
 use crate::activator::platform;
-use crate::activator::state::state_file;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -40,7 +39,7 @@ impl Spool {
         let path = self.dir.join(format!("{}-{id}.body", assignment.launch));
         let spooled = Spooled(Some(path.clone()));
         let create = || platform::for_own_user(OpenOptions::new().write(true).create_new(true)).open(&path);
-        let mut file: File = state_file::create_in_subfolder(&path, platform::make_passable_folder, create)?;
+        let mut file: File = platform::create_in_subfolder(&path, platform::make_passable_folder, create)?;
         file.write_all(bytes)?;
         if let Some(owner) = assignment.owner {
             platform::give_to(&file, owner)?;

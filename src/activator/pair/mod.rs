@@ -13,7 +13,6 @@ mod terms;
 use crate::activator::config::{Config, ConnectionString, NotificationService, PairSettings};
 use crate::activator::connections::{self, Health, Link};
 use crate::activator::monitoring::status::Board;
-use crate::activator::notifications::reenabling::SharedEvents;
 use crate::activator::platform;
 use crate::activator::process::reaper::Reaper;
 use crate::client::leases::NewHolder;
@@ -80,9 +79,9 @@ impl Pair {
         Some(Self { lease, connection, link, events_link, turns, stop, keeper: tasks })
     }
 
-    /// The events about disabled queues that both activators know.
-    pub(crate) fn shared_events(&self) -> SharedEvents {
-        SharedEvents::new(self.events_link.subscribe())
+    /// The connection for the events about disabled queues that both activators need to know.
+    pub(crate) fn events_link(&self) -> watch::Receiver<Link> {
+        self.events_link.subscribe()
     }
 
     /// Switches to a new connection for the lease, if the reloaded configuration has changed it.

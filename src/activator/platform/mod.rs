@@ -10,6 +10,7 @@ mod environment;
 mod property_list;
 #[cfg(any(windows, test))]
 mod service_sid;
+mod subfolder;
 pub mod trampoline;
 #[cfg(unix)]
 mod unix;
@@ -22,6 +23,7 @@ use unix as system;
 use windows as system;
 
 pub(crate) use environment::Environment;
+pub(crate) use subfolder::create_in_subfolder;
 pub(crate) use system::{
     Caller, ChildSignals, ControlChannel, HAS_DRIVES, HAS_HELPER, HelperReport, ReloadSignals, STATE_FOLDER,
     StopSignals, StreamEnd, accounts, ask_to_end, call, control_path, doubtful_readers, end_child, ended,

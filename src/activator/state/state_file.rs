@@ -14,22 +14,6 @@ pub(crate) fn make_folder(dir: &Path) -> io::Result<()> {
     platform::make_passable_folder(dir)
 }
 
-/// Creates a file in a subfolder of the state folder. If an operator has deleted that subfolder, `make_subfolder`
-/// creates it again. An error names the file.
-pub(crate) fn create_in_subfolder<T>(
-    path: &Path,
-    make_subfolder: fn(&Path) -> io::Result<()>,
-    create: impl Fn() -> io::Result<T>,
-) -> io::Result<T> {
-    let created = match (create(), path.parent()) {
-        (Err(error), Some(subfolder)) if error.kind() == io::ErrorKind::NotFound => {
-            make_subfolder(subfolder).and_then(|()| create())
-        }
-        (created, _) => created,
-    };
-    created.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
-}
-
 /// Writes a file and returns once it is on disk.
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut fresh = path.as_os_str().to_owned();

@@ -41,7 +41,7 @@ pub(crate) fn record_event<'a>(name: &'a str, queue: &'a str, stage: i32) -> Sta
 pub(crate) fn read_event(name: &str) -> Statement<'_> {
     Statement::look(
         "SELECT beat, milliseconds AS stage, DATEDIFF_BIG(millisecond, since, SYSUTCDATETIME()) AS age FROM \
-         [ssbroker].[leases] WHERE name = @name;",
+         [ssbroker].[leases] WITH (NOLOCK) WHERE name = @name;",
     )
     .bind("@name", "nvarchar(256)", Argument::Text(name))
 }

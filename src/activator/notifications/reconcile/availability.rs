@@ -25,7 +25,7 @@ pub(super) struct Availability {
     /// What the last inspection saw; `None` if the login cannot see it.
     pub(super) is_enabled: Option<bool>,
     is_lost: bool,
-    /// What the supervisor was last told, as in [`AnyEvent::QueueSeen`].
+    /// What was last reported to the supervisor, as in [`AnyEvent::QueueSeen`].
     reported: Option<bool>,
     /// The time of the last probe, and the number of launches until then.
     probed: Option<(Instant, u64)>,

@@ -19,7 +19,6 @@ pub(crate) use tail::Tail;
 use crate::activator::launch::LaunchId;
 use crate::activator::platform;
 use crate::activator::process::reaper::Reaper;
-use crate::activator::state::state_file;
 use pipes::Pipes;
 use std::collections::{HashSet, VecDeque};
 use std::ffi::OsStr;
@@ -224,7 +223,7 @@ fn create(path: &Path, owner: Option<(u32, u32)>) -> io::Result<File> {
         }
         stocked => stocked,
     };
-    let file = state_file::create_in_subfolder(path, platform::make_private_folder, open)?;
+    let file = platform::create_in_subfolder(path, platform::make_private_folder, open)?;
     if let Some(owner) = owner {
         // A script that reopens /dev/stderr does so with its own permissions.
         platform::give_to(&file, owner)?;

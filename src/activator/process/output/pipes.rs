@@ -12,7 +12,6 @@ use crate::activator::launch::LaunchId;
 use crate::activator::platform::trampoline::Surroundings;
 use crate::activator::platform::{self, Environment, Program, Streams};
 use crate::activator::process::reaper::Reaper;
-use crate::activator::state::state_file;
 use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io::{self, PipeWriter};
@@ -55,7 +54,7 @@ impl Pipes {
     pub(super) fn create(&self, file: &Path, owner: Option<(u32, u32)>) -> io::Result<(File, PathBuf)> {
         let pipe = self.path(file);
         let make_pipe = || platform::make_named_pipe(&pipe);
-        let end = state_file::create_in_subfolder(&pipe, platform::make_private_folder, make_pipe)?;
+        let end = platform::create_in_subfolder(&pipe, platform::make_private_folder, make_pipe)?;
         if let Some(owner) = owner {
             platform::give_to(&end, owner)?;
         }
