@@ -10,6 +10,7 @@ use ssbroker::client::{
 };
 use ssbroker_emulator::{Fault, Trigger};
 
+use super::fake_server::{Ending, FakeServer, Script};
 use super::objects::Objects;
 use super::stage::Stage;
 use crate::support::Embedded;
@@ -166,6 +167,27 @@ async fn inspecting_queues_scans_the_endpoints_once_for_each_notification_servic
         assert!(state.notifications.known().unwrap()[0].has_conversation);
     }
     assert_eq!((seeks.struck(), scans.struck()), (3, 1));
+}
+
+/// Windows closes the connection without an alert if it has no cipher in common with the client.
+#[tokio::test]
+async fn a_connection_that_closes_before_the_login_names_the_likely_causes() {
+    const REQUIRES_TLS: &[u8] =
+        b"\x04\x01\0\x1a\0\0\x01\0\0\0\x0b\0\x06\x01\0\x11\0\x01\xff\x0d\0\0\0\0\0\x01";
+    let server = FakeServer::start().await;
+    for (parts, encrypt, cause) in [
+        (vec![REQUIRES_TLS.to_vec(), Vec::new()], "true", "cipher"),
+        (Vec::new(), "strict", "older than SQL Server 2022"),
+        (vec![Vec::new()], "true", "needs 'Encrypt=strict'"),
+    ] {
+        server.follow([Script { parts, ends: Ending::Closes }]).await;
+        let connection = format!(
+            "Server=127.0.0.1,{};User ID=sa;Password=x;TrustServerCertificate=true;Encrypt={encrypt}",
+            server.port()
+        );
+        let error = Broker::connect(&connection).await.unwrap_err();
+        assert!(error.kind() == ErrorKind::Connect && error.to_string().contains(cause), "{cause}: {error}");
+    }
 }
 
 #[cfg(unix)]

@@ -129,7 +129,7 @@ async fn greet(target: &Target<'_>, socket: Socket, prelogin: Vec<u8>) -> Result
         Encryption::Strict => OnTheWire::Required,
     };
     send(&mut carrier, PRELOGIN, &messages::asking_for(prelogin, asked)).await?;
-    let (_, answer) = read_message(&mut carrier).await.map_err(broken)?;
+    let (_, answer) = read_message(&mut carrier).await.map_err(|error| unanswered(error, wanted))?;
     let answered = messages::encryption_in(&answer)?;
     let carrier = match carrier {
         Carrier::Plain(socket) if is_encrypted(asked, answered)? => {
@@ -167,6 +167,20 @@ pub(super) async fn send(stream: &mut (impl AsyncWrite + Unpin), kind: u8, messa
         stream.flush().await
     };
     sending.await.map_err(broken)
+}
+
+/// The error of a socket before the answer to PRELOGIN. A server that forces strict encryption expects TLS first, and
+/// closes the connection at this point.
+fn unanswered(error: io::Error, wanted: Encryption) -> Error {
+    use io::ErrorKind::{ConnectionAborted, ConnectionReset, UnexpectedEof};
+
+    let is_closed = matches!(error.kind(), UnexpectedEof | ConnectionReset | ConnectionAborted);
+    if wanted == Encryption::Strict || !is_closed {
+        return broken(error);
+    }
+    let text = "the connection broke during the login; unless the server is restarting, it may force strict \
+                encryption (SQL Server 2022 and later), which needs 'Encrypt=strict'";
+    Error::new(ErrorKind::Connect, text).with_cause(error)
 }
 
 /// The error of a socket during the login.

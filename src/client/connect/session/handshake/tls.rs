@@ -43,8 +43,8 @@ pub(super) async fn encrypt(socket: Socket, wish: &Wish<'_>) -> Result<TlsStream
         Err(_) if wish.trusts_anybody => ServerName::try_from("placeholder.invalid").map_err(refused)?,
         Err(error) => return Err(refused(error)),
     };
-    let mut stream =
-        connector.connect(name, Tunnel::new(socket, !wish.is_strict)).await.map_err(failed_handshake)?;
+    let handshake = connector.connect(name, Tunnel::new(socket, !wish.is_strict));
+    let mut stream = handshake.await.map_err(|error| failed_handshake(error, wish.is_strict))?;
     stream.get_mut().0.handshake_done();
     Ok(stream)
 }
@@ -69,7 +69,7 @@ pub(super) fn refused(error: impl std::error::Error + Send + Sync + 'static) -> 
     Error::new(ErrorKind::Tls, "no encrypted connection can be made").with_cause(error)
 }
 
-fn failed_handshake(error: io::Error) -> Error {
+fn failed_handshake(error: io::Error, is_strict: bool) -> Error {
     let text = match error.get_ref().and_then(|cause| cause.downcast_ref::<TlsError>()) {
         Some(TlsError::InvalidCertificate(complaint)) => {
             certificate::explain_complaint(&complaint.to_string())
@@ -79,8 +79,16 @@ fn failed_handshake(error: io::Error) -> Error {
             format!("the server rejected the TLS handshake ({alert}): {NO_CIPHER}")
         }
         Some(reason) => format!("the TLS handshake failed: {reason}"),
+        // A failover also closes connections, so the kind is one that is retried.
         None => {
-            let text = "the connection was closed during the TLS handshake";
+            let not_strict = if is_strict {
+                "it is older than SQL Server 2022, which 'Encrypt=strict' needs; or "
+            } else {
+                ""
+            };
+            let text = format!(
+                "the connection was closed during the TLS handshake; unless the server is restarting, {not_strict}{NO_CIPHER}"
+            );
             return Error::new(ErrorKind::Connect, text).with_cause(error);
         }
     };
