@@ -6,6 +6,7 @@ pub(super) const NOT_TRIED: [&str; 11] = [
     "delivery between servers, with its endpoints, routes and certificates",
     "reroute, bench, the handlers that `init --language` writes, and the scripts of `setup print` other than `tables`",
     "the activator's ordered feeds, HTTP delivery and active/standby pairs",
+    "the activator with a restricted login, because no login is created; a user without one gets its grants",
     "failover, restores and restarts of the server",
     "releasing jobs after a lost response (release_unanswered.sql)",
     "ssbroker.send on a MARS connection, and an outbox on the application's own connection",

@@ -112,6 +112,9 @@ async fn a_full_run_passes_lists_what_it_never_tries_and_satisfies_microsofts_pa
     let searches = answers["time of a search of the conversation endpoints"].as_str().unwrap();
     assert!(searches.starts_with("among 20, ") && searches.contains("; among 20000, "), "{searches}");
 
+    let revealing = answers["permissions that reveal a conversation endpoint"].as_str().unwrap();
+    assert!(revealing.starts_with("none: no; ") && revealing.matches(": yes").count() == 8, "{revealing}");
+
     let saved = std::fs::read_to_string(saved).unwrap();
     assert!(saved.contains("# version\t") && saved.contains("# worker\tpassed\n"), "{saved}");
     assert!(!saved.contains(PASSWORD) && !saved.contains("127.0.0.1"), "{saved}");
@@ -154,6 +157,16 @@ async fn the_readmes_steps_pass_and_a_failure_of_their_script_makes_the_activato
     let notification = Trigger::statement().containing("CREATE EVENT NOTIFICATION").always();
     server.emulator.faults().plan(notification, Fault::error(824));
     let run = Verification::run(&server, &["--only", "init-jobs-feed"]).await;
+    assert_eq!(run.verdict_on("The activator"), "not safe to use", "{}", run.ended.err);
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_main_job_fails_its_check_without_a_grant_of_the_login() {
+    let server = Embedded::start().await;
+    let enabling = Trigger::statement().containing("ALTER QUEUE dbo.orders_queue WITH STATUS = ON");
+    server.emulator.faults().plan(enabling, Fault::error(1088));
+    let run = Verification::run(&server, &["--only", "init-launch"]).await;
     assert_eq!(run.verdict_on("The activator"), "not safe to use", "{}", run.ended.err);
 }
 

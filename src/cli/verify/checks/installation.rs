@@ -34,8 +34,13 @@ const OBJECTS: &str =
 pub(super) async fn twice_and_removed(scratch: &Scratch) -> Outcome<String> {
     scratch.run("CREATE TABLE dbo.Orders (id int NOT NULL PRIMARY KEY);").await?;
     let before = scratch.run(OBJECTS).await?;
-    for _ in 0..2 {
-        scratch.script("ssbroker's tables", &Table::script_of_all()).await?;
+    for is_first in [true, false] {
+        // Unlike a script, this creates the table types and the procedures that use them in one transaction.
+        if is_first {
+            scratch.broker.install().await?.into_result()?;
+        } else {
+            scratch.script("ssbroker's tables", &Table::script_of_all()).await?;
+        }
         for (name, script) in EXAMPLE {
             scratch.script(name, script).await?;
         }
@@ -49,7 +54,7 @@ pub(super) async fn twice_and_removed(scratch: &Scratch) -> Outcome<String> {
     }
     scratch.script("sql/99-teardown.sql", TEARDOWN).await?;
     scratch.expect(OBJECTS, &before).await?;
-    Ok("every script runs twice, and the teardown leaves nothing".to_owned())
+    Ok("Broker::install works, every script can run again, and the teardown leaves nothing".to_owned())
 }
 
 pub(super) async fn upgrade_first(scratch: &Scratch) -> Outcome<String> {

@@ -11,6 +11,7 @@ mod idle_jobs;
 mod installation;
 mod job_limits;
 mod job_names;
+mod launching;
 mod pools;
 mod pump;
 mod pump_dialogs;
@@ -163,6 +164,7 @@ fn of_programs() -> Vec<Check> {
         of_areas("end-in-backlog", &[Receiving, Roles], &Setup::SHARED, |it| {
             Box::pin(shared_dialogs::stay_open(it))
         }),
+        shared("end-denied", Receiving, |it| Box::pin(shared_dialogs::denied(it))),
         shared("long-worker", Receiving, |it| Box::pin(consumers::long_worker(it))),
         shared("jobs-switching", Receiving, |it| Box::pin(consumers::switching(it))),
         shared("jobs-beside-requester", Receiving, |it| Box::pin(requests::beside_jobs(it))),
@@ -259,6 +261,9 @@ fn in_own_databases() -> Vec<Check> {
         }),
         of_areas("init-jobs-feed", &[Installation, Activator, Procedure], &Setup::EMPTY, |it| {
             Box::pin(first_jobs::reach_a_feed(it))
+        }),
+        of_areas("init-launch", &[Installation, Activator], &Setup::EMPTY, |it| {
+            Box::pin(launching::launches_and_reenables(it))
         }),
         check("install", Installation, &Setup::EMPTY, |it| Box::pin(installation::twice_and_removed(it))),
         check("upgrade", Installation, &Setup::EMPTY, |it| Box::pin(installation::upgrade_first(it))),

@@ -34,11 +34,11 @@ async fn fill(scratch: &Scratch) -> Outcome {
     scratch.wait_for(WAITING, &(2 * OWN_DIALOGS + 2).to_string()).await
 }
 
-/// A member of db_owner reads the endpoints itself, and a member of ssbroker_consumer calls a procedure.
+/// A member of db_owner reads the endpoints itself, and any other user calls a procedure. Only jobs need a role.
 pub(super) async fn stay_open(scratch: &Scratch) -> Outcome<String> {
     scratch
         .run(
-            "CREATE USER [v_#] WITHOUT LOGIN; ALTER ROLE ssbroker_consumer ADD MEMBER [v_#];
+            "CREATE USER [v_#] WITHOUT LOGIN;
              ALTER AUTHORIZATION ON SERVICE::[b_#] TO [v_#]; GRANT RECEIVE ON [qb_#] TO [v_#];
              GRANT SEND ON SERVICE::[b_#] TO [public];",
         )
@@ -47,6 +47,9 @@ pub(super) async fn stay_open(scratch: &Scratch) -> Outcome<String> {
 
     let mut ended = 0;
     for (broker, runs_jobs) in [(&scratch.broker, false), (&consumer, false), (&consumer, true)] {
+        if runs_jobs {
+            scratch.run("ALTER ROLE ssbroker_consumer ADD MEMBER [v_#];").await?;
+        }
         fill(scratch).await?;
         ended += 2 * OWN_DIALOGS;
 
@@ -62,4 +65,18 @@ pub(super) async fn stay_open(scratch: &Scratch) -> Outcome<String> {
     }
     Ok("workers and jobs end each dialog of a backlog, except those of a sender's pool and of the pump"
         .to_owned())
+}
+
+/// Only the owner of a conversation is documented to end it. A denial must not undo the handler's work.
+pub(super) async fn denied(scratch: &Scratch) -> Outcome<String> {
+    scratch.run("CREATE USER [v_#] WITHOUT LOGIN; GRANT RECEIVE ON [qb_#] TO [v_#];").await?;
+    scratch.run(&format!("{BEGIN_DIALOG} SEND ON CONVERSATION @h (0x01);")).await?;
+    scratch.wait_for(WAITING, "1").await?;
+
+    let consumer = scratch.connect_as("v_#").await?;
+    let worker =
+        consumer.worker(scratch.name("qb_#"), |delivery: Delivery| async move { delivery.end().await });
+    beside(worker, scratch.wait_for("SELECT COUNT(*) FROM [qb_#];", "0")).await?;
+    let outcome = if scratch.run(&count_initiators("CO")).await? == "1" { "stays open" } else { "ends" };
+    Ok(format!("a user that does not own the service handles the message, and the conversation {outcome}"))
 }

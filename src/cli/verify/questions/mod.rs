@@ -148,6 +148,7 @@ fn in_shared_database() -> Vec<Question> {
         "database of IS_MEMBER in a security predicate" => security::predicate_from_another_database,
             needs("that of the table", &[Roles]);
         "principal_id of an initiator" => security::principal_of_dialog;
+        "permissions that reveal a conversation endpoint" => security::revealing_permissions;
         "pending body of a secured dialog without a route" => security::pending_body_of_secured_dialog,
             needs("as sent", &[Sending]);
     }

@@ -1,7 +1,9 @@
-//! Questions about row-level security, and about the owners and the encryption of dialogs.
+//! Questions about row-level security, and about the owners, the visibility and the encryption of dialogs.
 
+use super::super::checks::activator::NOTIFICATION;
 use super::super::problem::Outcome;
 use super::super::scratch::{BEGIN_DIALOG, Scratch};
+use super::deliver;
 use crate::client::quote;
 
 /// IS_MEMBER is NULL for an unknown role. If it used the session's database, ssbroker's policies would admit every row.
@@ -39,6 +41,40 @@ pub(super) async fn principal_of_dialog(scratch: &Scratch) -> Outcome<String> {
              FROM sys.conversation_endpoints WHERE conversation_handle = @h;"
         ))
         .await
+}
+
+/// Gives one user after another a permission, and asks whether it sees a target's endpoint that belongs to `dbo`. The
+/// emulator assumes that any permission on the queue or the service is enough.
+pub(super) async fn revealing_permissions(scratch: &Scratch) -> Outcome<String> {
+    const TARGET: &str = "is_initiator = 0 AND far_service = N'a_#'";
+    const OF_EVENTS: &str = "is_initiator = 1 AND far_service = N'e_#'";
+    const CASES: [(&str, &str, &str); 9] = [
+        ("none", "GRANT CONNECT", TARGET),
+        ("RECEIVE on the queue", "GRANT RECEIVE ON [qb_#]", TARGET),
+        ("SELECT on the queue", "GRANT SELECT ON [qb_#]", TARGET),
+        ("VIEW DEFINITION on the queue", "GRANT VIEW DEFINITION ON [qb_#]", TARGET),
+        ("SEND on the service", "GRANT SEND ON SERVICE::[b_#]", TARGET),
+        ("VIEW DEFINITION on the service", "GRANT VIEW DEFINITION ON SERVICE::[b_#]", TARGET),
+        ("VIEW DEFINITION on the database", "GRANT VIEW DEFINITION", TARGET),
+        ("the same, for an event notification's dialog", "GRANT VIEW DEFINITION", OF_EVENTS),
+        ("owning the service", "ALTER AUTHORIZATION ON SERVICE::[b_#]", TARGET),
+    ];
+    scratch.run(NOTIFICATION).await?;
+    deliver(scratch).await?;
+    scratch.wait_for_row("SELECT TOP (1) 1 FROM [qe_#] WITH (NOLOCK);").await?;
+
+    let mut answers = Vec::new();
+    for (index, (name, grant, endpoint)) in CASES.into_iter().enumerate() {
+        let user = format!("u_#_{index}");
+        scratch.run(&format!("CREATE USER [{user}] WITHOUT LOGIN; {grant} TO [{user}];")).await?;
+        let seen = format!(
+            "EXECUTE AS USER = N'{user}';
+             SELECT IIF(COUNT(*) > 0, N'yes', N'no') FROM sys.conversation_endpoints WITH (NOLOCK) WHERE {endpoint};
+             REVERT;"
+        );
+        answers.push(format!("{name}: {}", scratch.attempt(&seen).await?));
+    }
+    Ok(answers.join("; "))
 }
 
 /// Pools, the pump and `reroute` resend the bodies that they read from the transmission queue.

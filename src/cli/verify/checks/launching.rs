@@ -1,0 +1,135 @@
+//! The activator's main job as `init --kind launch` sets it up: a launch, five rollbacks, and the re-enabling.
+//!
+//! `verify` creates no login. So the activator uses that of `verify`, and a user without a login gets the grants of `--login`.
+
+use std::path::Path;
+
+use super::super::problem::{Outcome, Problem, same};
+use super::super::scratch::Scratch;
+use super::activator::{beside_activator, configured};
+use crate::cli::Environment;
+use crate::cli::server::CONNECTION;
+use crate::cli::state_folder::StateFolder;
+use crate::client::QueueName;
+
+/// The script that each handler runs. It waits for the lock, so that the check can roll the message back first.
+const HANDLER: &str = "INSERT INTO dbo.launches DEFAULT VALUES;
+    EXEC sp_getapplock N'handler', 'Shared', 'Session', @LockTimeout = 120000;
+    EXECUTE AS USER = N'u_#';
+    DECLARE @h uniqueidentifier;
+    BEGIN TRANSACTION;
+    RECEIVE TOP (1) @h = conversation_handle FROM dbo.orders_queue;
+    IF @h IS NOT NULL END CONVERSATION @h;
+    COMMIT;
+    REVERT;";
+
+/// Returns 0 once the queue is disabled, which the server does in the background. The wait is in the same batch,
+/// because the queue stays disabled for only a second.
+const ROLL_BACK_FIVE_TIMES: &str = "DECLARE @h uniqueidentifier, @rollbacks int = 0, @is_enabled int,
+        @deadline datetime2 = DATEADD(second, 20, SYSUTCDATETIME());
+    WHILE @rollbacks < 5
+    BEGIN
+        BEGIN TRANSACTION;
+        RECEIVE TOP (1) @h = conversation_handle FROM dbo.orders_queue;
+        ROLLBACK;
+        SET @rollbacks += 1;
+    END;
+    WHILE 1 = 1
+    BEGIN
+        SELECT @is_enabled = is_receive_enabled FROM sys.service_queues WHERE name = N'orders_queue';
+        IF @is_enabled = 0 OR SYSUTCDATETIME() > @deadline BREAK;
+        WAITFOR DELAY '00:00:00.050';
+    END;
+    SELECT @is_enabled;";
+
+const IS_ENABLED: &str =
+    "SELECT CAST(is_receive_enabled AS int) FROM sys.service_queues WHERE name = N'orders_queue';";
+
+pub(super) async fn launches_and_reenables(scratch: &Scratch) -> Outcome<String> {
+    let folder = StateFolder::create("verify")?;
+    let folder = folder.path();
+    install(scratch, folder).await?;
+
+    let file = folder.join("activator.toml");
+    scratch.command_with(&["activator", "check", "--live", "--config", &file.display().to_string()]).await?;
+    check_grants(scratch).await?;
+
+    let text = reenabling_after_a_second(&file)?;
+    let environment = Environment::new([(CONNECTION.into(), scratch.connection_string.as_str().into())]);
+    beside_activator(configured(folder, text.as_bytes(), &environment)?, disable_and_wait(scratch)).await?;
+    Ok("the files of `init --kind launch --login` work: a handler is launched, and the queue is enabled again after five \
+        rollbacks"
+        .to_owned())
+}
+
+async fn install(scratch: &Scratch, folder: &Path) -> Outcome {
+    let text = |path: &Path| path.display().to_string();
+    let handler = folder.join("handler.sql");
+    std::fs::write(&handler, scratch.statement(HANDLER))
+        .map_err(|error| Problem::Skipped(format!("cannot write {}: {error}", handler.display())))?;
+    // The script of `init` keeps a user that exists.
+    scratch
+        .run("CREATE USER [u_#] WITHOUT LOGIN; CREATE TABLE dbo.launches (id int IDENTITY PRIMARY KEY);")
+        .await?;
+
+    let (dir, program, user) = (text(folder), text(&scratch.program), scratch.name("u_#"));
+    // In a handler's arguments, a percent sign begins a macro.
+    let handler = text(&handler).replace('%', "%%");
+    let init = ["init", "orders", "--kind", "launch", "--login", &user, "--dir", &dir, "--"];
+    scratch.command_with(&[&init[..], &[&program, "setup", "run", &handler]].concat()).await?;
+    scratch.command_with(&["setup", "run", &text(&folder.join("setup.sql"))]).await.map(drop)
+}
+
+/// Does as the user of `--login` what the activator does with its login.
+async fn check_grants(scratch: &Scratch) -> Outcome {
+    let user = scratch.connect_as("u_#").await?;
+    let hidden = |what: &str| Problem::failed(format!("the user of --login sees {what}"), "it does not");
+    let service = user.inspect_service("//orders/notifications").await?;
+    let service = service.ok_or_else(|| hidden("the notification service"))?;
+    let queue = user.inspect_queue(&QueueName::in_schema("dbo", "orders_queue")?).await?;
+    let queue = queue.ok_or_else(|| hidden("its database"))?;
+
+    let missing =
+        [service.contracts.missing(), queue.details.missing(), queue.ready.missing(), queue.depth.missing()];
+    same("the permissions that the user of --login lacks", &missing, &[None; 4])?;
+    let notifications = queue.notifications.known().unwrap_or_default();
+    let mut events: Vec<&str> = notifications.iter().map(|it| it.event.as_str()).collect();
+    events.sort_unstable();
+    same(
+        "the events that the user of --login sees",
+        &events,
+        &["BROKER_QUEUE_DISABLED", "QUEUE_ACTIVATION"],
+    )?;
+
+    let listen_and_enable = format!(
+        "EXECUTE AS USER = N'u_#'; RECEIVE TOP (1) message_type_name FROM {};
+         ALTER QUEUE dbo.orders_queue WITH STATUS = ON; REVERT;",
+        service.queue.quoted()
+    );
+    scratch.session().await?.run(&listen_and_enable).await.map(drop)
+}
+
+/// The configuration of `init` with a shorter `reenable.after`.
+fn reenabling_after_a_second(file: &Path) -> Outcome<String> {
+    let invalid = |seen: String| Problem::failed("a configuration with `reenable` from `init`", seen);
+    let text = std::fs::read_to_string(file).map_err(|error| invalid(error.to_string()))?;
+    let mut config = text.parse::<toml::Table>().map_err(|error| invalid(error.to_string()))?;
+
+    let after = config.get_mut("app").and_then(|apps| apps.get_mut(0)?.get_mut("reenable")?.get_mut("after"));
+    *after.ok_or_else(|| invalid("it has no reenable.after".to_owned()))? = "1s".into();
+    Ok(config.to_string())
+}
+
+async fn disable_and_wait(scratch: &Scratch) -> Outcome {
+    // A failure closes this session, which also releases the handlers.
+    let holder = scratch.session().await?;
+    holder.run("EXEC sp_getapplock N'handler', 'Exclusive', 'Session';").await?;
+    scratch.command_with(&["send", "//orders/client", "//orders/service", "an order"]).await?;
+    scratch.wait_for_row("SELECT TOP (1) id FROM dbo.launches;").await?;
+
+    scratch.expect(ROLL_BACK_FIVE_TIMES, "0").await?;
+    scratch.wait_for(IS_ENABLED, "1").await?;
+
+    holder.run("EXEC sp_releaseapplock N'handler', 'Session';").await?;
+    scratch.wait_for("SELECT COUNT(*) FROM dbo.orders_queue;", "0").await
+}
