@@ -9,7 +9,7 @@ use tokio::process::{Child, Command};
 
 use super::daemon::{program, signal, within};
 use super::endpoint::{Answer, Endpoint};
-use super::site::{Site, config_text, login};
+use super::site::{Site, config_text, cured, login, warning};
 use crate::support::{run_script, until, until_number};
 
 /// Writes each message to a file, like `receive`. It rejects "bad", and postpones the first attempt at "later".
@@ -274,10 +274,9 @@ async fn a_member_of_the_consumer_role_spares_shared_dialogs_and_ends_the_others
 
 #[tokio::test]
 #[ignore = "slow, portable"]
-async fn a_login_that_cannot_see_the_dialogs_of_the_pump_ends_and_warns_once() {
+async fn a_login_that_cannot_see_the_initiators_ends_and_warns_once() {
     for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
         let mut peers = Peers::new(consumer).await;
-        peers.install_everything().await;
         peers.restrict_login().await;
         peers.site.run("GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO ea").await;
         peers.site.run("EXEC dbo.initiate 'leaves', 20").await;
@@ -388,6 +387,31 @@ async fn a_login_that_may_not_end_handles_the_message_and_says_so() {
         peers.until_consumed().await;
         stop(running).await;
         assert_eq!(peers.handled(), ["one"]);
+    }
+}
+
+#[tokio::test]
+async fn an_activator_that_may_not_end_says_so_once_and_warns_until_an_end_succeeds() {
+    for consumer in [Consumer::Feed, Consumer::HttpJobs] {
+        let mut peers = Peers::new(consumer).await;
+        peers.connection = login(&peers.site).await;
+        peers.site.run("GRANT RECEIVE, SELECT ON dbo.Orders TO ea; GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO ea").await;
+        for _ in 0..3 {
+            peers.send(&["Work (N'denied')"]).await;
+        }
+        let (running, state) = (peers.start(End::Each), peers.folder.path().join("state"));
+        let raised = warning(&state, "orders", "right-end-conversation").await;
+        assert!(raised.cure.contains("owner"), "{raised:?}");
+        peers.until_consumed().await;
+
+        peers
+            .site
+            .run("ALTER AUTHORIZATION ON SERVICE::orders TO ea; GRANT SEND ON SERVICE::orders TO public;")
+            .await;
+        peers.send(&["Work (N'ended')"]).await;
+        cured(&state, "orders", "right-end-conversation").await;
+        stop(running).await;
+        assert_eq!(peers.read("log").matches("it has to own the service").count(), 1, "{consumer:?}");
     }
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
+use super::denied_ends::Denial;
 use super::end_first::EndFirst;
 use super::failure::PoisonAction;
 use super::jobs::Dispatcher;
@@ -19,7 +20,7 @@ use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation::Ending;
 use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::guard::{self, EndReport, EndRule};
-use crate::client::error::{CREATE_TABLES, ErrorKind, Result};
+use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
 use crate::client::statements::{self, Statement, consuming};
 use crate::client::telemetry;
@@ -267,8 +268,34 @@ impl Engine {
         );
     }
 
+    /// Whether the login may not end the conversations of a target, as far as the latest attempts show.
+    pub(crate) fn may_not_end(&self) -> bool {
+        self.state().denied_ends.is_standing()
+    }
+
+    /// The result of an attempt to end a conversation. If the login may not end it, that is logged once, and the handlers'
+    /// work is committed all the same, unless the end is what disposes of a message.
+    pub(super) fn report_of(&self, attempt: EndAttempt, rule: &EndRule) -> Result<EndReport> {
+        let (denial, error) = match attempt {
+            EndAttempt::Checked(report) => return Ok(report),
+            EndAttempt::Denied(denial, error) => (denial, error),
+        };
+        let advice = self.state().denied_ends.denied(denial);
+        if let Some(advice) = advice {
+            tracing::warn!(
+                queue = &*self.queue,
+                "a conversation stays open because this login may not end it; {advice}"
+            );
+        }
+        tracing::debug!(queue = &*self.queue, %error, ?denial, "END CONVERSATION was denied");
+        if matches!(rule, EndRule::WithError { .. }) { Err(error) } else { Ok(Ending::Active.into()) }
+    }
+
     /// Records the committed result of an attempt to end a conversation.
     pub(super) fn note_ending(&self, conversation: ConversationHandle, report: EndReport) {
+        if report.ending == Ending::Ended {
+            self.state().denied_ends.ended();
+        }
         if self.state().endings.checked(conversation, report.ending) {
             tracing::warn!(
                 queue = &*self.queue, %conversation,
@@ -291,6 +318,12 @@ impl Engine {
     }
 }
 
+/// The outcome of [`guarded_end`], for [`Engine::report_of`].
+pub(super) enum EndAttempt {
+    Checked(EndReport),
+    Denied(Denial, Error),
+}
+
 /// Ends a conversation through the guard, in the open transaction. It stays open while it has messages in
 /// `waiting_table`.
 pub(super) async fn guarded_end(
@@ -299,21 +332,35 @@ pub(super) async fn guarded_end(
     waiting_table: Option<&'static str>,
     conversation: ConversationHandle,
     rule: &EndRule,
-) -> Result<EndReport> {
+) -> Result<EndAttempt> {
     if let Some(table) = waiting_table {
         let results = session.execute(&consuming::waits_in_table(table, conversation)).await?;
         if results.first_row().map(|row| row.get::<i32>("waits")).transpose()? == Some(1) {
-            return Ok(Ending::Unread.into());
+            return Ok(EndAttempt::Checked(Ending::Unread.into()));
         }
     }
     match guard::end(session, queue, conversation, rule).await {
-        // The handlers' work is committed all the same, unless the end is what disposes of a message.
-        Err(error)
-            if error.kind() == ErrorKind::PermissionDenied && !matches!(rule, EndRule::WithError { .. }) =>
-        {
-            tracing::warn!(%error, "a conversation stays open because this login may not end it");
-            Ok(Ending::Active.into())
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            Ok(EndAttempt::Denied(explain_denial(session, queue, conversation).await?, error))
         }
-        ended => ended,
+        ended => ended.map(EndAttempt::Checked),
     }
+}
+
+async fn explain_denial(
+    session: &mut Session,
+    queue: &QueueName,
+    conversation: ConversationHandle,
+) -> Result<Denial> {
+    let results = session.execute(&statements::guard::explain_denial(queue, conversation)).await?;
+    let Some(row) = results.first_row() else { return Ok(Denial::Target) };
+    Ok(if row.get::<bool>("is_of_pump")? {
+        Denial::OfPump
+    } else if row.get::<Option<bool>>("is_initiator")? == Some(true) {
+        Denial::Initiator
+    } else if row.get::<i32>("owns_service")? == 1 {
+        Denial::EarlierOwner
+    } else {
+        Denial::Target
+    })
 }

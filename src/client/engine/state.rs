@@ -6,6 +6,7 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::absent_requesters::AbsentRequesters;
+use super::denied_ends::DeniedEnds;
 use super::endings::Endings;
 use super::failure::{
     Admission, Deferrals, FailedMessages, LastAttempts, LostTransactions, Outage, Probe, Rollbacks,
@@ -39,6 +40,7 @@ pub(super) struct State {
     pub(super) listing: Listing,
     pub(super) connections: Connections,
     pub(super) endings: Endings,
+    pub(super) denied_ends: DeniedEnds,
     pub(super) schedule: Schedule,
     pub(super) absent_requesters: AbsentRequesters,
     pub(super) slowdown: Slowdown,

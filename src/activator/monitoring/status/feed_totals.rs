@@ -14,6 +14,7 @@ use crate::activator::text::lines::readable;
 use crate::activator::text::moments::rfc3339;
 use crate::client::engine::{Blocker, Engine, describe_pause, ways_out};
 use crate::client::{CREATE_TABLES, MessageKey, QueueName, counted};
+use crate::printable::shell_command;
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -334,6 +335,21 @@ impl FeedTotals {
         })
     }
 
+    fn denied_end_warning(&self, application: &Application) -> Option<Found> {
+        self.engines().any(|engine| engine.may_not_end()).then(|| Found {
+            id: "right-end-conversation",
+            text: format!(
+                "conversations of {} stay open, because the activator's login may not END CONVERSATION on {}",
+                application.name, application.on
+            ),
+            cure: format!(
+                "make the login's user the owner of the queue's service, because no GRANT helps; `{}` prints the \
+                 statements; the next conversation that ends clears this warning",
+                shell_command("activator check", &[], "--live")
+            ),
+        })
+    }
+
     /// The warnings about the feeds of `app`.
     pub(super) fn warnings(&self, application: &Application, audience: Audience) -> Vec<Found> {
         let (app, is_http) = (&application.name, application.kind.http().is_some());
@@ -375,8 +391,9 @@ impl FeedTotals {
         });
         let stalled = held.or(paused).or_else(|| self.failure_warning(application, audience));
         let web_page = self.web_page_warning(application, Instant::now());
+        let denied_end = self.denied_end_warning(application);
         let repeated = self.lost_transaction_warning(app);
-        [stalled, blocked, gone, repeated, unreadable, web_page].into_iter().flatten().collect()
+        [stalled, blocked, gone, repeated, unreadable, web_page, denied_end].into_iter().flatten().collect()
     }
 }
 

@@ -93,6 +93,7 @@ const WITHOUT_QUOTES: &[&str] = &[
     "right-alter",
     "right-connect",
     "right-database-state",
+    "right-end-conversation",
     "right-event-notifications",
     "right-receive",
     "right-select",

@@ -155,8 +155,7 @@ impl BatchRun<'_> {
                 waiting_table: settings.waiting_table(&rule),
                 rule,
                 last_message: wanted.last_message.as_ref(),
-                queue: &settings.queue,
-                errors: &self.engine.errors,
+                engine: self.engine,
                 result: results.get(&conversation).copied(),
             };
             let Some(report) = self.consumer.end(request).await? else {

@@ -203,6 +203,10 @@ impl Engine {
             match self.end_conversation(&mut session, conversation, &rule).await {
                 // Another reader has the group, and checks the conversation itself.
                 Err(error) if error.kind() == ErrorKind::Transient => {}
+                // That was logged once. An end with an error is tried again, because its peer waits for it.
+                Err(error)
+                    if error.kind() == ErrorKind::PermissionDenied
+                        && matches!(rule, EndRule::WithError { .. }) => {}
                 ended => ended?,
             }
         }
@@ -222,7 +226,7 @@ impl Engine {
         let ended =
             guarded_end(session, &settings.queue, settings.waiting_table(rule), conversation, rule).await;
         session.batch(consuming::WAIT_FOR_LOCKS).await?;
-        match ended {
+        match ended.and_then(|attempt| self.report_of(attempt, rule)) {
             Ok(report) => session.commit().await.map(|()| self.note_ending(conversation, report)),
             Err(error) => session.rollback_if_open().await.and(Err(error)),
         }
