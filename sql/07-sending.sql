@@ -3,8 +3,7 @@
 --
 -- Run it in the database of the sending service, as a member of db_owner. A sender then needs INSERT on ssbroker.unsent,
 -- SELECT, INSERT and DELETE on ssbroker.sent_messages, and EXECUTE on count_pending and pending_messages if it is no member of
--- db_owner. pending_messages also needs RECEIVE on the queue of the conversation. A consumer outside db_owner needs EXECUTE on
--- is_shared_dialog.
+-- db_owner. pending_messages also needs RECEIVE on the queue of the conversation. Every user may call is_shared_dialog.
 -- Plain sending does without all of it.
 --
 -- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
@@ -115,8 +114,9 @@ GO
 -- Tells a consumer whether many senders share the dialog of a conversation, so that no handler ends it: that of a pool's slot, whose
 -- group has the mark of a pool and the id of this broker, or one of the pump. It shows nothing else of the initiator.
 --
--- It returns 1 if it has found the initiator, so that the caller need not search again. A search by the conversation's id is assumed
--- to scan all endpoints, so known handles come first, and a dialog from another broker needs none.
+-- It returns 1 if it has found the initiator, so that the caller need not search again. It returns 2 if it does not even see
+-- @handle, as after a denial of VIEW DEFINITION. A search by the conversation's id is assumed to scan all endpoints, so known handles
+-- come first, and a dialog from another broker needs none.
 DECLARE @verb nvarchar(6) = CASE WHEN OBJECT_ID(N'ssbroker.is_shared_dialog', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[is_shared_dialog] @handle uniqueidentifier, @is_shared bit OUTPUT
     WITH EXECUTE AS ''ssbroker_pump'' AS
@@ -131,7 +131,9 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[is_shared_dialog] @handle uniqueidentifie
     FROM sys.databases WITH (NOLOCK)
     WHERE database_id = DB_ID();
     SET @is_shared = 0;
-    IF @conversation IS NULL OR (@initiator IS NULL AND LEN(@far_broker) = 36 AND LEFT(@far_broker, 8) <> @owner)
+    IF @conversation IS NULL
+        RETURN 2;
+    IF @initiator IS NULL AND LEN(@far_broker) = 36 AND LEFT(@far_broker, 8) <> @owner
         RETURN 0;
 
     IF OBJECT_ID(N''ssbroker_internal.dialogs'', N''U'') IS NOT NULL SET @has_pump = 1;
@@ -151,11 +153,16 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[is_shared_dialog] @handle uniqueidentifie
         WHERE conversation_id = @conversation AND is_initiator = 1;
     IF @initiator IS NULL RETURN 0;
 
-    IF @group LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%'' SET @is_shared = 1;
+    IF @group COLLATE Latin1_General_BIN2 LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%'' SET @is_shared = 1;
     IF @has_pump = 1
         IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
             SET @is_shared = 1;
     RETURN 1;');
+GO
+-- RECEIVE needs no role, and does not reveal the sender's endpoint. So every user may ask about a handle that it has.
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker.is_shared_dialog') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker].[is_shared_dialog] TO [public];
 GO
 SET NOEXEC OFF;
 SET LOCK_TIMEOUT -1;

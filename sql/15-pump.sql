@@ -686,9 +686,18 @@ BEGIN
         SELECT @sent = send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
         WHERE conversation_handle = @handle AND state IN ('SO', 'CO');
         IF @@ROWCOUNT > 0 RETURN;
+    END;
+
+    -- A denial of VIEW DEFINITION hides the endpoints. A known dialog may then still work, and a new one could not be recorded.
+    IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
+    BEGIN
+        IF @handle IS NOT NULL RETURN;
+        THROW 50000, N'ssbroker_pump cannot see its conversations, because it lacks VIEW DEFINITION. Run ssbroker doctor.', 1;
+    END;
+
+    IF @handle IS NOT NULL
         UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1
         WHERE route = @route AND lane = @lane AND conversation_handle = @handle;
-    END;
     SELECT @is_new = 1, @sent = 0;
     EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT;
 END;
@@ -1516,7 +1525,10 @@ BEGIN
         SET sent = u.sent, used = @now, quiet_since = NULL
         FROM @in_use AS u
         JOIN [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
-            ON d.conversation_handle = u.handle;
+            ON d.conversation_handle = u.handle
+        -- READPAST applies only while rows are found. This makes the server read the row that a sender locks, and not
+        -- just its index entry.
+        WHERE d.sent <> u.sent;
     END TRY
     BEGIN CATCH
         IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
@@ -2714,6 +2726,10 @@ BEGIN
         -- When the work is done, one more RECEIVE only has to find the queue empty.
         IF @is_woken = 1 OR @is_done = 0
         BEGIN TRY
+            -- Every step would take a hidden endpoint for a conversation that has ended.
+            IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
+                THROW 50000, N'ssbroker_pump cannot see its conversations, because it lacks VIEW DEFINITION. Run ssbroker doctor.', 1;
+
             IF @now >= @next_sweep
             BEGIN
                 IF @is_timer_fresh = 0 EXEC [ssbroker_internal].[set_timer] 5;

@@ -405,6 +405,30 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.keep_error') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[keep_error] TO [public];
 GO
+-- Tells a consumer that may not end this conversation whether that matters. The pump ends both sides of its own dialogs.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[is_pump_dialog] @handle uniqueidentifier, @is_of_pump bit OUTPUT
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @conversation uniqueidentifier, @is_initiator bit, @owner int;
+    SELECT @conversation = conversation_id, @is_initiator = is_initiator, @owner = principal_id
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle;
+
+    -- The last table has no index on that column, so it comes last.
+    SET @is_of_pump = CASE
+        WHEN @is_initiator = 1 AND @owner = USER_ID() THEN 1
+        WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[unread_errors] WITH (NOLOCK) WHERE conversation_handle = @handle) THEN 1
+        WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_id = @conversation) THEN 1
+        WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_id = @conversation) THEN 1
+        ELSE 0
+        END;
+END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.is_pump_dialog') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[is_pump_dialog] TO [public];
+GO
 -- The endpoints of the first 256 of @count handles. TOP inside APPLY keeps each lookup a seek. The server would expect a table
 -- variable to have one row, and could then scan the other side of a join for each row.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[endpoints_of] (@handles varbinary(max), @count int) RETURNS TABLE AS
@@ -455,11 +479,15 @@ BEGIN
 
     SELECT DISTINCT f.handle,
         CASE WHEN d.conversation_handle IS NOT NULL THEN 1
-            WHEN f.initiator_group LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%' THEN 1
+            WHEN f.initiator_group COLLATE Latin1_General_BIN2 LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%' THEN 1
             ELSE 0 END AS is_shared
     FROM @found AS f
     LEFT JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK, FORCESEEK) ON d.conversation_handle = f.initiator;
 END;
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
+    AND major_id = OBJECT_ID(N'ssbroker_internal.check_sharing') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
+    GRANT EXECUTE ON [ssbroker_internal].[check_sharing] TO [public];
 GO
 -- Counts the unsent messages of one dialog for a sender, who may not read that table. @last is the id of the last one.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[count_unsent] @handle uniqueidentifier, @unsent bigint OUTPUT, @last bigint OUTPUT

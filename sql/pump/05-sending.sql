@@ -64,9 +64,18 @@ BEGIN
         SELECT @sent = send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
         WHERE conversation_handle = @handle AND state IN ('SO', 'CO');
         IF @@ROWCOUNT > 0 RETURN;
+    END;
+
+    -- A denial of VIEW DEFINITION hides the endpoints. A known dialog may then still work, and a new one could not be recorded.
+    IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
+    BEGIN
+        IF @handle IS NOT NULL RETURN;
+        THROW 50000, N'ssbroker_pump cannot see its conversations, because it lacks VIEW DEFINITION. Run ssbroker doctor.', 1;
+    END;
+
+    IF @handle IS NOT NULL
         UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1
         WHERE route = @route AND lane = @lane AND conversation_handle = @handle;
-    END;
     SELECT @is_new = 1, @sent = 0;
     EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT;
 END;

@@ -191,7 +191,10 @@ BEGIN
         SET sent = u.sent, used = @now, quiet_since = NULL
         FROM @in_use AS u
         JOIN [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
-            ON d.conversation_handle = u.handle;
+            ON d.conversation_handle = u.handle
+        -- READPAST applies only while rows are found. This makes the server read the row that a sender locks, and not
+        -- just its index entry.
+        WHERE d.sent <> u.sent;
     END TRY
     BEGIN CATCH
         IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0

@@ -107,6 +107,10 @@ BEGIN
         -- When the work is done, one more RECEIVE only has to find the queue empty.
         IF @is_woken = 1 OR @is_done = 0
         BEGIN TRY
+            -- Every step would take a hidden endpoint for a conversation that has ended.
+            IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
+                THROW 50000, N'ssbroker_pump cannot see its conversations, because it lacks VIEW DEFINITION. Run ssbroker doctor.', 1;
+
             IF @now >= @next_sweep
             BEGIN
                 IF @is_timer_fresh = 0 EXEC [ssbroker_internal].[set_timer] 5;

@@ -118,8 +118,12 @@ impl<'a> Facts<'a> {
         pair.broker.is_some() && (all_end(pair.broker, RouteEnd::Waits(9795)) || has_moved())
     }
 
-    /// Whether a dialog takes this route to another server, for its messages or for its acknowledgements.
+    /// Whether a dialog takes this route to another server, for its messages or for its acknowledgements. That is
+    /// assumed if dialogs may be hidden from the login.
     pub(super) fn is_in_use(&self, route: &Route) -> bool {
+        if !self.sees_all() {
+            return true;
+        }
         self.seen.conversations.iter().any(|it| {
             let broker = it.far_broker.as_deref();
             let way = self.way_to(&it.far_service, broker);

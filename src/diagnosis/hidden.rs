@@ -20,12 +20,12 @@ pub(crate) fn not_visible(snapshot: &Snapshot) -> Vec<NotVisible> {
     };
     hide(
         !server.sees_definitions,
-        "services, contracts, routes, event notifications, users and permissions on which it has no permission",
+        "services, conversations, contracts, routes, event notifications, users and permissions on which it has no permission",
         format!("VIEW DEFINITION on database {database}"),
     );
     hide(
         !server.is_owner,
-        "messages in the transmission queue",
+        "messages in the transmission queue, and the conversations of event notifications",
         format!("membership in db_owner of {database}"),
     );
     hide(

@@ -6,7 +6,7 @@ use super::outbox::explain;
 use super::routing::{RouteEnd, is_local};
 use super::{fix, watching};
 use crate::client::counted;
-use crate::client::inspect::snapshot::{Database, Notification, Queue};
+use crate::client::inspect::snapshot::{CONVERSATIONS, Database, Notification, Queue};
 use crate::client::quote;
 
 /// The event that asks for a reader.
@@ -209,9 +209,17 @@ pub(super) fn broker_unknown(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
+/// Whether a notification's conversation has ended if the snapshot lacks it. Only db_owner is sure to see the server's
+/// own conversations. An activator's snapshot lists every conversation that it does not know to have ended.
+fn lists_every_conversation(facts: &Facts<'_>) -> bool {
+    let listed: i64 = facts.seen.conversations.iter().map(|it| it.count).sum();
+    let is_complete = facts.seen.server.is_owner && listed < i64::from(CONVERSATIONS);
+    facts.sees_all() && (facts.watcher.is_some() || is_complete)
+}
+
 /// Skips a notification with the wrong broker, which has its own check. Recreating it unchanged would not help.
 pub(super) fn dead(facts: &Facts<'_>, found: &mut Sightings) {
-    for (it, queue) in all(facts).into_iter().filter(|_| facts.sees_all()) {
+    for (it, queue) in all(facts).into_iter().filter(|_| lists_every_conversation(facts)) {
         let has_conversation = facts.seen.conversations.iter().any(|conversation| {
             let is_open = matches!(conversation.state.as_str(), "SO" | "CO");
             conversation.is_initiator && is_open && conversation.far_service == it.service

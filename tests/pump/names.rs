@@ -134,3 +134,22 @@ async fn a_denied_view_definition_is_named_as_the_cause() {
         assert_eq!(stage.receive("dbo.Inbox", 1).await, ["sent"]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_pump_that_cannot_see_its_dialogs_keeps_them() {
+    let stage = Stage::start().await;
+    stage.sql(&send("before", ", @key = N'k'")).await;
+    assert_eq!(stage.receive("dbo.Inbox", 1).await, ["before"]);
+    let working = "ssbroker_internal.dialogs WHERE is_retired = 0";
+    let begun = "sys.conversation_endpoints WHERE is_initiator = 1";
+    let before = (stage.count(working).await, stage.count(begun).await);
+
+    stage.sql("DENY VIEW DEFINITION TO ssbroker_pump; EXEC ssbroker.wake_pump;").await;
+    stage.pass_minutes(0).await;
+    assert_eq!((stage.count(working).await, stage.count(begun).await), before);
+
+    stage.sql("REVOKE VIEW DEFINITION FROM ssbroker_pump;").await;
+    stage.sql(&send("after", ", @key = N'k'")).await;
+    assert_eq!(stage.receive("dbo.Inbox", 1).await, ["after"]);
+    assert_eq!(stage.count(begun).await, before.1);
+}

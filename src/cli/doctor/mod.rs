@@ -72,8 +72,14 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         return Err(CliError::usage(unknown));
     }
     if let (Some(handle), None) = (arguments.conversation, snapshot.conversation()) {
+        let or_hidden = if snapshot.server.sees_definitions {
+            ""
+        } else {
+            ", or this login has no permission on its queue"
+        };
         return Err(CliError::failed(format!(
-            "there is no conversation {handle} in database {}: it has ended and was removed, or is in another database",
+            "there is no conversation {handle} in database {}: it has ended and was removed, or is in another \
+             database{or_hidden}",
             snapshot.database()
         )));
     }

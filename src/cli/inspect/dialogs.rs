@@ -1,7 +1,7 @@
 //! `dialogs`: the conversations of a database, by services and state.
 
 use super::view::{DialogRow, dialogs};
-use super::{Arguments, show};
+use super::{Arguments, remark_hidden, show};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
@@ -14,7 +14,11 @@ pub(in crate::cli) async fn run(
     arguments: &Arguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
-    let rows = dialogs(&arguments.look(environment, PARTS).await?);
+    let seen = arguments.look(environment, PARTS).await?;
+    let hidden = "conversations of other queues";
+    remark_hidden(!seen.server.sees_definitions, hidden, "VIEW DEFINITION on the database");
+
+    let rows = dialogs(&seen);
     shortened(&rows).into_iter().for_each(terminal::remark);
     let heading = ["from", "to", "side here", "state", "count", "days", "for example"];
     show(arguments.json, &rows, heading, cells, "no conversation")

@@ -74,7 +74,8 @@ pub struct EventNotification {
     /// The broker that service is in, as text.
     pub broker_instance: String,
     /// Whether any conversation from this database to that service is open. The server drops a notification
-    /// with its conversation, and keeps no record of which belongs to which.
+    /// with its conversation, and keeps no record of which belongs to which. It is always true for a login
+    /// outside db_owner, from which that conversation may be hidden.
     pub has_conversation: bool,
     /// The `transmission_status` of the oldest undelivered notification for that service. `None` if there is none, or
     /// if the login cannot see the transmission queue, which needs db_owner.
@@ -126,6 +127,8 @@ struct Rights {
     can_alter: bool,
     sees_queue: bool,
     sees_definitions: bool,
+    /// Only db_owner is sure to see the server's own conversations.
+    sees_conversations: bool,
     sees_database_state: bool,
     sees_server_state: bool,
 }
@@ -238,6 +241,7 @@ async fn rights(session: &mut PooledSession, location: &QueueLocation, database:
         can_alter: has(row, "can_alter")?,
         sees_queue: has(row, "sees_queue")?,
         sees_definitions: has(row, "sees_definitions")?,
+        sees_conversations: has(row, "controls_database")? && has(row, "sees_definitions")?,
         sees_database_state: has(row, "sees_database_state")? || has(row, "sees_database_performance")?,
         sees_server_state: has(row, "sees_server_state")? || has(row, "sees_server_performance")?,
     })
@@ -348,8 +352,10 @@ async fn notifications(
         let service = row.get::<Option<String>>("service")?.unwrap_or_default();
         let has_conversation = match found.iter().find(|earlier| earlier.service == service) {
             Some(earlier) => earlier.has_conversation,
-            // A login that cannot see other users' conversations cannot conclude that there is none.
-            None => !rights.sees_definitions || has_conversation(session, known, location, &service).await?,
+            // A login that may not see a conversation cannot conclude that there is none.
+            None => {
+                !rights.sees_conversations || has_conversation(session, known, location, &service).await?
+            }
         };
         found.push(notification(&row, service, has_conversation)?);
     }

@@ -15,13 +15,16 @@ const MOST_HANDLES: usize = 500;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DeliveryStatus {
-    /// The state of our endpoint; `None` when there is none, because both sides ended or it never existed.
+    /// The state of our endpoint; `None` when this login sees none, because both sides ended, it never existed, or the
+    /// login has no permission on its queue.
     pub state: Option<ConversationState>,
     /// How many messages wait in `sys.transmission_queue`; `None` if this login cannot see them. That needs db_owner,
     /// or EXECUTE on `ssbroker.count_pending` of `sql/07-sending.sql`.
     pub pending: Option<u64>,
     /// The server's reason why the last delivery attempt failed. Empty if it did not fail or there was no attempt.
     pub reason: String,
+    /// Whether an endpoint can exist although `state` is `None`.
+    may_be_hidden: bool,
 }
 
 impl DeliveryStatus {
@@ -35,6 +38,9 @@ impl DeliveryStatus {
     #[must_use]
     pub fn is_delivered(&self) -> Option<bool> {
         match (self.state, self.pending) {
+            (None, pending) if self.may_be_hidden => {
+                (pending.is_some_and(|count| count > 0) || !self.reason.is_empty()).then_some(false)
+            }
             (Some(ConversationState::Failed) | None, _) => Some(false),
             (Some(_), Some(pending)) => Some(pending == 0),
             // Any failed attempt leaves its reason until a later one succeeds.
@@ -77,6 +83,7 @@ pub(crate) async fn read_status(session: &mut Session, statement: &Statement<'_>
         state: state.as_deref().map(ConversationState::read).transpose()?,
         pending: read_pending(row)?,
         reason: reason.map(|text| text.trim_end().to_owned()).unwrap_or_default(),
+        may_be_hidden: row.get::<Option<i32>>("sees_all")? != Some(1),
     })
 }
 
@@ -148,7 +155,7 @@ pub(crate) async fn of_separate(
     })?;
     let reason = row.get::<Option<String>>("reason")?.unwrap_or_default();
     Ok(SeparateStatus {
-        delivery: DeliveryStatus { state: None, pending: read_pending(row)?, reason },
+        delivery: DeliveryStatus { state: None, pending: read_pending(row)?, reason, may_be_hidden: false },
         unsent: row.get::<i64>("unsent")?.unsigned_abs(),
         last_unsent: row.get("last_unsent")?,
     })
@@ -164,7 +171,7 @@ mod tests {
     use super::*;
 
     fn status(state: Option<ConversationState>, pending: Option<u64>, reason: &str) -> DeliveryStatus {
-        DeliveryStatus { state, pending, reason: reason.to_owned() }
+        DeliveryStatus { state, pending, reason: reason.to_owned(), may_be_hidden: false }
     }
 
     #[test]

@@ -5,6 +5,7 @@ mod commits;
 mod destinations;
 mod ending;
 mod flushing;
+mod hidden_endpoints;
 mod searches;
 mod slow_requests;
 

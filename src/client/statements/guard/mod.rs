@@ -3,6 +3,7 @@
 mod shared_dialogs;
 
 use super::template::{Template, template};
+use super::watches::WATCH_SCHEMA;
 use super::{Argument, COMMIT, Statement, quoted_text, rollback_to};
 use crate::client::values::{ConversationHandle, ErrorBody, Message, QueueName, SqlValue};
 pub(super) use shared_dialogs::REPORT_SHARING;
@@ -182,6 +183,14 @@ pub(crate) fn keep_error(message: &Message) -> Statement<'_> {
     )
 }
 
+/// Finds out whose conversation this login may not end. `sql/explain_denial.sql` describes its row.
+pub(crate) fn explain_denial(queue: &QueueName, handle: ConversationHandle) -> Statement<'static> {
+    let is_watch = queue.schema().is_some_and(|schema| schema.eq_ignore_ascii_case(WATCH_SCHEMA));
+    Statement::new(template!("sql/explain_denial.sql").text())
+        .bind_handle("@handle", handle)
+        .bind_int("@is_watch", is_watch.into())
+}
+
 /// Keeps the conversation open if it has a message in this table.
 fn check_waiting(table: Option<&'static str>) -> String {
     table.map_or_else(String::new, |table| template!("sql/check_waiting.sql").fill(&[("table", table)]))
@@ -211,8 +220,8 @@ fn check_and_end(queue: &str, rule: &EndRule, find_pending: &str) -> String {
 
 fn find_pending(rule: &EndRule) -> String {
     let still_delivered = match rule {
-        EndRule::Requested => "IF @state IN ('SO', 'CO') SET @pending = 0;",
-        _ => "",
+        EndRule::Requested => "@state IN ('SO', 'CO')",
+        _ => "1 = 0",
     };
     template!("sql/find_pending.sql", count_pending = COUNT_PENDING)
         .fill(&[("still_delivered", still_delivered)])

@@ -35,9 +35,12 @@ pub(in super::super) static REPORT_SHARING: &Template =
     template!("sql/report_sharing.sql", declare_shared = DECLARE_SHARED, check_many = CHECK_MANY);
 
 /// The group of a slot has the mark of a pool and the id of its broker. The other dialogs of pools have random bytes
-/// in place of that id.
+/// in place of that id. Danish and Norwegian collations would match `AA` with one `_`.
 fn slot_pattern() -> String {
-    format!("N'{}____-____-' + @owner + N'%'", GroupMark::PoolDialog.sql_prefix())
+    format!(
+        "(N'{}____-____-' + @owner + N'%') COLLATE Latin1_General_BIN2",
+        GroupMark::PoolDialog.sql_prefix()
+    )
 }
 
 /// The declarations, and the statements that keep a shared dialog open. Both are empty under a rule

@@ -379,6 +379,7 @@ fn table_texts() -> Vec<String> {
         get_unsent(1, true),
         later_unsent(uuid::Uuid::nil().into()),
         guard::keeps_rejected(uuid::Uuid::nil().into()),
+        guard::explain_denial(&QueueName::new("dbo.Orders").unwrap(), uuid::Uuid::nil().into()),
         replace_unsent_body(1, &no_body),
         delete_unsent(1),
         purge_unsent(Duration::from_secs(1), 1000),

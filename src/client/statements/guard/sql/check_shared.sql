@@ -29,12 +29,12 @@ BEGIN
     END;
 
     -- The procedure and db_owner see every initiator of this database. If they find none, it has been cleaned up.
-    IF LEFT(@far_broker, 8) = @owner AND (@asks_procedure = 1 OR IS_MEMBER(N'db_owner') = 1)
+    IF LEFT(@far_broker, 8) = @owner AND ((@asks_procedure = 1 AND @is_found = 0) OR IS_MEMBER(N'db_owner') = 1)
         SET @is_known = 1;
 
     -- An initiator in another database of the instance is read there if the login can. No procedure of that database
     -- is called, because its owner could run any code as this login.
-    IF @is_shared = 0 AND @is_found <> 1 AND @initiator IS NULL AND @far_broker IS NOT NULL
+    IF @is_shared = 0 AND @is_found <> 1 AND @initiator IS NULL AND LEFT(@far_broker, 8) <> @owner
     BEGIN
         -- find_far_database.sql
         $(find_far_database)

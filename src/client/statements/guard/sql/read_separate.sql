@@ -6,6 +6,11 @@ BEGIN
     SELECT @initiator = conversation_handle
     FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_id = @conversation AND is_initiator = 1;
+    -- The initiator may be hidden from this login. The table is scanned only then.
+    IF @initiator IS NULL
+        SELECT @initiator = conversation_handle
+        FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+        WHERE conversation_id = @conversation;
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
         SET @keeps = 1;
 END;

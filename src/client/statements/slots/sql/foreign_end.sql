@@ -22,7 +22,7 @@ BEGIN
         SELECT @may_have_lost = COUNT(*)
         FROM sys.conversation_endpoints WITH (NOLOCK)
         WHERE far_service = @to AND state IN ('CO', 'DI') AND send_sequence > 1 AND conversation_handle <> @handle
-            AND CONVERT(nchar(36), conversation_group_id) LIKE @slots;
+            AND CONVERT(nchar(36), conversation_group_id) LIKE @slots COLLATE Latin1_General_BIN2;
 END
 -- Our side is gone. Another replica may have ended it, so that counts only if a procedure reads our queue.
 ELSE IF @state IN ('CD', 'DO')
@@ -30,11 +30,14 @@ ELSE IF @state IN ('CD', 'DO')
     FROM sys.services AS s WITH (NOLOCK)
     JOIN sys.service_queues AS q WITH (NOLOCK) ON q.object_id = s.service_queue_id
     WHERE s.name = @from AND q.activation_procedure IS NOT NULL;
--- The target's side is in error if the broker has rejected a body.
-ELSE IF (@from IS NOT NULL OR @group LIKE @slots) AND NOT EXISTS (
-    SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE conversation_id = @conversation AND is_initiator = 0 AND state = 'ER'
-)
+-- A dialog that is still open on our side seems ended because its target is missing, which only db_owner can know. The
+-- target's side is in error if the broker has rejected a body.
+ELSE IF (@from IS NOT NULL OR @group LIKE @slots COLLATE Latin1_General_BIN2)
+    AND (@state <> 'CO' OR IS_MEMBER(N'db_owner') = 1)
+    AND NOT EXISTS (
+        SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_id = @conversation AND is_initiator = 0 AND state = 'ER'
+    )
 BEGIN
     -- guard/sql/count_pending.sql
     $(count_pending)

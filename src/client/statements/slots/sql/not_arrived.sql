@@ -1,5 +1,6 @@
 -- Compares what the initiator @handle has sent with what its target has received. Unlike sys.transmission_queue, this
--- needs no permission. Returns one row: pending, NULL if something was sent and the target is not in this database.
+-- does not need db_owner. Returns one row: pending, NULL if something was sent and this login sees no target in this
+-- database.
 DECLARE @id uniqueidentifier, @sent bigint, @received bigint;
 
 SELECT @id = conversation_id, @sent = send_sequence

@@ -33,7 +33,7 @@ FROM (
     SELECT TOP (10000) conversation_handle, conversation_id, service_id, far_service, far_broker_instance, state, send_sequence,
         IIF(CONVERT(nchar(36), conversation_group_id) LIKE N'$(lines_mark)%', 1, 0) AS is_of_lines
     FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE CONVERT(nchar(36), conversation_group_id) LIKE N'$(pool_mark)____-____-' + @owner + N'%'
+    WHERE CONVERT(nchar(36), conversation_group_id) COLLATE Latin1_General_BIN2 LIKE N'$(pool_mark)____-____-' + @owner + N'%'
         OR CONVERT(nchar(36), conversation_group_id) LIKE N'$(lines_mark)%' AND send_sequence > 1
     -- Each run of `send --lines` can leave a dialog open, and those must not displace the others.
     ORDER BY is_of_lines, IIF(state = 'CO', 1, 0)
