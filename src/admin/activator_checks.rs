@@ -5,6 +5,7 @@ use super::statements::activator_checks as texts;
 use crate::client::error::Result;
 use crate::client::statements::{Statement, inspect};
 use crate::client::values::{QueueLocation, QueueName, Row};
+use std::time::Duration;
 
 /// Whether a login may end the conversations of a queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -88,6 +89,13 @@ impl Admin<'_> {
     pub(crate) async fn detects_poison(self, queue: &QueueLocation, id: i32) -> Result<Option<bool>> {
         let results = self.session().await?.execute(&texts::poison_handling(queue, id)).await?;
         results.first_row().map_or(Ok(None), |row| row.get("detects_poison"))
+    }
+
+    /// The time since the monitor of the queue with this `object_id` last asked for a reader.
+    pub(crate) async fn activation_age(self, database: &str, id: i32) -> Result<Option<Duration>> {
+        let age =
+            self.only_row(&texts::activation_age(database, id)).await?.get::<Option<i64>>("milliseconds")?;
+        Ok(age.and_then(|age| u64::try_from(age).ok()).map(Duration::from_millis))
     }
 
     /// Whether the login has a permission on an object; `None` if the object is missing or hidden.

@@ -138,7 +138,7 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
                     format!("no reader has answered the notification that was sent {} ago", age(notified)),
                     "monitor NOTIFIED",
                     fix::command(
-                        "ssbroker activator status --history",
+                        "ssbroker activator status --history APP",
                         "This shows whether the application is paused, and why its program exits before its RECEIVE. \
                          Start the activator if it is not running.",
                     ),

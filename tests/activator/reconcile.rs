@@ -243,6 +243,27 @@ async fn c052_no_look_of_ours_changes_a_monitor_or_takes_a_message() {
     assert_eq!((site.waiting("Orders").await, site.waiting("Notifications").await), (1, 1));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_message_that_arrives_while_a_handler_exits_is_not_blamed_on_that_handler() {
+    let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
+    let exit = state.path().join("exit");
+    let script = format!("until rm {} 2> /dev/null; do sleep 0.05; done", exit.display());
+    let daemon = site.daemon(state.path(), &shell("Orders", &script, ""));
+    site.send("Orders", 1).await;
+    until(state.path(), "Orders", |app| (app.launches == 1).then_some(())).await;
+
+    // The test receives in place of the handler. The next notification is late, as during a network fault.
+    site.run("RECEIVE status FROM dbo.Orders; RECEIVE status FROM dbo.Orders; WAITFOR DELAY '00:00:00.3';")
+        .await;
+    site.embedded.emulator.faults().drop_event_notifications(1);
+    site.send("Orders", 1).await;
+    std::fs::write(exit, "").unwrap();
+
+    daemon.launched(2).await;
+    let warnings = until(state.path(), "Orders", |app| Some(app.warnings.clone())).await;
+    assert!(warnings.iter().all(|warning| warning.id != "exits-without-receive"), "{warnings:?}");
+}
+
 /// Pain 9.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_monitor_that_has_notified_over_an_empty_queue_is_named_with_its_cure() {

@@ -46,6 +46,16 @@ pub(crate) fn poison_handling(location: &QueueLocation, id: i32) -> Statement<'s
     .bind("@queue", "int", Argument::Value(SqlValue::I32(id)))
 }
 
+/// The time since the queue with this `object_id` last asked for a reader. Returns `milliseconds`, which may be NULL.
+pub(crate) fn activation_age(database: &str, id: i32) -> Statement<'_> {
+    Statement::look(
+        "SELECT DATEDIFF_BIG(millisecond, MAX(last_activated_time), GETUTCDATE()) AS milliseconds FROM \
+         sys.dm_broker_queue_monitors WITH (NOLOCK) WHERE database_id = DB_ID(@database) AND queue_id = @queue;",
+    )
+    .bind("@database", "nvarchar(128)", Argument::Text(database))
+    .bind("@queue", "int", Argument::Value(SqlValue::I32(id)))
+}
+
 /// Whether the login has a permission on an object. Returns one row: `id`, which is NULL if the object is missing
 /// or hidden, and `granted`.
 pub(crate) fn object_permission<'a>(object: &'a str, permission: &'a str) -> Statement<'a> {

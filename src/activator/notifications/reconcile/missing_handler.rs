@@ -151,7 +151,7 @@ impl MissingHandler {
         self.not_before = self.not_before.min(self.ended_at.map(|ended| ended + SHORTENED_PAUSE));
     }
 
-    /// Records that the handlers which have exited so far could not receive, because the queue was disabled.
+    /// Records that the handlers which have exited so far are not to blame: the queue was disabled, or they have received.
     pub(super) fn excuse_exits(&mut self, handlers: Handlers) {
         self.futile = 0;
         if handlers.running == 0 {
@@ -184,6 +184,7 @@ impl MissingHandler {
 
     /// Records that no message waits, although a handler may still run.
     pub(super) fn saw_empty_queue(&mut self, now: Instant) {
+        self.futile = 0;
         self.lost_at.take_if(|at| now >= *at + LOSS_REPORTED);
     }
 
@@ -407,6 +408,15 @@ mod tests {
         }
         judge.excuse_exits(handlers(0, 5));
         judge.judge(&look(true, MonitorState::Notified), handlers(0, 5), now);
+        assert_eq!(judge.futile(), 0);
+    }
+
+    #[test]
+    fn exits_without_a_receive_are_forgotten_when_a_running_handler_has_emptied_the_queue() {
+        let (mut judge, now) = (MissingHandler::default(), Instant::now());
+        judge.judge(&look(true, MonitorState::Notified), handlers(0, 1), now);
+        assert_eq!(judge.futile(), 1);
+        judge.saw_empty_queue(now);
         assert_eq!(judge.futile(), 0);
     }
 

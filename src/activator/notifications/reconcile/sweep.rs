@@ -146,9 +146,17 @@ impl Watched {
         }
 
         let look = self.see(ready, broker).await?;
+        // A message may have arrived between the handler's last RECEIVE and its exit.
+        let has_received = has_exited
+            && look.monitor == Some(Some(MonitorState::Notified))
+            && self.was_notified_since(handlers.launched_at, broker).await?;
         if parts.board.handlers(&self.app.name) != handlers {
             // The poll is outdated, and the change causes another check.
             return Ok(());
+        }
+
+        if has_received {
+            self.missing_handler.excuse_exits(handlers);
         }
         self.missing_handler.count_notifications(parts.board.notifications(&self.app.name));
         match self.missing_handler.judge(&look, handlers, Instant::now()) {

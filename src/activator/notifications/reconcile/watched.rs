@@ -21,8 +21,8 @@ use crate::activator::text::errors;
 use crate::activator::text::nearest::nearest;
 use crate::admin::queue_snapshot::SessionsOfPoll;
 use crate::client::{
-    self, Broker, DatabaseState, Error, EventNotification, QueueDetails, QueueLocation, QueueName,
-    QueueState, Visible,
+    self, Broker, DatabaseState, Error, EventNotification, MonitorState, QueueDetails, QueueLocation,
+    QueueName, QueueState, Visible,
 };
 use crate::diagnosis::watching::{Watcher, time_until_late};
 use std::sync::Arc;
@@ -30,6 +30,8 @@ use std::time::{Duration, Instant};
 
 /// The time between two inspections of a queue that is gone or taken, so that a change is noticed within ten seconds.
 pub(super) const WHILE_MISSING: Duration = Duration::from_secs(8);
+/// The server's times may be off by this much.
+const SERVER_CLOCK_STEP: Duration = Duration::from_millis(20);
 
 /// A queue that is polled.
 #[derive(Debug)]
@@ -150,6 +152,21 @@ impl Watched {
         Ok(look)
     }
 
+    /// Whether the server has asked for a reader again since this time. It does that only after a RECEIVE.
+    pub(super) async fn was_notified_since(
+        &self,
+        time: Option<Instant>,
+        broker: &Broker,
+    ) -> client::Result<bool> {
+        let Some((time, (database, id))) = time.zip(self.monitor.as_ref()) else { return Ok(false) };
+        let elapsed = time.elapsed();
+        Ok(broker
+            .admin()
+            .activation_age(database, *id)
+            .await?
+            .is_some_and(|age| age + SERVER_CLOCK_STEP < elapsed))
+    }
+
     /// Inspects the queue and writes the result to the board. Returns when to do so again, if that is sooner than usual.
     pub(super) async fn look(
         &mut self,
@@ -202,9 +219,10 @@ impl Watched {
         found.retain(|found| found.id != "stuck-notified" || parts.board.job_limit(&self.app.name).is_none());
         self.follow_availability(parts, &found).await;
         if self.availability.is_enabled != Some(false) {
+            self.end_resolved_faults(&parts.board, &state, &found);
             found.extend(findings::of_handlers(&self.app, &self.missing_handler, self.monitor.is_some()));
         }
-        if self.is_notification_lost(&parts.board, &state, &found) {
+        if self.missing_handler.is_lost() && self.missing_handler.futile() == 0 {
             found.push(findings::lost(&self.app.on, &snapshot, &watcher));
         }
         self.scaling.learn(&found);
@@ -229,8 +247,9 @@ impl Watched {
         Ok(attend_at.into_iter().chain(pause.map(|pause| Instant::now() + pause)).min())
     }
 
-    /// Whether a notification has failed to arrive, and neither `found` nor the handlers' exits explain that.
-    fn is_notification_lost(&mut self, board: &Board, state: &QueueState, found: &[Found]) -> bool {
+    /// Ends the warnings about a lost notification and about handlers that did not receive, if their cause is gone or
+    /// `found` names it. The sweeps do so only while no handler runs.
+    fn end_resolved_faults(&mut self, board: &Board, state: &QueueState, found: &[Found]) {
         let judge = &mut self.missing_handler;
         judge.count_notifications(board.notifications(&self.app.name));
         if found.iter().any(|found| findings::explains_silence(found.id)) {
@@ -239,7 +258,10 @@ impl Watched {
         if state.ready == Visible::Known(false) {
             judge.saw_empty_queue(Instant::now());
         }
-        judge.is_lost() && judge.futile() == 0
+        let monitor = state.monitor.as_ref().known().and_then(Option::as_ref);
+        if monitor.is_some_and(|it| it.state == MonitorState::ReceivesOccurring) {
+            judge.saw_progress();
+        }
     }
 
     /// Returns since when messages have waited without any being received. The work of another activator must not be

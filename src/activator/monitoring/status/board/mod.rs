@@ -382,6 +382,7 @@ impl State {
             }
             Record::Launched { launch, app, pid, .. } => self.with(app, |board| {
                 board.handlers.launches += 1;
+                board.handlers.launched_at = Some(Instant::now());
                 board.set_obstacle(None, now);
                 board.begin(*launch, *pid, now);
             }),

@@ -142,6 +142,8 @@ pub(crate) struct Handlers {
     pub(crate) has_added_watch: bool,
     /// The number of launches so far.
     pub(crate) launches: u64,
+    /// When the last of them was recorded.
+    pub(crate) launched_at: Option<Instant>,
     /// Whether launches wait for the backoff after a failure.
     pub(crate) is_backing_off: bool,
     /// Whether the last process was a legacy handler whose exit code was not 0.
