@@ -6,11 +6,12 @@
 use super::event::Action;
 use super::{Stage, Supervisor};
 use crate::activator::config::Kind;
+use crate::activator::launch::Target;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// How long the first poll may take before `min` processes are launched without it.
-const FIRST_POLL: Duration = Duration::from_secs(3);
+/// How long a queue is treated as disabled on suspicion, if no poll settles that sooner.
+const SUSPICION: Duration = Duration::from_secs(3);
 
 /// Whether the queue of one application is disabled.
 #[derive(Debug, Default)]
@@ -30,8 +31,8 @@ impl QueueSwitch {
         !self.is_enabled.is_empty() && self.is_enabled.values().all(|is_enabled| !is_enabled)
     }
 
-    /// Whether only one process may run.
-    pub(super) fn allows_only_one(&self) -> bool {
+    /// Whether the queue is disabled, or suspected to be. Only one process may run then, and its failure does not count.
+    pub(super) fn may_be_disabled(&self) -> bool {
         self.is_disabled() || self.suspected_until.is_some()
     }
 
@@ -46,8 +47,16 @@ impl Supervisor {
     /// is why an application has `reenable`. So such an application gets only one process until its first poll.
     pub(crate) fn await_first_polls(&mut self, now: Instant) {
         for state in &mut self.apps {
-            let suspected_until = state.app.reenable.map(|_| now + FIRST_POLL);
+            let suspected_until = state.app.reenable.map(|_| now + SUSPICION);
             state.queue = QueueSwitch { suspected_until, ..QueueSwitch::default() };
+            state.resize();
+        }
+    }
+
+    /// The server has reported that it disabled a queue. The event may be old, so only a poll can confirm that.
+    pub(super) fn suspect_queue(&mut self, target: &Target, now: Instant) {
+        for state in self.apps.iter_mut().filter(|state| state.reads(target)) {
+            state.queue.suspected_until = Some(now + SUSPICION);
             state.resize();
         }
     }
@@ -77,7 +86,7 @@ impl Supervisor {
         self.apply_queue_limit(index, now, out);
     }
 
-    /// Stops waiting for the first polls that are overdue.
+    /// Ends the suspicions that no poll has settled in time.
     pub(super) fn end_suspicions(&mut self, now: Instant, out: &mut Vec<Action>) {
         for index in 0..self.apps.len() {
             if self.apps[index].queue.suspected_until.take_if(|until| *until <= now).is_some() {
@@ -90,7 +99,7 @@ impl Supervisor {
     fn apply_queue_limit(&mut self, index: usize, now: Instant, out: &mut Vec<Action>) {
         let state = &mut self.apps[index];
         state.resize();
-        let is_short = !state.queue.allows_only_one() && std::mem::take(&mut state.queue.is_short);
+        let is_short = !state.queue.may_be_disabled() && std::mem::take(&mut state.queue.is_short);
         let is_working =
             state.slots.occupied() > 0 && state.last.is_some() && state.app.kind != Kind::Resident;
         if is_short && is_working && self.stage == Stage::Running && state.is_launchable() {
@@ -106,9 +115,10 @@ impl Supervisor {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{Bench, config, orders};
+    use super::super::tests::{Bench, config, notice, orders};
     use super::super::{Action, AnyEvent, Event};
     use crate::activator::launch::{LaunchId, Outcome};
+    use crate::activator::notification::{Notice, QueueEvent};
 
     const EIGHT: &str = "min = 8\nmax = 8\nbackoff = { give_up_after = 1 }";
 
@@ -177,6 +187,21 @@ mod tests {
             let actions = if poll.is_some() { see(&mut bench, 0, poll) } else { bench.tick_when_due() };
             assert_eq!(orders(&actions).len(), further, "{poll:?}");
         }
+    }
+
+    #[test]
+    fn the_event_of_the_server_excuses_failures_only_briefly_unless_a_poll_confirms_it() {
+        let mut bench = Bench::new(&[EIGHT]);
+        see(&mut bench, 0, Some(true));
+        let launches = bench.notify_and_run("q0");
+        let notice = Notice { event: QueueEvent::QueueDisabled, ..notice("S", "q0") };
+        bench.handle(Event::Notified { listener: 0, notice });
+        bench.handle(Event::Exited { launch: launches[0], outcome: Outcome::Code(1) });
+        assert!(!bench.supervisor.has_given_up(0));
+
+        assert_eq!(orders(&bench.tick_when_due()).len(), 1);
+        bench.handle(Event::Exited { launch: launches[1], outcome: Outcome::Code(1) });
+        assert!(bench.supervisor.has_given_up(0));
     }
 
     #[test]

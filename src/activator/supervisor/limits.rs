@@ -85,7 +85,10 @@ impl Supervisor {
             state.policy.succeeded();
         }
         // Some handlers exit with 0 when they cannot receive, so any exit slows the launches into a disabled queue.
-        let is_queue_to_blame = state.queue.is_disabled() || (has_failed && ended.had_disabled_queue);
+        let is_queue_to_blame = match has_failed {
+            true => state.queue.may_be_disabled() || ended.had_disabled_queue,
+            false => state.queue.is_disabled(),
+        };
         if is_queue_to_blame && !ended.is_excused && ended.ending != Some(EndReason::Asked) {
             state.policy.found_queue_disabled(ended.lasted, now, ended.launch.chance());
         } else if has_failed && !ended.is_excused {
@@ -213,8 +216,8 @@ impl Supervisor {
         let runs = running.filter_map(|launch| launch.deadline);
         let waiting = self.apps.iter().enumerate().filter(|(index, _)| self.waits_for_time(*index));
         let opening = waiting.filter_map(|(_, state)| state.policy.opens_at());
-        let first_polls = self.apps.iter().filter_map(|state| state.queue.suspected_until);
-        runs.chain(opening).chain(first_polls).filter(|_| self.stage == Stage::Running)
+        let suspicions = self.apps.iter().filter_map(|state| state.queue.suspected_until);
+        runs.chain(opening).chain(suspicions).filter(|_| self.stage == Stage::Running)
     }
 
     /// Whether the application has a launch due that only the backoff or the launch rate can delay.

@@ -182,7 +182,10 @@ impl Supervisor {
                     self.activate(app, Source { listener, target }, now, out);
                 }
             }
-            QueueEvent::QueueDisabled => out.push(Action::Log(Record::QueueDisabled { target })),
+            QueueEvent::QueueDisabled => {
+                self.suspect_queue(&target, now);
+                out.push(Action::Log(Record::QueueDisabled { target }));
+            }
             QueueEvent::Other(_) => {
                 out.push(Action::Log(Record::OtherEvent { event: notice.event.clone(), target }));
             }
@@ -255,7 +258,7 @@ impl Supervisor {
         }
         let Source { listener, target } =
             state.last.clone().expect("permits are given for a notification, which is kept");
-        state.queue.is_short |= state.queue.allows_only_one();
+        state.queue.is_short |= state.queue.may_be_disabled();
         for permit in permits {
             let launch = (self.ids)();
             state.policy.launched(now);

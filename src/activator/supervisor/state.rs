@@ -145,7 +145,7 @@ impl AppState {
 
     /// Applies `max`, and the limits that its queue sets.
     pub(super) fn resize(&mut self) {
-        let of_queue = if self.queue.allows_only_one() { Some(1) } else { self.job_limit };
+        let of_queue = if self.queue.may_be_disabled() { Some(1) } else { self.job_limit };
         self.slots.resize(self.app.min, self.app.max.min(of_queue.unwrap_or(u32::MAX)));
     }
 

@@ -43,6 +43,8 @@ pub(super) struct Exits {
     /// The ignored exit codes since the last 0.
     in_a_row: u32,
     last_failure: Option<Outcome>,
+    /// Whether a poll has reached the queue. An outage that is found before that may have lasted from the start.
+    pub(super) was_polled: bool,
     is_in_outage: bool,
     outage_ended: Option<Instant>,
 }
@@ -65,7 +67,10 @@ impl Exits {
             return;
         }
 
-        for second in self.seconds.iter_mut().rev().take_while(|second| now < second.start + BEFORE_OUTAGE) {
+        let was_polled = self.was_polled;
+        for second in
+            self.seconds.iter_mut().filter(|second| !was_polled || now < second.start + BEFORE_OUTAGE)
+        {
             let failures = std::mem::take(&mut second.failures);
             second.exits -= failures;
             self.in_a_row = self.in_a_row.saturating_sub(failures);
@@ -155,8 +160,16 @@ mod tests {
     }
 
     #[test]
-    fn the_failures_of_an_outage_do_not_count_even_if_they_come_just_before_or_after_it() {
+    fn an_outage_that_the_first_poll_finds_explains_all_earlier_failures() {
         let (mut exits, start) = (Exits::default(), Instant::now());
+        record(&mut exits, 8, CRASH, start);
+        exits.set_outage(true, start + 20 * SECOND);
+        assert_eq!(exits.failing(false, start + 30 * SECOND), None);
+    }
+
+    #[test]
+    fn the_failures_of_an_outage_do_not_count_even_if_they_come_just_before_or_after_it() {
+        let (mut exits, start) = (Exits { was_polled: true, ..Exits::default() }, Instant::now());
         let at = |seconds: u32| start + seconds * SECOND;
         record(&mut exits, 5, CRASH, at(0));
         record(&mut exits, 8, CRASH, at(10));

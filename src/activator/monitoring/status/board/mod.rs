@@ -130,6 +130,7 @@ impl Board {
             state.apps.iter_mut().filter(|board| board.app.enabled && board.app.on.is_queue_of(target))
         {
             board.handlers.times_disabled += 1;
+            board.set_outage(true, SystemTime::now(), Instant::now());
             (board.revision, is_read) = (revision, true);
         }
         drop(state);

@@ -31,6 +31,7 @@ impl Board {
         let changes = place.warnings.replace(found, SystemTime::now());
         let of_database = state.update_database_warning(app);
         state.follow_outage(app);
+        state.with(app, |board| board.exits.was_polled = true);
         drop(state);
         log_app_warnings(app, of_database);
         log_app_warnings(app, changes);

@@ -34,7 +34,7 @@ pub(super) struct AppBoard {
     pub(super) failed_launches: u64,
     pub(super) failed_exits: u64,
     /// The recent exits of handlers that receive by themselves.
-    exits: Exits,
+    pub(super) exits: Exits,
     /// How often its queue was re-enabled.
     pub(super) reenabled: u64,
     children: Vec<ChildStatus>,
