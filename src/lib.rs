@@ -148,6 +148,7 @@ pub mod cli;
 #[cfg(feature = "cli")]
 pub mod logging;
 
+#[cfg(feature = "json")]
 mod printable;
 
 /// The Rust examples of these pages are doctests. `tests/manual` fails if a page with an example is missing here.

@@ -138,9 +138,9 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
                     format!("no reader has answered the notification that was sent {} ago", age(notified)),
                     "monitor NOTIFIED",
                     fix::command(
-                        "ssbroker activator status --history APP",
-                        "This shows whether the application is paused, and why its program exits before its RECEIVE. \
-                         Start the activator if it is not running.",
+                        "ssbroker activator status",
+                        "This names the application, and shows whether it is paused. `ssbroker activator status --history \
+                         APP` shows why its program exits before its RECEIVE. Start the activator if it is not running.",
                     ),
                 )
             }

@@ -7,9 +7,7 @@ mod shell;
 
 #[cfg(feature = "cli")]
 pub(crate) use escape::{line, lines};
-pub(crate) use shell::shell_command;
-#[cfg(feature = "json")]
-pub(crate) use shell::{shell_option, shell_word};
+pub(crate) use shell::{shell_command, shell_option, shell_word};
 
 /// C0 and C1 controls, DEL, the line and paragraph separators, and the characters that embed, override or
 /// isolate a direction of writing.

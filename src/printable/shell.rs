@@ -26,7 +26,6 @@ pub(crate) fn shell_word(text: impl Display) -> String {
 }
 
 /// An option with its value. A value that starts with `-` is joined to it, or it would be read as another option.
-#[cfg(any(feature = "json", test))]
 pub(crate) fn shell_option(name: &str, value: impl Display) -> String {
     let value = value.to_string();
     format!("--{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_word(value))

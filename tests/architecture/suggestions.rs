@@ -12,7 +12,7 @@ const NAME: &str = "Orders (EU)";
 /// The functions that return one quoted word.
 const QUOTING: [&str; 6] = ["shell_word(", "typed(", "quoted(", "short_name(", "path_word(", "file("];
 /// The inserted values that are not names, each with an example.
-const OTHER_VALUES: [(&str, &str); 11] = [
+const OTHER_VALUES: [(&str, &str); 12] = [
     ("CONFIGURATION", "activator.toml"),
     ("capture.word()", "trigger"),
     ("watch.capture.word()", "trigger"),
@@ -21,7 +21,8 @@ const OTHER_VALUES: [(&str, &str); 11] = [
     ("id", "1"),
     ("letter.id", "1"),
     ("sequence", "1"),
-    ("state", "ER"),
+    ("state", "error"),
+    ("queue_word", "QUEUE"),
     ("options", ""),
     ("service.unwrap_or_default()", ""),
 ];
@@ -50,6 +51,12 @@ impl Source {
         let (mut code, mut strings) = (String::new(), Vec::new());
         while let Some(first) = text[code.len()..].chars().next() {
             let rest = &text[code.len()..];
+            let ordinary = rest.bytes().take_while(|byte| !b"\"'/r".contains(byte)).count();
+            if ordinary > 0 {
+                code += &rest[..ordinary];
+                continue;
+            }
+
             let blank = if let Some(content) = string_at(rest) {
                 strings.push(code.len() + content.start..code.len() + content.end);
                 content.end + if rest.starts_with("r#") { 2 } else { 1 }
@@ -148,7 +155,9 @@ impl Source {
     }
 
     fn commands(&self, program: &Command) -> Vec<String> {
-        let messages = self.strings.iter().map(|string| self.printed(string));
+        let may_suggest = |text: &str| text.contains("ssbroker ") || text.contains('`');
+        let strings = self.strings.iter().filter(|string| may_suggest(&self.text[(*string).clone()]));
+        let messages = strings.map(|string| self.printed(string));
         // Other tests run the examples of the help.
         let is_help = |text: &String| text.contains("Example") || text.contains("[OPTIONS]");
         let written = messages.filter(|text| !is_help(text)).flat_map(|text| commands_in(&text, program));
@@ -259,7 +268,7 @@ fn every_suggested_command_passes_the_parser() {
     for file in super::rust_files(&super::root().join("src")) {
         let path = super::relative(&file).replace('\\', "/");
         // The descriptions of `verify` name the commands that it checks.
-        if path.contains("tests") || path.starts_with("src/cli/verify") {
+        if super::is_test(&path) || path.starts_with("src/cli/verify") {
             continue;
         }
         let found = failures(&fs::read_to_string(&file).unwrap().replace('\r', ""), &program);

@@ -1,4 +1,5 @@
-//! Explains the mistakes with quotes that are common in TOML: a Windows value in double quotes, and typographic quotes.
+//! Explains the mistakes that are common in TOML: a Windows value in double quotes, and text that was pasted
+//! from a document.
 //!
 //! Pure. No message repeats a value, because it may be a connection string.
 
@@ -22,8 +23,14 @@ pub(crate) fn syntax_hint(text: &str, offset: usize) -> Option<&'static str> {
     if has_backslash || text[..start].lines().any(loses_closing_quote) {
         return Some(USE_SINGLE_QUOTES);
     }
-    line.contains(['“', '”', '„', '‘', '’', '«', '»'])
-        .then_some("replace the typographic quotes with straight ones")
+
+    if line.contains(['“', '”', '„', '‘', '’', '«', '»']) {
+        Some("replace the typographic quotes with straight ones")
+    } else if line.contains(['\u{a0}', '\u{202f}']) {
+        Some("replace the non-breaking space with an ordinary one")
+    } else {
+        line.starts_with("```").then_some("remove this line of Markdown")
+    }
 }
 
 /// Whether a backslash escapes a closing quote, as in `"C:\"`. That causes errors on the following lines too.
@@ -151,7 +158,9 @@ mod tests {
     }
 
     #[test]
-    fn typographic_quotes_are_named() {
+    fn the_remains_of_a_pasted_document_are_named() {
         assert!(problems("command = “a”").unwrap_err()[0].contains("typographic quotes"));
+        assert!(problems("command =\u{a0}'a'").unwrap_err()[0].contains("non-breaking space"));
+        assert!(problems("command = 'a'\n```").unwrap_err()[0].contains("Markdown"));
     }
 }

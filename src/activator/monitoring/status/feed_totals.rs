@@ -14,7 +14,7 @@ use crate::activator::text::lines::readable;
 use crate::activator::text::moments::rfc3339;
 use crate::client::engine::{Blocker, Engine, describe_pause, ways_out};
 use crate::client::{CREATE_TABLES, MessageKey, QueueName, counted};
-use crate::printable::shell_command;
+use crate::printable::{shell_command, shell_word};
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -283,8 +283,7 @@ impl FeedTotals {
                     .to_owned(),
             };
         }
-        let queue =
-            QueueName::in_schema(&*on.schema, &*on.queue).map_or("QUEUE".to_owned(), |it| it.to_string());
+        let queue = QueueName::in_schema(&*on.schema, &*on.queue).map_or("QUEUE".to_owned(), shell_word);
         let (state, handler) = match is_http {
             true => (format!("messages for the endpoint of {app} wait"), "endpoint"),
             false => {

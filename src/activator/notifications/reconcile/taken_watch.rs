@@ -8,7 +8,7 @@ use crate::activator::config::Application;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::client::inspect::Snapshot;
 use crate::client::{EventNotification, QueueState, Visible};
-use crate::printable::shell_command;
+use crate::printable::{shell_command, shell_option};
 use std::collections::BTreeSet;
 
 /// The id of the warning.
@@ -39,7 +39,7 @@ impl<'a> TakenWatch<'a> {
             true => format!(
                 "so {name} waits; a restart of this activator ends the wait, and {name} then takes those events"
             ),
-            false => format!("so {name} and its application each miss the events that the other gets"),
+            false => format!("so {name} and the application there each miss the events that the other gets"),
         };
 
         // The queue can also be that of a subscriber.
@@ -57,10 +57,11 @@ impl<'a> TakenWatch<'a> {
                 Vec::from_iter(services).join(", ")
             ),
             cure: format!(
-                "remove {name} from the configuration; for a queue of its own, run `{}`, and then init again with the \
-                 watch {watch}_{name}. To replace the other activator instead, keep the application, and run this and \
-                 then its script again: USE {}; {}",
+                "remove {name} from the configuration; for a queue of its own, run `{}`, and then init again with \
+                 `--force {}`. To replace the other activator instead, keep the application, and run this and then its \
+                 script again: USE {}; {}",
                 shell_command("watch subscribe", &[watch, name], "--yes"),
+                shell_option("watch", format!("{watch}_{name}")),
                 bracketed(&on.database),
                 Vec::from_iter(drops).join(" ")
             ),

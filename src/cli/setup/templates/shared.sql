@@ -153,7 +153,7 @@ GO
 {# An expression for the text of a variable as one word for a POSIX shell, in quotes unless it needs none. #}
 {% macro shell_word(variable) -%}
 CASE WHEN {{ variable|word }} COLLATE Latin1_General_BIN2 LIKE N'%[^-A-Za-z0-9_./:]%'
-        THEN N'''' + REPLACE({{ variable|word }}, N'''', N'''\''''') + N'''' ELSE {{ variable|word }} END
+        THEN N'''' + REPLACE({{ variable|word }}, N'''', N'''' + NCHAR(92) + N'''''') + N'''' ELSE {{ variable|word }} END
 {%- endmacro %}
 
 {# Makes the senders of this database follow the routes to @service. It needs the variables of the macro `route`. #}

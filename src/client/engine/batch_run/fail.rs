@@ -179,7 +179,7 @@ impl BatchRun<'_> {
             "the consumer has paused because different messages have failed in a row, and probes with one message at \
              a time; {}; {}",
             describe_pause(engine.blocked_conversations()),
-            ways_out(queue)
+            ways_out(&format!("'{}'", queue.replace('\'', r"'\''")))
         );
     }
 
