@@ -174,15 +174,15 @@ async fn end_needs_no_yes_for_the_brokers_own_messages_or_a_disabled_queue() {
 
 #[tokio::test]
 async fn end_counts_the_pending_messages_of_the_other_side_while_our_queue_is_disabled() {
-    let server = AtServer::start(SHOP).await;
-    let far = "USE Far; CREATE QUEUE dbo.Replies; CREATE SERVICE far ON QUEUE dbo.Replies;";
-    server.batch("CREATE DATABASE Far; ALTER DATABASE Far SET TRUSTWORTHY ON;").await;
-    server.batch("ALTER SERVICE [//shop/orders] (ADD CONTRACT [DEFAULT]);").await;
-    server.batch(&format!("{far} USE Sales;")).await;
-
     for (database, service) in [("Sales", "//shop/web"), ("Far", "far")] {
+        let server = AtServer::start(SHOP).await;
+        let far = "USE Far; CREATE QUEUE dbo.Replies; CREATE SERVICE far ON QUEUE dbo.Replies;";
+        server.batch("CREATE DATABASE Far; ALTER DATABASE Far SET TRUSTWORTHY ON;").await;
+        server.batch("ALTER SERVICE [//shop/orders] (ADD CONTRACT [DEFAULT]);").await;
+        server.batch(&format!("{far} USE Sales;")).await;
+
         let script = format!(
-            "ALTER QUEUE dbo.OrderQueue WITH STATUS = ON; DECLARE @own uniqueidentifier, @target uniqueidentifier;
+            "DECLARE @own uniqueidentifier, @target uniqueidentifier;
              USE {database};
              BEGIN DIALOG @own FROM SERVICE [{service}] TO SERVICE '//shop/orders' WITH ENCRYPTION = OFF;
              SEND ON CONVERSATION @own;
@@ -205,15 +205,14 @@ async fn end_counts_the_pending_messages_of_the_other_side_while_our_queue_is_di
 async fn end_only_warns_if_it_cannot_count_the_pending_messages_of_the_other_side() {
     const PASSWORD: &str = "Just-enough-1";
     let server = AtServer::start(SHOP).await;
+    server.batch(&server.backend.create_user("app", PASSWORD)).await;
+    let grants = "ALTER AUTHORIZATION ON SERVICE::[//shop/orders] TO app; GRANT VIEW DEFINITION TO app;
+        GRANT SELECT, RECEIVE ON dbo.OrderQueue TO app;";
+    server.batch(grants).await;
     send(&server, &["1"]).await;
     let target = lines(&server.run(&["receive", "dbo.OrderQueue"]).await).remove(0);
-    server.batch(&server.backend.create_user("app", PASSWORD)).await;
-    server
-        .batch(
-            "ALTER AUTHORIZATION ON SERVICE::[//shop/orders] TO app; GRANT VIEW DEFINITION TO app;
-             GRANT SELECT, RECEIVE ON dbo.OrderQueue TO app; ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF;",
-        )
-        .await;
+
+    server.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF").await;
     let ended = server.run_as(&["end", target["conversation"].as_str().unwrap()], "app", PASSWORD).await;
     assert!(ended.code == Some(0) && ended.err.contains("cannot count the messages"), "{ended:?}");
 }

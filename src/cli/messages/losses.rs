@@ -40,7 +40,7 @@ impl fmt::Display for Losses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} unread and {} pending messages", self.unread, self.pending + self.incoming)?;
         if self.incoming > 0 {
-            write!(f, " ({} from the other side, which cannot deliver to a disabled queue)", self.incoming)?;
+            write!(f, " ({} from the other side, which arrive if you enable the queue)", self.incoming)?;
         }
         if self.is_incomplete {
             f.write_str(", and any that this login has no permission to count")?;

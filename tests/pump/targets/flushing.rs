@@ -27,7 +27,10 @@ fn assert_reports(result: ssbroker::Result<()>, count: usize) {
 
 #[tokio::test(start_paused = true)]
 async fn each_way_to_send_is_reported_once() {
-    let stage = rejecting(with_record().await).await;
+    let stage = with_record().await;
+    // A transaction checks the contract until it has found it accepted once.
+    send_in_transaction(&stage.broker, &orders(&stage.broker).key("other"), 1).await.unwrap();
+    let stage = rejecting(stage).await;
     let sender = orders(&stage.broker).key("k");
     let ids = (0..3).map(|_| uuid::Uuid::new_v4());
     let identified: Vec<_> = ids.zip(outgoing(3)).collect();
