@@ -2,7 +2,7 @@
 
 /// The parentheses name the statement files that a full run never sends, and the procedures that it never calls.
 /// `tests/cli/verify/coverage.rs` compares them with a recording of a run.
-pub(super) const NOT_TRIED: [&str; 11] = [
+pub(super) const NOT_TRIED: [&str; 12] = [
     "delivery between servers, with its endpoints, routes and certificates",
     "reroute, bench, the handlers that `init --language` writes, and the scripts of `setup print` other than `tables`",
     "the activator's ordered feeds, HTTP delivery and active/standby pairs",
