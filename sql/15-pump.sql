@@ -966,8 +966,10 @@ GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
 -- then 1. Four messages are enough to find one of the application among those of the broker. @has_timer says that a timer is set,
 -- or that its message is unread. On the initiator's side, an Error message is also unread while it waits as a job or a retry.
+-- @error is the first Error message, which has the cause. A failed dialog is assumed to get a @later_error when its lifetime ends.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
-    @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT
+    @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT,
+    @later_error nvarchar(max) = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -976,21 +978,25 @@ BEGIN
     FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_handle = @handle;
     -- The timer is read before the queue, in case it fires in between. It is read again under the lock, in case a reader has just set it.
-    SELECT @queue = NULL, @has_unread = 1, @error = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
+    SELECT @queue = NULL, @has_unread = 1, @error = NULL, @later_error = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
     SELECT @queue = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
     FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
     WHERE s.service_id = @service AND q.is_receive_enabled = 1;
     IF @queue IS NULL RETURN;
     DECLARE @sql nvarchar(max) = N'
-        DECLARE @unread TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
-        RECEIVE TOP (4) message_type_name, message_body FROM ' + @queue + N' INTO @unread WHERE conversation_handle = @handle;
+        DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
+        RECEIVE TOP (4) queuing_order, message_type_name, message_body FROM ' + @queue + N' INTO @unread WHERE conversation_handle = @handle;
         SELECT @has_unread = COUNT(*) FROM @unread WHERE type NOT LIKE @system + N''%'';
         IF EXISTS (SELECT 1 FROM @unread WHERE type = @system + N''DialogTimer'') SET @has_timer = 1;
-        SELECT @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error'';';
+        DECLARE @first bigint;
+        SELECT TOP (1) @first = position, @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error'' ORDER BY position;
+        IF @first IS NOT NULL
+            SELECT @later_error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error'' AND position > @first;';
     SAVE TRANSACTION before_check;
     EXEC sp_executesql @sql,
-        N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT',
-        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+        N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT,
+            @later_error nvarchar(max) OUTPUT',
+        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @later_error OUTPUT;
     BEGIN TRY
         ROLLBACK TRANSACTION before_check;
     END TRY
@@ -1133,7 +1139,7 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @state char(2), @service int, @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max),
         @code int, @reason nvarchar(3000), @is_own_queue bit = 0, @has_pending bit = 0,
-        @now datetime2(3) = SYSUTCDATETIME();
+        @later_error nvarchar(max), @now datetime2(3) = SYSUTCDATETIME();
 
     SELECT @state = state, @service = service_id
     FROM sys.conversation_endpoints WITH (NOLOCK)
@@ -1145,7 +1151,7 @@ BEGIN
             RETURN;
 
     EXEC [ssbroker_internal].[check_unread]
-        @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+        @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @later_error OUTPUT;
     IF @error IS NOT NULL
         SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
             @reason = [ssbroker_internal].[error_part](@error, N'Description');
@@ -1193,6 +1199,7 @@ BEGIN
     -- An unsent message has the code and the text.
     DECLARE @logs_exempt bit = IIF(@leaves_error = 1 OR @last_unsent >= 0, 0, 1);
     IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error, @now, @logs_exempt;
+    IF @later_error IS NOT NULL AND @leaves_error = 0 PRINT [ssbroker_internal].[removal_notice](@handle, @later_error);
 
     IF @leaves_error = 1
         INSERT INTO [ssbroker_internal].[unread_errors] WITH (ROWLOCK)
@@ -1241,12 +1248,13 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_target]
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @is_used bit, @error nvarchar(max);
+    DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @is_used bit, @error nvarchar(max),
+        @later_error nvarchar(max);
     SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
     SELECT @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO');
     SET @is_ended = CASE WHEN @group IS NOT NULL THEN 0 END;
     IF @group IS NULL RETURN;
-    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer = @is_used OUTPUT;
+    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @is_used OUTPUT, @later_error OUTPUT;
 
     IF @requeue = 1 AND @has_unread = 1
     BEGIN
@@ -1266,7 +1274,8 @@ BEGIN
         EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @last_unsent bigint, @code int, @reason nvarchar(3000)',
             @handle, @target, @last_unsent, @code, @reason;
         IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
-        SET @error = NULL;
+        IF @later_error IS NOT NULL PRINT [ssbroker_internal].[removal_notice](@target, @later_error);
+        SELECT @error = NULL, @later_error = NULL;
     END
     ELSE IF @requeue = 0 OR @awaits_quiet = 1
     BEGIN
@@ -1281,6 +1290,7 @@ BEGIN
     IF @is_used = 1 RETURN;
 
     IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
+    IF @later_error IS NOT NULL PRINT [ssbroker_internal].[removal_notice](@target, @later_error);
     END CONVERSATION @target;
     SET @is_ended = 1;
 END;
@@ -1726,7 +1736,8 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_unread_error] @handle uniqu
 BEGIN
     SET NOCOUNT ON;
     DECLARE @service int, @broker uniqueidentifier, @noted datetime2(3), @is_open bit = 0, @is_taken bit = 0,
-        @is_kept bit, @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max);
+        @is_kept bit, @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max),
+        @later_error nvarchar(max);
     SET @is_closed = 0;
 
     BEGIN TRANSACTION;
@@ -1744,7 +1755,7 @@ BEGIN
         IF @is_open = 1
         BEGIN
             EXEC [ssbroker_internal].[check_unread]
-                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @later_error OUTPUT;
             IF @error IS NULL AND @has_unread = 0 SET @is_taken = 1;
         END
         -- DROP SERVICE and NEW_BROKER also remove the endpoint, with its unread message.
@@ -1766,6 +1777,7 @@ BEGIN
                 IF NOT EXISTS (
                     SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
                     PRINT [ssbroker_internal].[removal_notice](@handle, @error);
+            IF @later_error IS NOT NULL PRINT [ssbroker_internal].[removal_notice](@handle, @later_error);
             IF @is_open = 1 END CONVERSATION @handle;
             DELETE u
             FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)

@@ -7,7 +7,8 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_unread_error] @handle uniqu
 BEGIN
     SET NOCOUNT ON;
     DECLARE @service int, @broker uniqueidentifier, @noted datetime2(3), @is_open bit = 0, @is_taken bit = 0,
-        @is_kept bit, @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max);
+        @is_kept bit, @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max),
+        @later_error nvarchar(max);
     SET @is_closed = 0;
 
     BEGIN TRANSACTION;
@@ -25,7 +26,7 @@ BEGIN
         IF @is_open = 1
         BEGIN
             EXEC [ssbroker_internal].[check_unread]
-                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT;
+                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @later_error OUTPUT;
             IF @error IS NULL AND @has_unread = 0 SET @is_taken = 1;
         END
         -- DROP SERVICE and NEW_BROKER also remove the endpoint, with its unread message.
@@ -47,6 +48,7 @@ BEGIN
                 IF NOT EXISTS (
                     SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
                     PRINT [ssbroker_internal].[removal_notice](@handle, @error);
+            IF @later_error IS NOT NULL PRINT [ssbroker_internal].[removal_notice](@handle, @later_error);
             IF @is_open = 1 END CONVERSATION @handle;
             DELETE u
             FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
