@@ -240,10 +240,7 @@ impl World {
 }
 
 async fn grant_to_consumer(owner: &Broker, scenario: &Scenario) {
-    // The pump comes with the roles.
-    if !scenario.has_producer(ProducerKind::Procedure) {
-        run_script(owner, include_str!("../../sql/18-roles.sql")).await;
-    }
+    run_script(owner, include_str!("../../sql/18-roles.sql")).await;
     let grants = grants_of_receiver(RESTRICTED, TARGET, queue_name(Queue::Orders));
     owner.batch(&(create_user(RESTRICTED) + &grants)).await.unwrap();
     owner.batch(&format!("GRANT INSERT ON dbo.stored TO [{RESTRICTED}];")).await.unwrap();

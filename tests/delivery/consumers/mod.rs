@@ -15,7 +15,7 @@ use super::world::World;
 
 pub(super) use handler::outage_file;
 pub(super) use processes::{
-    OUTPUT_OF_FEED, create_events_queue, output_size, printed_lines, read_output, start_activator,
+    OUTPUT_OF_FEED, activator_config, create_events_queue, output_size, printed_lines, read_output,
 };
 pub(super) use workers::{WORKER, drain, expire_leases};
 

@@ -30,9 +30,10 @@ pub(super) async fn run_activator(
 ) -> Result<(), String> {
     let name = format!("{queue:?}");
     world.query(&create_events_queue(&name)).await;
-    let daemon =
-        start_activator(&world.path(&format!("state-{name}")), &world.connection_string(), &name, keys)
-            .await?;
+    let config = activator_config(&world.path(&format!("state-{name}")), &world.connection_string(), &name);
+    let daemon = Daemon::start(parse(&(config + keys)));
+    // One notification starts the first handler at once. The activator's own polling starts the later ones.
+    daemon.notify(&name).await.map_err(|error| format!("{error:?}"))?;
     match stop.await {
         Ok(Stop::Graceful) => daemon.stop().await,
         _ => daemon.crash().await,
@@ -40,7 +41,7 @@ pub(super) async fn run_activator(
     Ok(())
 }
 
-/// The script for the notification queue that [`start_activator`] needs.
+/// The script for the notification queue that [`activator_config`] names.
 pub(crate) fn create_events_queue(queue: &str) -> String {
     format!(
         "IF OBJECT_ID(N'dbo.{queue}Events') IS NULL BEGIN
@@ -53,20 +54,13 @@ pub(crate) fn create_events_queue(queue: &str) -> String {
     )
 }
 
-pub(crate) async fn start_activator(
-    state: &Path,
-    connection: &str,
-    queue: &str,
-    keys: &str,
-) -> Result<Daemon, String> {
-    let daemon = Daemon::start(parse(&format!(
+/// A configuration that ends with an application for the queue, to which the caller adds the keys of its kind.
+pub(crate) fn activator_config(state: &Path, connection: &str, queue: &str) -> String {
+    format!(
         "[state]\ndir = {state:?}\n\
          [[notification]]\nname = \"{queue}Events\"\nconnection = {connection:?}\n\
-         [[app]]\nname = {queue:?}\non = {{ database = {DATABASE:?}, schema = \"dbo\", queue = {queue:?} }}\n{keys}"
-    )));
-    // One notification starts the first handler at once. The activator's own polling starts the later ones.
-    daemon.notify(queue).await.map_err(|error| format!("{error:?}"))?;
-    Ok(daemon)
+         [[app]]\nname = {queue:?}\non = {{ database = {DATABASE:?}, schema = \"dbo\", queue = {queue:?} }}\n"
+    )
 }
 
 fn feed_keys(world: &World) -> String {

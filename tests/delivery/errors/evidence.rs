@@ -26,6 +26,8 @@ pub(crate) struct Testimony {
     pub(crate) sharing_services: BTreeSet<String>,
     /// The lines that commands have printed.
     pub(crate) printed: Vec<String>,
+    /// The log of the activators that were processes of their own.
+    pub(crate) logged: Vec<String>,
 }
 
 /// A row of `ssbroker.rejections` or `ssbroker.unsent`.
@@ -51,7 +53,7 @@ pub(crate) struct Evidence {
     pub(super) dead_errors: BTreeSet<Uuid>,
     /// The conversations whose Error message waits as a job or a retry.
     pub(super) waiting_errors: BTreeSet<Uuid>,
-    /// The log of the client and the activator, and what the pump has printed.
+    /// The log of this process, which includes what the pump has printed.
     pub(super) log: Vec<String>,
 }
 

@@ -11,6 +11,8 @@ use super::BY_HAND;
 use super::evidence::{Evidence, StoredCause};
 
 const LIFETIME_EXCEEDED: i32 = -8489;
+/// The errors of a SEND on a conversation that is over.
+const SEND_REFUSED: [i32; 2] = [8426, 8429];
 const NOTIFICATIONS: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
 /// How the conversation group of a pool's shared dialog begins.
 const POOL_GROUP: &str = "55b0c0de-0004-";
@@ -94,7 +96,7 @@ impl Evidence {
             return Ok(Fate::DeletedOnRequest);
         }
 
-        let is_logged = self.log.iter().any(|line| mentions(line, error));
+        let is_logged = self.log.iter().chain(&self.testimony.logged).any(|line| mentions(line, error));
         match self.exemption(error) {
             Some(exemption) if is_logged => Ok(Fate::Logged(exemption)),
             Some(exemption) => Err(format!("is exempt ({exemption:?}), but was not logged")),
@@ -160,7 +162,8 @@ impl Evidence {
         invented.map(|row| format!("no Error message matches this rejection: {row:?}"))
     }
 
-    /// The unsent messages of a failed dialog have the code of an Error that one of its sides has got.
+    /// The unsent messages of a failed dialog have the code of an Error that one of its sides has got. A reply that came
+    /// after the failure was never on the dialog, and has the error of its own SEND.
     fn unsent_without_cause(&self) -> BTreeSet<String> {
         let breach = |row: &StoredCause| {
             let error = self.errors.iter().find(|error| error.handle == row.handle)?;
@@ -169,7 +172,8 @@ impl Evidence {
             (!has_cause)
                 .then(|| describe(error, &format!("has left unsent messages with the code {:?}", row.code)))
         };
-        self.unsent.iter().filter_map(breach).collect()
+        let was_sent = |row: &&StoredCause| !row.code.is_some_and(|code| SEND_REFUSED.contains(&code));
+        self.unsent.iter().filter(was_sent).filter_map(breach).collect()
     }
 }
 

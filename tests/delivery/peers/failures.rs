@@ -66,8 +66,9 @@ impl Sending<'_> {
             }
             Failure::RejectionAndExpiry => {
                 self.send_with_lifetime(Sender::dialog_per_message).await;
+                sleep(LIFETIME - Duration::from_millis(300)).await;
                 self.reject("").await;
-                sleep(LIFETIME).await;
+                sleep(Duration::from_secs(1)).await;
             }
             Failure::RejectionByWorker => {
                 self.send(Route::Sender, "DEFAULT").await;

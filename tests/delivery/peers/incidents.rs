@@ -46,7 +46,7 @@ pub(super) enum Failure {
     Rejection(Route),
     /// It replies first.
     ReplyAndRejection,
-    /// The dialog's lifetime ends afterwards, which adds a second Error message.
+    /// The dialog's lifetime ends just afterwards, which adds a second Error message.
     RejectionAndExpiry,
     /// A worker rejects the message, and keeps it as a dead letter.
     RejectionByWorker,

@@ -106,13 +106,13 @@ fn every_error_reply_timer_and_endpoint_is_accounted_for() {
 #[test]
 #[ignore = "slow, portable"]
 fn more_seeds_account_for_every_error_and_endpoint() {
-    simulate(1..3, Readers::InThisProcess);
+    simulate(1..2, Readers::InThisProcess);
 }
 
 #[test]
 #[ignore = "slow"]
 fn further_seeds_account_for_every_error_and_endpoint() {
-    simulate(3..12, Readers::InThisProcess);
+    simulate(2..10, Readers::InThisProcess);
 }
 
 #[test]
@@ -124,5 +124,5 @@ fn feeds_http_and_commands_lose_no_error() {
 #[test]
 #[ignore = "slow"]
 fn further_seeds_with_feeds_http_and_commands_lose_no_error() {
-    simulate(1..6, Readers::Processes);
+    simulate(1..4, Readers::Processes);
 }

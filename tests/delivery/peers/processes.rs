@@ -2,6 +2,7 @@
 //!
 //! The clock runs only while one of them works. Each is stopped by an event, so none depends on the machine's speed.
 
+use std::fs::{self, File};
 use std::process::Stdio;
 
 use tempfile::TempDir;
@@ -10,19 +11,11 @@ use tokio::process::Command;
 use super::incidents::{Incident, Process};
 use super::readers::user_of;
 use super::stage::Stage;
-use crate::activator::daemon::program;
+use crate::activator::daemon::{program, signal};
 use crate::activator::endpoint::{Answer, Endpoint};
-use crate::delivery::consumers::{create_events_queue, start_activator};
+use crate::delivery::consumers::{activator_config, create_events_queue};
 use crate::delivery::errors::{code_of, mentions};
-use crate::support::{in_real_time, until};
-
-/// A feed handler that appends each message to the file `$0`.
-const HANDLER: &str = r#"read -r hello
-    while IFS= read -r line; do
-        printf '%s\n' "$line" >> "$0"
-        id=${line#*'"id":'}
-        printf '{"id":%s,"done":true}\n' "${id%%,*}"
-    done"#;
+use crate::support::{in_real_time, until, within};
 
 pub(super) async fn read(stage: &Stage<'_>, incident: Incident, process: Process) {
     let (queue, user) = (incident.sender(), user_of(incident));
@@ -74,23 +67,34 @@ pub(super) async fn run_command(
 async fn run_feed(stage: &Stage<'_>, incident: Incident, gets_errors: bool) {
     let folder = TempDir::new().unwrap();
     let output = folder.path().join("output");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/delivery/peers/handler.sh");
     let keys = format!(
-        "kind = \"feed\"\ncommand = \"sh\"\nargs = [\"-c\", {HANDLER:?}, {output:?}]\nfeed.system = {gets_errors}\n"
+        "kind = \"feed\"\ncommand = \"sh\"\nargs = [{script:?}, {output:?}]\nfeed.system = {gets_errors}\n"
     );
     run_activator(stage, incident, &folder, &keys).await;
-    note_handled(stage, incident, &std::fs::read_to_string(output).unwrap_or_default());
+    note_handled(stage, incident, &fs::read_to_string(output).unwrap_or_default());
 }
 
-/// Runs an activator until the Error messages have left the queue.
+/// Runs an activator until the Error messages have left the queue. It is a process of its own, because it also reads the
+/// machine's clock, which is far behind the test's.
 async fn run_activator(stage: &Stage<'_>, incident: Incident, folder: &TempDir, keys: &str) {
     let queue = incident.sender();
     stage.run(&create_events_queue(&queue)).await;
+    let [state, config, log] = ["state", "activator.toml", "log"].map(|name| folder.path().join(name));
     let connection = stage.connection_string(&incident.reader_name(), None);
-    let daemon = start_activator(&folder.path().join("state"), &connection, &queue, keys).await.unwrap();
+    fs::write(&config, activator_config(&state, &connection, &queue) + keys).unwrap();
 
+    let mut command = Command::new(program());
+    command.args(["activator", "run", "--config"]).arg(config).kill_on_drop(true);
+    let output = File::create(&log).unwrap();
+    command.stdin(Stdio::null()).stdout(output.try_clone().unwrap()).stderr(output);
+    let mut activator = command.spawn().unwrap();
     let are_taken = || stage.errors_of(&queue).iter().all(|error| error.removal.is_some());
     until("the activator takes the errors", are_taken).await;
-    daemon.stop().await;
+
+    signal(&activator.id().unwrap().to_string(), "TERM");
+    within(activator.wait()).await.unwrap();
+    stage.testimony().logged.extend(fs::read_to_string(log).unwrap().lines().map(str::to_owned));
 }
 
 /// Notes the errors that are among these lines of messages.
