@@ -240,7 +240,11 @@ impl World {
 }
 
 async fn grant_to_consumer(owner: &Broker, scenario: &Scenario) {
-    run_script(owner, include_str!("../../sql/18-roles.sql")).await;
+    // `ensure_tables` has created neither the procedures that show pending messages nor the roles.
+    for script in [include_str!("../../sql/07-sending.sql"), include_str!("../../sql/18-roles.sql")] {
+        run_script(owner, script).await;
+    }
+
     let grants = grants_of_receiver(RESTRICTED, TARGET, queue_name(Queue::Orders));
     owner.batch(&(create_user(RESTRICTED) + &grants)).await.unwrap();
     owner.batch(&format!("GRANT INSERT ON dbo.stored TO [{RESTRICTED}];")).await.unwrap();
