@@ -966,10 +966,12 @@ GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
 -- then 1. Four messages are enough to find one of the application among those of the broker. @has_timer says that a timer is set,
 -- or that its message is unread. On the initiator's side, an Error message is also unread while it waits as a job or a retry.
--- @error is the first Error message, which has the cause. A failed dialog is assumed to get a @later_error when its lifetime ends.
+--
+-- A conversation that has failed can get further Error messages, as when its lifetime expires. @error is the one that says most,
+-- and @notices has the removal_notice of the others, for a caller that ends the conversation.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
     @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT,
-    @later_error nvarchar(max) = NULL OUTPUT
+    @notices nvarchar(max) = NULL OUTPUT
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -978,25 +980,25 @@ BEGIN
     FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_handle = @handle;
     -- The timer is read before the queue, in case it fires in between. It is read again under the lock, in case a reader has just set it.
-    SELECT @queue = NULL, @has_unread = 1, @error = NULL, @later_error = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
+    SELECT @queue = NULL, @has_unread = 1, @error = NULL, @notices = NULL, @has_timer = [ssbroker_internal].[awaits_timer](@handle);
     SELECT @queue = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
     FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
     WHERE s.service_id = @service AND q.is_receive_enabled = 1;
     IF @queue IS NULL RETURN;
     DECLARE @sql nvarchar(max) = N'
-        DECLARE @unread TABLE (position bigint, type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
-        RECEIVE TOP (4) queuing_order, message_type_name, message_body FROM ' + @queue + N' INTO @unread WHERE conversation_handle = @handle;
+        DECLARE @unread TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2, body varbinary(max));
+        RECEIVE TOP (4) message_type_name, message_body FROM ' + @queue + N' INTO @unread WHERE conversation_handle = @handle;
         SELECT @has_unread = COUNT(*) FROM @unread WHERE type NOT LIKE @system + N''%'';
         IF EXISTS (SELECT 1 FROM @unread WHERE type = @system + N''DialogTimer'') SET @has_timer = 1;
-        DECLARE @first bigint;
-        SELECT TOP (1) @first = position, @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error'' ORDER BY position;
-        IF @first IS NOT NULL
-            SELECT @later_error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error'' AND position > @first;';
+        SELECT TOP (1) @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error''
+        ORDER BY [ssbroker_internal].[error_rank](CAST(body AS nvarchar(max)));
+        SELECT @notices = CONCAT(@notices + N'' '', [ssbroker_internal].[removal_notice](@handle, CAST(body AS nvarchar(max))))
+        FROM @unread WHERE type = @system + N''Error'' AND body <> CAST(@error AS varbinary(max));';
     SAVE TRANSACTION before_check;
     EXEC sp_executesql @sql,
         N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT,
-            @later_error nvarchar(max) OUTPUT',
-        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @later_error OUTPUT;
+            @notices nvarchar(max) OUTPUT',
+        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @notices OUTPUT;
     BEGIN TRY
         ROLLBACK TRANSACTION before_check;
     END TRY
@@ -1033,6 +1035,12 @@ BEGIN
         N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&#xD;', NCHAR(13)), N'&amp;', N'&'), 3000);
 END;
 GO
+-- Orders the Error messages of one conversation: an application's comes first, and an expired lifetime last.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[error_rank] (@error nvarchar(max)) RETURNS int AS
+BEGIN
+    RETURN CASE WHEN @error LIKE N'%<Code>-8489<%' THEN 2 WHEN @error LIKE N'%<Code>-%' THEN 1 ELSE 0 END;
+END;
+GO
 -- The line for the server's error log when the pump removes an Error message that it has not stored. It leaves out the
 -- text, which can quote a message.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[removal_notice] (@handle uniqueidentifier, @error nvarchar(max))
@@ -1042,8 +1050,8 @@ BEGIN
         ISNULL(TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int), 0), N'.');
 END;
 GO
--- Stores the Error message that this side of a conversation has got, once. Only this procedure decides which errors are
--- exempt. With @logs_exempt, it writes such an error to the server's error log instead.
+-- Stores the Error message that this side of a conversation has got, unless it has a row. Only this procedure decides which
+-- errors are exempt. With @logs_exempt, it writes such an error to the server's error log instead.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection]
     @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL, @logs_exempt bit = 1
 AS
@@ -1085,16 +1093,20 @@ BEGIN
             IF EXISTS (SELECT 1 FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE parked >= @begun AND conversation_handle = @target)
                 SET @is_exempt = 1;
     END;
-    IF @is_exempt = 1
+
+    -- The second read waits for a row that is not committed. The first keeps it from waiting for other rows.
+    DECLARE @stored_code int;
+    IF @is_exempt = 0 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        SELECT @stored_code = error_code
+        FROM [ssbroker_internal].[rejections] WITH (ROWLOCK, READCOMMITTEDLOCK)
+        WHERE conversation_handle = @handle;
+    IF @stored_code = @code RETURN;
+    IF @is_exempt = 1 OR @stored_code IS NOT NULL
     BEGIN
         IF @logs_exempt = 1 PRINT [ssbroker_internal].[removal_notice](@handle, @error);
         RETURN;
     END;
 
-    -- The second read waits for a row that is not committed. The first keeps it from waiting for other rows.
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[rejections] WITH (ROWLOCK, READCOMMITTEDLOCK) WHERE conversation_handle = @handle)
-            RETURN;
     IF [ssbroker_internal].[is_local](@to, @instance) = 1 SELECT @to_queue = service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to;
     INSERT INTO [ssbroker_internal].[rejections] WITH (ROWLOCK) (noted, conversation_handle, from_service_name, to_service_name, error_code,
         reason, from_queue_id, to_queue_id)
@@ -1139,7 +1151,7 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @state char(2), @service int, @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max),
         @code int, @reason nvarchar(3000), @is_own_queue bit = 0, @has_pending bit = 0,
-        @later_error nvarchar(max), @now datetime2(3) = SYSUTCDATETIME();
+        @notices nvarchar(max), @now datetime2(3) = SYSUTCDATETIME();
 
     SELECT @state = state, @service = service_id
     FROM sys.conversation_endpoints WITH (NOLOCK)
@@ -1151,7 +1163,7 @@ BEGIN
             RETURN;
 
     EXEC [ssbroker_internal].[check_unread]
-        @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @later_error OUTPUT;
+        @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @notices OUTPUT;
     IF @error IS NOT NULL
         SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
             @reason = [ssbroker_internal].[error_part](@error, N'Description');
@@ -1199,7 +1211,7 @@ BEGIN
     -- An unsent message has the code and the text.
     DECLARE @logs_exempt bit = IIF(@leaves_error = 1 OR @last_unsent >= 0, 0, 1);
     IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @handle, @error, @now, @logs_exempt;
-    IF @later_error IS NOT NULL AND @leaves_error = 0 PRINT [ssbroker_internal].[removal_notice](@handle, @later_error);
+    IF @leaves_error = 0 AND @notices IS NOT NULL PRINT @notices;
 
     IF @leaves_error = 1
         INSERT INTO [ssbroker_internal].[unread_errors] WITH (ROWLOCK)
@@ -1249,12 +1261,12 @@ AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @target uniqueidentifier, @group uniqueidentifier, @queue nvarchar(600), @has_unread bit, @is_used bit, @error nvarchar(max),
-        @later_error nvarchar(max);
+        @notices nvarchar(max);
     SET @target = [ssbroker_internal].[target_of](@handle, @conversation);
     SELECT @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target AND state NOT IN ('CD', 'DO');
     SET @is_ended = CASE WHEN @group IS NOT NULL THEN 0 END;
     IF @group IS NULL RETURN;
-    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @is_used OUTPUT, @later_error OUTPUT;
+    EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @is_used OUTPUT, @notices OUTPUT;
 
     IF @requeue = 1 AND @has_unread = 1
     BEGIN
@@ -1274,8 +1286,8 @@ BEGIN
         EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier, @last_unsent bigint, @code int, @reason nvarchar(3000)',
             @handle, @target, @last_unsent, @code, @reason;
         IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
-        IF @later_error IS NOT NULL PRINT [ssbroker_internal].[removal_notice](@target, @later_error);
-        SELECT @error = NULL, @later_error = NULL;
+        IF @notices IS NOT NULL PRINT @notices;
+        SELECT @error = NULL, @notices = NULL;
     END
     ELSE IF @requeue = 0 OR @awaits_quiet = 1
     BEGIN
@@ -1290,7 +1302,7 @@ BEGIN
     IF @is_used = 1 RETURN;
 
     IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
-    IF @later_error IS NOT NULL PRINT [ssbroker_internal].[removal_notice](@target, @later_error);
+    IF @notices IS NOT NULL PRINT @notices;
     END CONVERSATION @target;
     SET @is_ended = 1;
 END;
@@ -1737,7 +1749,7 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @service int, @broker uniqueidentifier, @noted datetime2(3), @is_open bit = 0, @is_taken bit = 0,
         @is_kept bit, @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max),
-        @later_error nvarchar(max);
+        @notices nvarchar(max);
     SET @is_closed = 0;
 
     BEGIN TRANSACTION;
@@ -1755,7 +1767,7 @@ BEGIN
         IF @is_open = 1
         BEGIN
             EXEC [ssbroker_internal].[check_unread]
-                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @later_error OUTPUT;
+                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @notices OUTPUT;
             IF @error IS NULL AND @has_unread = 0 SET @is_taken = 1;
         END
         -- DROP SERVICE and NEW_BROKER also remove the endpoint, with its unread message.
@@ -1775,9 +1787,12 @@ BEGIN
         BEGIN
             IF @error IS NOT NULL
                 IF NOT EXISTS (
-                    SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
+                    SELECT 1
+                    FROM [ssbroker_internal].[rejections] WITH (NOLOCK)
+                    WHERE conversation_handle = @handle
+                        AND error_code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int))
                     PRINT [ssbroker_internal].[removal_notice](@handle, @error);
-            IF @later_error IS NOT NULL PRINT [ssbroker_internal].[removal_notice](@handle, @later_error);
+            IF @notices IS NOT NULL PRINT @notices;
             IF @is_open = 1 END CONVERSATION @handle;
             DELETE u
             FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
@@ -2710,13 +2725,23 @@ BEGIN
         END CATCH;
 
         -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets
-        -- one at most.
+        -- those of one dialog at most.
         BEGIN TRY
             IF @is_woken = 1
-                SELECT @failed = handle, @error = CAST(body AS nvarchar(max))
+                SELECT TOP (1) @failed = handle, @error = CAST(body AS nvarchar(max))
                 FROM @received
-                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
-            IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
+                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                ORDER BY [ssbroker_internal].[error_rank](CAST(body AS nvarchar(max)));
+            IF @failed IS NOT NULL
+            BEGIN
+                EXEC [ssbroker_internal].[note_rejection] @failed, @error;
+                DECLARE @notices nvarchar(max) = N'';
+                SELECT @notices += [ssbroker_internal].[removal_notice](handle, CAST(body AS nvarchar(max))) + N' '
+                FROM @received
+                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                    AND (handle <> @failed OR body <> CAST(@error AS varbinary(max)));
+                IF @notices <> N'' PRINT @notices;
+            END;
             COMMIT;
         END TRY
         BEGIN CATCH

@@ -173,7 +173,7 @@ BEGIN TRY
     -- 4. The pump's dialogs, which nothing else knows. Each target gets the end after the messages that it has yet to read.
     -- The Error messages that this deletes are printed.
     DECLARE @handle uniqueidentifier;
-    DECLARE @errors TABLE (handle uniqueidentifier NOT NULL PRIMARY KEY, body nvarchar(max) NULL);
+    DECLARE @errors TABLE (handle uniqueidentifier NOT NULL, body nvarchar(max) NULL);
     DECLARE failed_queues CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT DISTINCT QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
         FROM @dialogs AS d
@@ -186,20 +186,22 @@ BEGIN TRY
     BEGIN
         FETCH NEXT FROM failed_queues INTO @name;
         IF @@FETCH_STATUS <> 0 BREAK;
-        SET @sql = N'SELECT conversation_handle, MAX(CAST(message_body AS nvarchar(max))) FROM ' + @name + N'
-            WHERE status NOT IN (0, 3) AND message_type_name = N''http://schemas.microsoft.com/SQL/ServiceBroker/Error''
-            GROUP BY conversation_handle';
+        SET @sql = N'SELECT conversation_handle, CAST(message_body AS nvarchar(max)) FROM ' + @name + N'
+            WHERE status NOT IN (0, 3) AND message_type_name = N''http://schemas.microsoft.com/SQL/ServiceBroker/Error''';
         INSERT INTO @errors EXEC (@sql);
     END;
     DEALLOCATE failed_queues;
 
-    DECLARE dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT handle FROM @dialogs;
+    DECLARE dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT d.handle, SUBSTRING(e.body, CHARINDEX(N'<Code>', e.body), 3500)
+        FROM @dialogs AS d
+        LEFT JOIN @errors AS e ON e.handle = d.handle
+        OPTION (RECOMPILE);
     OPEN dialogs;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM dialogs INTO @handle;
+        FETCH NEXT FROM dialogs INTO @handle, @text;
         IF @@FETCH_STATUS <> 0 BREAK;
-        SET @text = (SELECT SUBSTRING(body, CHARINDEX(N'<Code>', body), 3500) FROM @errors WHERE handle = @handle);
         IF @text IS NOT NULL PRINT CONCAT(N'Deleting the Error message of conversation ', @handle, N': ', REPLACE(@text, N'</Error>', N''));
         IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO'))
             END CONVERSATION @handle;

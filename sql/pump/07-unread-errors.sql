@@ -8,7 +8,7 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @service int, @broker uniqueidentifier, @noted datetime2(3), @is_open bit = 0, @is_taken bit = 0,
         @is_kept bit, @queue nvarchar(600), @has_unread bit = 0, @has_timer bit = 0, @error nvarchar(max),
-        @later_error nvarchar(max);
+        @notices nvarchar(max);
     SET @is_closed = 0;
 
     BEGIN TRANSACTION;
@@ -26,7 +26,7 @@ BEGIN
         IF @is_open = 1
         BEGIN
             EXEC [ssbroker_internal].[check_unread]
-                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @later_error OUTPUT;
+                @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @notices OUTPUT;
             IF @error IS NULL AND @has_unread = 0 SET @is_taken = 1;
         END
         -- DROP SERVICE and NEW_BROKER also remove the endpoint, with its unread message.
@@ -46,9 +46,12 @@ BEGIN
         BEGIN
             IF @error IS NOT NULL
                 IF NOT EXISTS (
-                    SELECT 1 FROM [ssbroker_internal].[rejections] WITH (NOLOCK) WHERE conversation_handle = @handle)
+                    SELECT 1
+                    FROM [ssbroker_internal].[rejections] WITH (NOLOCK)
+                    WHERE conversation_handle = @handle
+                        AND error_code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int))
                     PRINT [ssbroker_internal].[removal_notice](@handle, @error);
-            IF @later_error IS NOT NULL PRINT [ssbroker_internal].[removal_notice](@handle, @later_error);
+            IF @notices IS NOT NULL PRINT @notices;
             IF @is_open = 1 END CONVERSATION @handle;
             DELETE u
             FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)

@@ -79,13 +79,23 @@ BEGIN
         END CATCH;
 
         -- The consumers of watches send their errors to this queue. Each dialog has its own group, so a RECEIVE gets
-        -- one at most.
+        -- those of one dialog at most.
         BEGIN TRY
             IF @is_woken = 1
-                SELECT @failed = handle, @error = CAST(body AS nvarchar(max))
+                SELECT TOP (1) @failed = handle, @error = CAST(body AS nvarchar(max))
                 FROM @received
-                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
-            IF @failed IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @failed, @error;
+                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                ORDER BY [ssbroker_internal].[error_rank](CAST(body AS nvarchar(max)));
+            IF @failed IS NOT NULL
+            BEGIN
+                EXEC [ssbroker_internal].[note_rejection] @failed, @error;
+                DECLARE @notices nvarchar(max) = N'';
+                SELECT @notices += [ssbroker_internal].[removal_notice](handle, CAST(body AS nvarchar(max))) + N' '
+                FROM @received
+                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                    AND (handle <> @failed OR body <> CAST(@error AS varbinary(max)));
+                IF @notices <> N'' PRINT @notices;
+            END;
             COMMIT;
         END TRY
         BEGIN CATCH

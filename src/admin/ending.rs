@@ -18,22 +18,27 @@ use crate::client::values::{
     Body, ConversationHandle, ConversationState, ErrorBody, Message, MessageKind, QueueName, ServiceName,
 };
 
-/// The Error message that ending a conversation has deleted.
+/// The Error messages that ending a conversation has deleted.
 #[derive(Debug)]
 pub(crate) enum DeletedError {
     None,
-    Read(ErrorBody),
+    /// A conversation that has failed can get a second one, as when its lifetime expires.
+    Read(Vec<ErrorBody>),
     /// The conversation had failed, and this login cannot read its queue.
     Unreadable,
 }
 
 impl DeletedError {
+    fn of(errors: Vec<ErrorBody>) -> Self {
+        if errors.is_empty() { Self::None } else { Self::Read(errors) }
+    }
+
     fn among(messages: Vec<Message>) -> Self {
-        let error = messages.into_iter().find_map(|message| match message.kind {
+        let errors = messages.into_iter().filter_map(|message| match message.kind {
             MessageKind::Error(error) => Some(error),
             _ => None,
         });
-        error.map_or(Self::None, Self::Read)
+        Self::of(errors.collect())
     }
 }
 
@@ -224,12 +229,13 @@ async fn look_for_error(session: &mut Session, conversation: ConversationHandle)
     }
     let reading = async {
         let queue = queue_of(session, conversation).await?;
-        let results = session.execute(&queued_error(&queue, conversation)).await?;
-        results.first_row().map(|row| row.get::<Vec<u8>>("message_body")).transpose()
+        let rows = session.execute(&queued_error(&queue, conversation)).await?.into_rows();
+        rows.iter()
+            .map(|row| Ok(ErrorBody::read(&Body::bytes(row.get::<Vec<u8>>("message_body")?))))
+            .collect::<Result<Vec<_>>>()
     };
     match reading.await {
-        Ok(Some(body)) => Ok(DeletedError::Read(ErrorBody::read(&Body::bytes(body)))),
-        Ok(None) => Ok(DeletedError::None),
+        Ok(errors) => Ok(DeletedError::of(errors)),
         Err(error) if matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ObjectMissing) => {
             Ok(DeletedError::Unreadable)
         }

@@ -153,7 +153,9 @@ async fn end_shows_the_messages_it_would_delete_and_needs_yes() {
         }
         assert!(server.run(&["end", handle, "--cleanup"]).await.err.contains(losses));
         let ended = server.run(&["end", handle, "--yes"]).await;
-        assert_eq!((ended.code, ended.err.trim()), (Some(0), &*format!("deleted {losses} messages")));
+        let expected = format!("deleted {losses} messages");
+        assert_eq!((ended.code, ended.err.lines().last()), (Some(0), Some(&*expected)));
+        assert_eq!(ended.err.contains("had failed with error -8408"), losses.starts_with('0'), "{ended:?}");
     }
 }
 

@@ -86,7 +86,7 @@ pub(crate) fn pending_to_service(database: &str, service: &str, only: Option<Uui
     .bind_value("@conversation", "uniqueidentifier", only.map(SqlValue::Uuid))
 }
 
-/// The `message_body` of the unread Error message of a conversation, if it has one.
+/// The `message_body` of each unread Error message of a conversation.
 pub(crate) fn queued_error(queue: &QueueName, conversation: ConversationHandle) -> Statement<'static> {
     Statement::look(format!(
         "SELECT message_body FROM {} WITH (NOLOCK) WHERE conversation_handle = @handle AND status NOT IN (0, 3) \

@@ -13,7 +13,7 @@ pub(super) fn print_error(conversation: ConversationHandle, error: &ErrorBody) {
 pub(super) fn print_deleted(conversation: ConversationHandle, deleted: &DeletedError) {
     match deleted {
         DeletedError::None => {}
-        DeletedError::Read(error) => print_error(conversation, error),
+        DeletedError::Read(errors) => errors.iter().for_each(|error| print_error(conversation, error)),
         DeletedError::Unreadable => terminal::remark(format_args!(
             "conversation {conversation} had failed; its error is unknown, because this login cannot read its queue"
         )),

@@ -65,12 +65,15 @@ pub(crate) fn log(conversation: ConversationHandle, error: &ErrorBody) {
     tracing::warn!(%conversation, code = error.code, text = error.description, "a conversation failed");
 }
 
-/// Logs the Error message that an end with an error has deleted, if the guard's row has one.
+/// Logs the Error messages that an end with an error has deleted, if the guard's row has any.
 pub(super) fn log_deleted(conversation: ConversationHandle, row: &Row) {
-    if let Ok(Some(body)) = row.get::<Option<Vec<u8>>>("error_body") {
-        let error = ErrorBody::read(&Body::bytes(body));
+    let read = |column: &str| Some(ErrorBody::read(&Body::bytes(row.get::<Option<Vec<u8>>>(column).ok()??)));
+    if let Some(error) = read("error_body") {
         log(conversation, &error);
         log_store_failure(conversation, &error, row);
+    }
+    if let Some(error) = read("later_error") {
+        log(conversation, &error);
     }
 }
 

@@ -27,9 +27,9 @@ impl Failures {
         }
     }
 
-    /// The error of a conversation, if it is remembered.
+    /// The first error of a conversation, if it is remembered.
     pub(super) fn of(&self, conversation: ConversationHandle) -> Option<ErrorBody> {
-        self.errors().iter().rfind(|(failed, _)| *failed == conversation).map(|(_, error)| error.clone())
+        self.errors().iter().find(|(failed, _)| *failed == conversation).map(|(_, error)| error.clone())
     }
 
     fn errors(&self) -> MutexGuard<'_, VecDeque<(ConversationHandle, ErrorBody)>> {

@@ -1,5 +1,7 @@
 //! Commands print the Error messages that they remove.
 
+use std::time::Duration;
+
 use super::super::other_readers::with_message;
 use super::super::rejections::reject;
 use super::super::stage::Stage;
@@ -52,4 +54,16 @@ async fn the_teardown_prints_an_error_of_service_broker() {
     let script = stage.succeed(&["setup", "print", "teardown"]).await;
     let text = printed(&stage, &["setup", "run", "-"], &script).await;
     assert!(text.contains("Deleting the Error message") && text.contains("-8470"), "{text}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn end_prints_both_errors_of_a_conversation_that_expires_after_a_rejection() {
+    let stage = Stage::start().await;
+    let dialog = stage.broker.dialog("web", "orders").lifetime(Duration::from_secs(8)).begin().await.unwrap();
+    dialog.send("DEFAULT", "order").await.unwrap();
+    reject(&stage, "dbo.Inbox", "declined").await;
+    stage.has(2, ERRORS).await;
+
+    let text = printed(&stage, &["end", &dialog.handle().to_string()], "").await;
+    assert!(text.contains("error 402") && text.contains("error -8489"), "{text}");
 }

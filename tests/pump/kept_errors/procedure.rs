@@ -128,3 +128,21 @@ async fn an_error_that_waits_as_a_job_is_still_unread() {
     worker.run_until(has_waited).await.unwrap();
     assert_eq!((codes(&stage).await, stage.count(INITIATORS).await), (vec![402], 1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_expiry_does_not_hide_an_earlier_rejection() {
+    let stage = Stage::start().await;
+    let pool = stage.broker.dialog_pool(PoolOptions::default().lifetime(Duration::from_secs(8))).unwrap();
+    pool.sender("web", "orders").dialog_per_message().send("DEFAULT", "invoice").await.unwrap();
+    stage.sql("UPDATE ssbroker_internal.separate_dialogs SET check_at = DATEADD(minute, 5, check_at);").await;
+    reject(&stage, "dbo.Inbox", "declined").await;
+    stage.has(2, ERRORS).await;
+    stage.pass_minutes(10).await;
+
+    for (hours, errors) in [(23, 2), (1, 0)] {
+        stage.sql(&format!("UPDATE {WAITING} SET noted = DATEADD(hour, -{hours}, noted);")).await;
+        stage.pass_minutes(10).await;
+        assert_eq!((codes(&stage).await, stage.count(ERRORS).await), (vec![402], errors));
+    }
+    assert_eq!((notices(&stage, 402).await, notices(&stage, -8489).await > 0), (0, true));
+}

@@ -84,7 +84,7 @@ pub(crate) const IS_USER_MESSAGE: &str = "message_type_name NOT IN \
 
 /// Checks and ends a conversation in the open transaction. Returns one row: `outcome` (`ended`, `active`,
 /// `unread`, `pending` or `shared`), `may_be_shared` and `dead_letters`, the number of unread messages that were moved.
-/// An end with an error adds `error_body`, the Error message that it has deleted, and `store_failure`.
+/// An end with an error adds `error_body` and `later_error`, the Error messages that it has deleted, and `store_failure`.
 pub(crate) fn end_guarded<'a>(
     queue: &QueueName,
     handle: ConversationHandle,
@@ -102,7 +102,7 @@ pub(crate) fn end_guarded<'a>(
     };
     let error_columns = match rule {
         EndRule::WithError { .. } | EndRule::BeforeError { .. } => {
-            ", @error_body AS error_body, @store_failure AS store_failure"
+            ", @error_body AS error_body, @later_error AS later_error, @store_failure AS store_failure"
         }
         _ => "",
     };

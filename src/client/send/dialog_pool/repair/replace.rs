@@ -21,7 +21,7 @@ use crate::client::send::dialog_pool::{
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, Opening, Scope};
 use crate::client::values::{
-    ConversationHandle, ConversationState, Message, MessageTypeName, OutgoingMessage, QueueName,
+    ConversationHandle, ConversationState, Message, MessageKind, MessageTypeName, OutgoingMessage, QueueName,
 };
 
 /// The savepoint that undoes a resend whose rejected messages cannot be kept.
@@ -213,6 +213,15 @@ impl SlotInUse<'_> {
         // If the dialog stays open, this is undone together with the RECEIVE.
         for message in &messages {
             self.pool.errors.keep(session, message).await?;
+        }
+        // The cause is logged with the result of the repair.
+        for kind in &kinds {
+            match kind {
+                MessageKind::Error(error) if cause.code != Some(error.code) => {
+                    conversation::errors::log(dialog, error)
+                }
+                _ => {}
+            }
         }
         match end_or_leave_open(session, self.pool, &queue, spec, dialog, cause.clone()).await {
             Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(spec) => {

@@ -1,6 +1,6 @@
 -- Fragment: like check_and_end.sql, but ends the conversation with the error @code and the description @text. Its unread
 -- messages move to the dead letters if this login can insert there. Otherwise they keep the conversation open. An unread
--- Error message is stored, and left in @error_body.
+-- Error message is stored, and left in @error_body. A second one, as after an expired lifetime, is left in @later_error.
 --
 -- $(is_user_message): the condition that message_type_name is not EndDialog, Error or DialogTimer.
 DECLARE @unread TABLE (
@@ -11,7 +11,7 @@ DECLARE @unread TABLE (
     message_type_name nvarchar(256),
     message_body varbinary(max)
 );
-DECLARE @error_body varbinary(max), @store_failure nvarchar(2048);
+DECLARE @error_body varbinary(max), @later_error varbinary(max), @store_failure nvarchar(2048);
 SAVE TRANSACTION ssb_before_end;
 BEGIN TRY
     $(find_pending)
@@ -31,11 +31,16 @@ BEGIN TRY
         SET @outcome = 'pending';
     ELSE
     BEGIN
-        SELECT @error_body = message_body
+        SELECT TOP (1) @error_body = message_body
         FROM @unread
-        WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+        WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+        ORDER BY CHARINDEX(N'<Code>-', CAST(message_body AS nvarchar(max)));
         IF @error_body IS NOT NULL
         BEGIN
+            SELECT @later_error = message_body
+            FROM @unread
+            WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                AND message_body <> @error_body;
             $(keep_error)
         END;
 

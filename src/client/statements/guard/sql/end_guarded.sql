@@ -8,7 +8,7 @@
 --     pending  a message from this side may not have been delivered
 --     shared   other senders use the dialog
 --
--- $(error_columns): error_body and store_failure after check_and_end_with_error.sql, or nothing.
+-- $(error_columns): error_body, later_error and store_failure after check_and_end_with_error.sql, or nothing.
 -- @queue: the quoted name of the conversation's queue.
 -- $(assumed_state): the state if this login cannot see the endpoint. DI after an EndDialog message, ER after an Error
 -- message, and otherwise CO.
