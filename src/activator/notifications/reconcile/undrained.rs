@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-/// Other messages may keep the count higher for this long.
+/// Other messages may keep the count higher for this long. It also limits a gap between two counts.
 const LONGEST_EXCESS: Duration = Duration::from_secs(10);
 
 /// The lowest row count of a queue that has locked messages.
@@ -37,10 +37,10 @@ impl Undrained {
     pub(super) fn see(&mut self, rows: u64, limit: Duration, now: Instant) {
         let Some(floor) = &mut self.0 else { return };
         let is_busy = now > floor.confirmed + LONGEST_EXCESS && floor.confirmed - floor.since < limit;
-        if rows == floor.rows {
-            floor.confirmed = now;
-        } else if rows < floor.rows || is_busy {
+        if rows < floor.rows || is_busy {
             self.0 = None;
+        } else if rows == floor.rows {
+            floor.confirmed = now;
         }
     }
 
@@ -71,6 +71,14 @@ mod tests {
         assert!(is_held(|_| 1));
         assert!(is_held(|second| 1 + second % 3));
         assert!(is_held(|second| if second > 700 { 50 } else { 1 }), "a backlog does not end the warning");
+    }
+
+    #[test]
+    fn the_same_count_before_and_after_an_outage_proves_nothing() {
+        let (mut undrained, start) = (Undrained::default(), Instant::now());
+        undrained.suspect(1, 1, start);
+        undrained.see(1, LIMIT, start + LIMIT);
+        assert_eq!(undrained.held(LIMIT), None);
     }
 
     #[test]

@@ -353,6 +353,8 @@ impl State {
             let known = before.iter().position(|board| board.app.name == app.name);
             let mut board = known.map_or_else(|| AppBoard::new(app), |at| before.swap_remove(at));
             board.app = Arc::clone(app);
+            // No launch would end the warning about a failed one.
+            board.obstacle.take_if(|_| !app.enabled);
             // Listener positions may have changed. The next poll fills these in again.
             board.places.clear();
             board.database_warning = Warnings::default();
@@ -451,6 +453,15 @@ mod tests {
         board.listener(0, ListenerState::Disabled, None);
         assert_eq!(board.place("app0"), None);
         assert!(board.status().apps[0].warnings.is_empty());
+    }
+
+    #[test]
+    fn a_failed_launch_is_forgotten_when_its_application_is_disabled() {
+        let board = Board::new(&config(&[""]), &["x".to_owned()], SystemTime::now());
+        board.lock().with("app0", |app| app.set_obstacle(Some("no program".to_owned()), SystemTime::now()));
+        assert_eq!(board.status().apps[0].warnings.len(), 1);
+        board.configure(&config(&["enabled = false"]), &["x".to_owned()]);
+        assert_eq!(board.status().apps[0].warnings, []);
     }
 
     #[test]
