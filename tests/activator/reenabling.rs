@@ -202,6 +202,21 @@ async fn an_attempt_that_meets_a_lock_is_repeated_and_not_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_event_that_the_session_of_a_lost_activator_holds_is_waited_for() {
+    let (state, site) = (TempDir::new().unwrap(), site().await);
+    site.run("DROP EVENT NOTIFICATION OrdersActivation ON QUEUE dbo.Orders;").await;
+    site.run("RECEIVE status FROM dbo.Notifications; RECEIVE status FROM dbo.Notifications;").await;
+    poison(&site).await;
+    let mut lost = site.owner.receive("dbo.Notifications").open().await.unwrap();
+    let held = lost.next().await.unwrap();
+
+    let _daemon = site.daemon(state.path(), &app("{ after = \"0s\" }"));
+    plans(state.path(), "held by another session").await;
+    held.give_back().await.unwrap();
+    switched_on(&site).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_pause_keeps_the_event_until_resume() {
     let (state, site) = (TempDir::new().unwrap(), site().await);
     let _daemon = site.daemon(state.path(), &app("{ after = \"0s\" }"));

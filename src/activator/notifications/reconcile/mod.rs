@@ -85,6 +85,18 @@ pub(crate) struct Parts {
     pub(crate) stop: CancellationToken,
 }
 
+impl Parts {
+    /// Whether the notification queue is known to have messages, so that a missing event may still arrive. The session of
+    /// a cut-off activator keeps those that it has received, and every later one of their conversations.
+    async fn has_unread_events(&self, broker: &Broker) -> bool {
+        let depth = async {
+            let service = broker.inspect_service(&ServiceName::new(&*self.service).ok()?).await.ok()??;
+            broker.inspect_queue(&service.queue).await.ok()??.depth.known()
+        };
+        depth.await > Some(0)
+    }
+}
+
 /// Polls until it is stopped. An internal error ends only the current poll.
 pub(crate) async fn run(parts: Parts, requests: mpsc::Receiver<LookRequest>) {
     let mut requests = Some(requests);

@@ -177,7 +177,8 @@ impl Watched {
         // An error leaves the question open, and must not prevent the launch.
         if self.missing_handler.is_lost()
             && monitor == Some(MonitorState::Notified)
-            && broker.admin().may_have_other_listener().await.unwrap_or(true)
+            && (broker.admin().may_have_other_listener().await.unwrap_or(true)
+                || parts.has_unread_events(broker).await)
         {
             self.missing_handler.excuse_notification();
         }

@@ -25,6 +25,10 @@ use uuid::Uuid;
 const TOLD_WITHIN: Duration = Duration::from_secs(5);
 /// The time from a failed attempt to the next.
 const NEXT_ATTEMPT: Duration = Duration::from_secs(5);
+/// The id of the warning that no event has come for a disabled queue.
+const UNTOLD: &str = "reenable-untold";
+/// What `reenable` will do while that event may still come.
+const IF_TOLD: &str = "`reenable` will enable it if rollbacks were the cause";
 
 /// What the polls of one queue remember about re-enabling it.
 #[derive(Debug, Default)]
@@ -122,6 +126,8 @@ impl Watched {
         target: &Target,
         settings: Reenable,
     ) -> client::Result<Attended> {
+        // This comes first, because an event leaves its queue only after it has been recorded.
+        let may_get_event = !self.warned.contains(&UNTOLD) && parts.has_unread_events(broker).await;
         let row = self.inherit_row(parts, broker_id, target).await?;
         let (now, is_paused) = (Instant::now(), parts.board.handlers(&self.app.name).paused);
         let off_since = *self.switching.off_since.get_or_insert(now);
@@ -133,6 +139,12 @@ impl Watched {
             is_paused,
             now,
         ) {
+            Decision::Untold if may_get_event => {
+                let plan = format!(
+                    "{IF_TOLD}; the notification queue has events that are unread or held by another session"
+                );
+                return Ok(Attended::planned(plan, Some(now + TOLD_WITHIN)));
+            }
             Decision::Untold => return Ok(wait_for_event(parts, target, settings, off_since)),
             Decision::Wait(due) => {
                 let plan = format!("`reenable` will enable it at {}", rfc3339(wall_time(due)));
@@ -254,7 +266,7 @@ fn wait_for_event(parts: &Parts, target: &Target, settings: Reenable, off_since:
     let for_others = if parts.reenabling.shared.is_some() { Duration::ZERO } else { settings.after };
     let overdue_at = off_since + TOLD_WITHIN + for_others;
     if Instant::now() < overdue_at {
-        return Attended::planned("`reenable` will enable it if rollbacks were the cause", Some(overdue_at));
+        return Attended::planned(IF_TOLD, Some(overdue_at));
     }
     Attended::told(untold(target))
 }
@@ -300,7 +312,7 @@ fn gave_up(target: &Target, settings: Reenable) -> Found {
 
 fn untold(target: &Target) -> Found {
     Found {
-        id: "reenable-untold",
+        id: UNTOLD,
         text: format!(
             "queue {target} is disabled, and this activator has no BROKER_QUEUE_DISABLED event for it, so it does not \
              enable it; an administrator may have disabled it, or another activator may have received the event"
