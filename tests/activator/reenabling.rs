@@ -211,7 +211,7 @@ async fn an_event_that_the_session_of_a_lost_activator_holds_is_waited_for() {
     let held = lost.next().await.unwrap();
 
     let _daemon = site.daemon(state.path(), &app("{ after = \"0s\" }"));
-    plans(state.path(), "held by another session").await;
+    plans(state.path(), "if rollbacks were the cause; the notification queue has events").await;
     held.give_back().await.unwrap();
     switched_on(&site).await;
 }
