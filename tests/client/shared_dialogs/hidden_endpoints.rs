@@ -59,6 +59,11 @@ async fn ending_a_backlog_counts_no_pending_messages() {
 
         end_all(&consumer).await;
         assert_eq!((shop.count(ENDED_TARGETS).await, counts.struck()), (20, 0), "{then}");
+
+        // The fault does count such a call.
+        let dialog = shop.admin.dialog("web", "orders").begin().await.unwrap();
+        consumer.delivery_status(dialog.handle()).await.unwrap();
+        assert_eq!(counts.struck(), 1);
     }
 }
 

@@ -40,7 +40,7 @@ BEGIN
     IF @are_initiators = 1
         INSERT INTO @checked (handle, initiator, is_shared)
         SELECT DISTINCT own.conversation_handle, own.conversation_handle,
-        CASE WHEN CONVERT(nchar(36), own.conversation_group_id) LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%' THEN 1 ELSE 0 END
+        CASE WHEN CONVERT(nchar(36), own.conversation_group_id) LIKE (N'55B0C0DE-0004-____-____-' + @owner + N'%') COLLATE Latin1_General_BIN2 THEN 1 ELSE 0 END
         FROM (
             SELECT n
                 FROM (VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9), (10), (11), (12), (13), (14), (15)) AS digits (n)
@@ -58,7 +58,7 @@ BEGIN
     ELSE IF LEFT(@far_broker, 8) = @owner
         INSERT INTO @checked (handle, initiator, is_shared)
         SELECT DISTINCT own.conversation_handle, i.conversation_handle,
-        CASE WHEN CONVERT(nchar(36), i.conversation_group_id) LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%' THEN 1 ELSE 0 END
+        CASE WHEN CONVERT(nchar(36), i.conversation_group_id) LIKE (N'55B0C0DE-0004-____-____-' + @owner + N'%') COLLATE Latin1_General_BIN2 THEN 1 ELSE 0 END
         FROM (
             SELECT n
                 FROM (VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9), (10), (11), (12), (13), (14), (15)) AS digits (n)
@@ -130,7 +130,7 @@ BEGIN
         IF @reads_pump = 1 OR SCHEMA_ID(N''ssbroker_internal'') IS NULL
             INSERT INTO @found (handle, initiator, is_shared)
             SELECT listed.handle, i.conversation_handle,
-            CASE WHEN CONVERT(nchar(36), i.conversation_group_id) LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%'' THEN 1 ELSE 0 END
+            CASE WHEN CONVERT(nchar(36), i.conversation_group_id) LIKE (N''55B0C0DE-0004-____-____-'' + @owner + N''%'') COLLATE Latin1_General_BIN2 THEN 1 ELSE 0 END
             FROM (
                 SELECT CAST(SUBSTRING(@conversations, 32 * (16 * high.n + low.n) + 1, 16) AS uniqueidentifier),
                     CAST(SUBSTRING(@conversations, 32 * (16 * high.n + low.n) + 17, 16) AS uniqueidentifier)
@@ -209,7 +209,7 @@ BEGIN
                         SELECT @initiator = conversation_handle, @initiator_group = conversation_group_id
                         FROM sys.conversation_endpoints WITH (NOLOCK)
                         WHERE conversation_id = @conversation AND is_initiator = 1;
-                    IF CONVERT(nchar(36), @initiator_group) LIKE N'55B0C0DE-0004-____-____-' + @owner + N'%'
+                    IF CONVERT(nchar(36), @initiator_group) LIKE (N'55B0C0DE-0004-____-____-' + @owner + N'%') COLLATE Latin1_General_BIN2
                         SET @is_shared = 1;
                     IF @is_shared = 0 AND @reads_pump = 1
                         IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
@@ -217,9 +217,9 @@ BEGIN
                     IF @initiator IS NOT NULL AND (@reads_pump = 1 OR SCHEMA_ID(N'ssbroker_internal') IS NULL)
                         SET @is_known = 1;
                 END;
-                IF LEFT(@far_broker, 8) = @owner AND (@asks_procedure = 1 OR IS_MEMBER(N'db_owner') = 1)
+                IF LEFT(@far_broker, 8) = @owner AND ((@asks_procedure = 1 AND @is_found = 0) OR IS_MEMBER(N'db_owner') = 1)
                     SET @is_known = 1;
-                IF @is_shared = 0 AND @is_found <> 1 AND @initiator IS NULL AND @far_broker IS NOT NULL
+                IF @is_shared = 0 AND @is_found <> 1 AND @initiator IS NULL AND LEFT(@far_broker, 8) <> @owner
                 BEGIN
                     SELECT @far_procedure = QUOTENAME(name) + N'.sys.sp_executesql'
                         FROM sys.databases WITH (NOLOCK)
@@ -253,7 +253,7 @@ BEGIN
                             SELECT @initiator = conversation_handle, @initiator_group = conversation_group_id
                             FROM sys.conversation_endpoints WITH (NOLOCK)
                             WHERE conversation_id = @conversation AND is_initiator = 1;
-                        IF CONVERT(nchar(36), @initiator_group) LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%''
+                        IF CONVERT(nchar(36), @initiator_group) LIKE (N''55B0C0DE-0004-____-____-'' + @owner + N''%'') COLLATE Latin1_General_BIN2
                             SET @is_shared = 1;
                         IF @is_shared = 0 AND @reads_pump = 1
                             IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
@@ -291,21 +291,22 @@ BEGIN
         BEGIN TRY
             IF @pending IS NULL
             BEGIN
-                IF IS_MEMBER(N'db_owner') = 1
-                    SELECT @pending = COUNT_BIG(*)
-                    FROM sys.transmission_queue WITH (NOLOCK)
-                    WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0;
-                ELSE IF HAS_PERMS_BY_NAME(N'ssbroker.count_pending', N'OBJECT', N'EXECUTE') = 1
-                    EXEC [ssbroker].[count_pending] @handle, @pending OUTPUT;
-            END;
-            IF ISNULL(@pending, 1) > 0
-            BEGIN
                 SELECT @state = state, @sent = send_sequence
                     FROM sys.conversation_endpoints WITH (NOLOCK)
                     WHERE conversation_handle = @handle;
-                IF @pending IS NULL AND (@sent = 0 OR (@state = 'DI' AND GET_TRANSMISSION_STATUS(@handle) = N''))
+                IF @sent = 0 OR (@sent > 0 AND @state IN ('SO', 'CO'))
                     SET @pending = 0;
-                IF @state IN ('SO', 'CO') SET @pending = 0;
+                ELSE
+                BEGIN
+                    IF IS_MEMBER(N'db_owner') = 1
+                        SELECT @pending = COUNT_BIG(*)
+                        FROM sys.transmission_queue WITH (NOLOCK)
+                        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0;
+                    ELSE IF HAS_PERMS_BY_NAME(N'ssbroker.count_pending', N'OBJECT', N'EXECUTE') = 1
+                        EXEC [ssbroker].[count_pending] @handle, @pending OUTPUT;
+                    IF @pending IS NULL AND (@state IN ('SO', 'CO') OR (@state = 'DI' AND GET_TRANSMISSION_STATUS(@handle) = N''))
+                        SET @pending = 0;
+                END;
             END;
             RECEIVE TOP (1) @found = conversation_handle FROM [dbo].[Orders] WHERE conversation_handle = @handle;
             IF @found IS NOT NULL
