@@ -87,12 +87,14 @@ impl Admin<'_> {
         let mut session = self.session().await?;
         let mut counts = BTreeMap::new();
         let mut databases = BTreeSet::new();
+        let mut own_database = String::new();
         // Our handle for each endpoint of the other side, which has the same id and the opposite role.
         let mut handles = BTreeMap::<(Uuid, bool), ConversationHandle>::new();
         for row in session.execute(&disabled_conversations(service.as_str(), only)).await?.into_rows() {
             let handle = row.get("conversation_handle")?;
             counts.insert(handle, None);
             handles.insert((row.get("conversation_id")?, !row.get::<bool>("is_initiator")?), handle);
+            own_database = row.get("own_database")?;
             databases.extend(row.get::<Option<String>>("far_database")?);
         }
 
@@ -100,9 +102,21 @@ impl Admin<'_> {
         for database in databases {
             let statement = pending_to_service(&database, service.as_str(), only_id);
             for row in session.execute(&statement).await?.into_rows() {
-                if let Some(handle) = handles.get(&(row.get("conversation_id")?, row.get("is_initiator")?)) {
-                    counts.insert(*handle, row.get::<Option<i64>>("pending")?.map(i64::unsigned_abs));
+                let far_side: (Uuid, bool) = (row.get("conversation_id")?, row.get("is_initiator")?);
+                let Some(handle) = handles.get(&far_side) else { continue };
+                let mut pending = row.get::<Option<i64>>("pending")?.map(i64::unsigned_abs);
+                // Documented: messages from another database wait in the target's transmission queue. That they keep
+                // their sender's handle there is assumed.
+                if database != own_database {
+                    let far_handle: ConversationHandle = row.get("conversation_handle")?;
+                    let here = delivery_status::undelivered(&mut session, far_handle).await?.pending;
+                    // A login that can count in only one database still learns of a certain loss.
+                    pending = match (pending, here) {
+                        (Some(there), Some(here)) => Some(there + here),
+                        _ => pending.or(here).filter(|count| *count > 0),
+                    };
                 }
+                counts.insert(*handle, pending);
             }
         }
         Ok(counts)

@@ -65,7 +65,7 @@ pub(crate) fn unread_counts(queue: &QueueName, only: Option<ConversationHandle>)
 }
 
 /// The working conversations of a service whose queue is disabled, or one of them. Rows: `conversation_handle`,
-/// `conversation_id`, `is_initiator`, `far_database`.
+/// `conversation_id`, `is_initiator`, `own_database`, `far_database`.
 pub(crate) fn disabled_conversations(service: &str, only: Option<ConversationHandle>) -> Statement<'static> {
     Statement::look(template!("sql/disabled_conversations.sql"))
         .bind_value("@service", "nvarchar(256)", Some(service))
@@ -73,7 +73,7 @@ pub(crate) fn disabled_conversations(service: &str, only: Option<ConversationHan
 }
 
 /// How many messages to a service are pending in a database, for each conversation or for the one with this id. Rows:
-/// `conversation_id`, `is_initiator`, `pending`.
+/// `conversation_handle`, `conversation_id`, `is_initiator`, `pending`.
 pub(crate) fn pending_to_service(database: &str, service: &str, only: Option<Uuid>) -> Statement<'static> {
     let text = template!("sql/pending_to_service.sql", count_pending = COUNT_PENDING).text();
     Statement::look(format!(

@@ -1,6 +1,6 @@
 -- Lists the working conversations of the service @service if its queue is disabled, or only the conversation @handle.
 -- far_database is NULL unless the other side is in a database of this server that this login can use.
-SELECT e.conversation_handle, e.conversation_id, CAST(e.is_initiator AS bit) AS is_initiator,
+SELECT e.conversation_handle, e.conversation_id, CAST(e.is_initiator AS bit) AS is_initiator, DB_NAME() AS own_database,
     CASE WHEN UPPER(e.far_broker_instance) = N'CURRENT DATABASE' THEN DB_NAME() ELSE (
         SELECT TOP (1) d.name
         FROM sys.databases AS d WITH (NOLOCK)
