@@ -692,7 +692,7 @@ BEGIN
     IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
     BEGIN
         IF @handle IS NOT NULL RETURN;
-        THROW 50000, N'ssbroker_pump cannot see its conversations, because it lacks VIEW DEFINITION. Run ssbroker doctor.', 1;
+        THROW 50000, N'ssbroker_pump lacks VIEW DEFINITION, so it sees no dialog. Run ssbroker doctor.', 1;
     END;
 
     IF @handle IS NOT NULL
@@ -2765,7 +2765,7 @@ BEGIN
         BEGIN TRY
             -- Every step would take a hidden endpoint for a conversation that has ended.
             IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
-                THROW 50000, N'ssbroker_pump cannot see its conversations, because it lacks VIEW DEFINITION. Run ssbroker doctor.', 1;
+                THROW 50000, N'ssbroker_pump lacks VIEW DEFINITION, so it sees no dialog. Run ssbroker doctor.', 1;
 
             IF @now >= @next_sweep
             BEGIN

@@ -119,7 +119,7 @@ BEGIN
         BEGIN TRY
             -- Every step would take a hidden endpoint for a conversation that has ended.
             IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 0
-                THROW 50000, N'ssbroker_pump cannot see its conversations, because it lacks VIEW DEFINITION. Run ssbroker doctor.', 1;
+                THROW 50000, N'ssbroker_pump lacks VIEW DEFINITION, so it sees no dialog. Run ssbroker doctor.', 1;
 
             IF @now >= @next_sweep
             BEGIN

@@ -287,7 +287,7 @@ impl Engine {
                 "a conversation stays open because this login may not end it; {advice}"
             );
         }
-        tracing::debug!(queue = &*self.queue, %error, ?denial, "END CONVERSATION was denied");
+        tracing::debug!(queue = &*self.queue, %error, ?denial, "the server has denied the end of a conversation");
         if matches!(rule, EndRule::WithError { .. }) { Err(error) } else { Ok(Ending::Active.into()) }
     }
 
