@@ -121,10 +121,11 @@ async fn a_body_that_our_own_disk_does_not_take_is_no_fault_of_its_message() {
     // The daemon fails to start if the folder vanishes between its creation and its clean-up.
     eventually(|| async { status(&state).await.ok_or("the daemon has not started") }).await;
     fs::remove_dir(&bodies).unwrap();
+    fs::write(&bodies, "in the way of the folder").unwrap();
     stage.send(&"x".repeat(5_000)).await;
     let reason = daemon.until(|records: &[Record]| unfit(records).pop()).await;
     assert!(reason.contains("cannot write a message body to a file"), "{reason}");
-    fs::create_dir(&bodies).unwrap();
+    fs::remove_file(&bodies).unwrap();
     assert_eq!(stage.replies(1).await[0].1, "read");
     assert!(stage.dead_letters().await.is_empty());
     daemon.stop().await;
