@@ -133,7 +133,7 @@ BEGIN
             message_type_name nvarchar(256),
             message_body varbinary(max)
     );
-    DECLARE @error_body varbinary(max), @store_failure nvarchar(2048);
+    DECLARE @error_body varbinary(max), @later_error varbinary(max), @store_failure nvarchar(2048);
     SAVE TRANSACTION ssb_before_end;
     BEGIN TRY
         IF @pending IS NULL
@@ -169,11 +169,16 @@ BEGIN
             SET @outcome = 'pending';
         ELSE
         BEGIN
-            SELECT @error_body = message_body
+            SELECT TOP (1) @error_body = message_body
                 FROM @unread
-                WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+                WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                ORDER BY CHARINDEX(N'<Code>-', CAST(message_body AS nvarchar(max)));
             IF @error_body IS NOT NULL
             BEGIN
+                SELECT @later_error = message_body
+                    FROM @unread
+                    WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                    AND message_body <> @error_body;
                 BEGIN TRY
                     IF HAS_PERMS_BY_NAME(N'ssbroker_internal.keep_error', N'OBJECT', N'EXECUTE') = 1
                         EXEC [ssbroker_internal].[keep_error] @handle, @error_body, 1;
@@ -232,7 +237,7 @@ BEGIN
         SET @outcome = 'ended';
     END CATCH;
 END;
-SELECT @outcome AS outcome, @moved AS dead_letters, @may_be_shared AS may_be_shared, @error_body AS error_body, @store_failure AS store_failure;
+SELECT @outcome AS outcome, @moved AS dead_letters, @may_be_shared AS may_be_shared, @error_body AS error_body, @later_error AS later_error, @store_failure AS store_failure;
 -- parameter @handle uniqueidentifier
 -- parameter @queue nvarchar(300)
 -- parameter @code int
