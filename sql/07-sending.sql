@@ -102,7 +102,8 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifie
             OR EXISTS (SELECT 1 FROM sys.transmission_queue WHERE conversation_handle = @handle))
         THROW 50000, N''ssbroker.pending_messages needs RECEIVE on the queue of the conversation.'', 1;
 
-    SELECT TOP (100) message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
+    SELECT TOP (100) message_sequence_number, message_type_name, message_body, service_contract_name
+    FROM sys.transmission_queue
     WHERE conversation_handle = @handle AND message_sequence_number > @after AND is_conversation_error = 0
         AND is_end_of_dialog = 0 AND @may_read = 1
     ORDER BY message_sequence_number;');

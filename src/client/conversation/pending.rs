@@ -43,6 +43,22 @@ impl Access {
         self.reads_view || self.runs_procedure
     }
 
+    /// The contract of a conversation's pending messages. The procedure of a schema before version 9 does not return it.
+    async fn read_contract(
+        self,
+        session: &mut Session,
+        conversation: ConversationHandle,
+    ) -> Result<Option<ContractName>> {
+        if !self.runs_procedure {
+            return Ok(None);
+        }
+        let results = session.execute(&statements::pending_messages_lent(conversation, -1)).await?;
+        match results.first_row().map(|row| row.get::<String>("service_contract_name")) {
+            Some(Ok(name)) => Ok(Some(ContractName::new(name)?)),
+            Some(Err(_)) | None => Ok(None),
+        }
+    }
+
     /// The next pending messages after the sequence number `after`, each with its own sequence number.
     pub(crate) async fn read_page(
         self,
@@ -63,13 +79,25 @@ pub(crate) async fn read_endpoint(
     session: &mut Session,
     conversation: ConversationHandle,
 ) -> Result<Option<Endpoint>> {
+    let endpoint = read_visible_parts(session, conversation).await?;
+    Ok(endpoint.filter(|endpoint| endpoint.spec.contract.is_some()))
+}
+
+/// Like [`read_endpoint`], but only leaves out a contract that this login cannot see. A target needs no permission on it.
+async fn read_visible_parts(
+    session: &mut Session,
+    conversation: ConversationHandle,
+) -> Result<Option<Endpoint>> {
     let results = session.execute(&statements::endpoint(conversation)).await?;
     let Some(row) = results.first_row() else { return Ok(None) };
     let mut spec = DialogSpec::new(
         ServiceName::new(row.get::<String>("from_service")?)?,
         ServiceName::new(row.get::<String>("to_service")?)?,
     );
-    spec.contract = Some(ContractName::new(row.get::<String>("contract")?)?);
+    spec.contract = match row.get::<Option<String>>("contract")? {
+        Some(name) => Some(ContractName::new(name)?),
+        None => None,
+    };
     spec.broker_instance = row.get("broker_instance")?;
     let is_initiator = row.get::<i32>("is_initiator")? != 0;
     Ok(Some(Endpoint { state: row.get("state")?, is_initiator, spec }))
@@ -85,7 +113,7 @@ pub(super) async fn copy_to_unsent(
     conversation: ConversationHandle,
     error: Option<&ErrorBody>,
 ) -> Result<Option<u64>> {
-    let Some(endpoint) = read_endpoint(session, conversation).await? else { return Ok(None) };
+    let Some(mut endpoint) = read_visible_parts(session, conversation).await? else { return Ok(None) };
     let reason = match (error, endpoint.state.trim()) {
         (Some(error), "DI" | "ER") => error.to_string().chars().take(1_500).collect(),
         (None, "DI") => "the peer ended the conversation".to_owned(),
@@ -96,6 +124,11 @@ pub(super) async fn copy_to_unsent(
     if !access.sees_pending() {
         return Ok(None);
     }
+    if endpoint.spec.contract.is_none() {
+        let Some(contract) = access.read_contract(session, conversation).await? else { return Ok(None) };
+        endpoint.spec.contract = Some(contract);
+    }
+
     let (mut copied, mut after) = (0, -1);
     loop {
         let page = access.read_page(session, conversation, after).await?;
