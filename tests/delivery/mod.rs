@@ -117,4 +117,5 @@ fn simulate(mode: Mode, range: Range<u64>, play: fn(Scenario) -> run::Outcome) {
     println!("{summary}");
     assert!(summary.failed.is_empty(), "{summary}");
     assert!(summary.accepted > 0, "no send succeeded, so nothing was checked");
+    assert!(Selection::is_single() || !summary.fates.is_empty(), "no Error message occurred");
 }

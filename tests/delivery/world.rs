@@ -240,7 +240,7 @@ impl World {
 }
 
 async fn grant_to_consumer(owner: &Broker, scenario: &Scenario) {
-    // `ensure_tables` has created neither the procedures that show pending messages nor the roles.
+    // Without the pump, `ensure_tables` creates no procedure, and it never creates the roles.
     for script in [include_str!("../../sql/07-sending.sql"), include_str!("../../sql/18-roles.sql")] {
         run_script(owner, script).await;
     }

@@ -10,6 +10,8 @@ use uuid::Uuid;
 use crate::support::Log;
 
 const IS_ERROR: &str = "message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'";
+const PENDING: &str = "SELECT conversation_handle FROM sys.transmission_queue WITH (NOLOCK)
+    WHERE is_conversation_error = 0 AND is_end_of_dialog = 0";
 
 /// What only the code in the user's role can say.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +26,8 @@ pub(crate) struct Testimony {
     pub(crate) ended_on_request: BTreeSet<Uuid>,
     /// The services whose messages the pump may send on shared dialogs.
     pub(crate) sharing_services: BTreeSet<String>,
+    /// The `Application Name` of each reader whose login may not end the conversations that it reads.
+    pub(crate) cannot_end: BTreeSet<String>,
     /// The lines that commands have printed.
     pub(crate) printed: Vec<String>,
     /// The log of the activators that were processes of their own.
@@ -47,6 +51,8 @@ pub(crate) struct Evidence {
     pub(super) has_pump: bool,
     pub(super) rejections: Vec<StoredCause>,
     pub(super) unsent: Vec<StoredCause>,
+    /// The conversations that still have an application message in the transmission queue.
+    pub(super) pending: BTreeSet<Uuid>,
     /// The conversations of which an application message is a dead letter.
     pub(super) dead_messages: BTreeSet<Uuid>,
     /// The conversations whose Error message is a dead letter, because its handler kept failing.
@@ -92,6 +98,7 @@ impl Evidence {
             has_pump: exists("ssbroker_internal.rejections").await,
             rejections: causes("ssbroker_internal.rejections").await,
             unsent: causes("ssbroker.unsent").await,
+            pending: query(PENDING).await.iter().map(|row| row.get::<Uuid>(0).unwrap()).collect(),
             dead_messages: handles("ssbroker.dead_letters", &format!("NOT {IS_ERROR}")).await,
             dead_errors: handles("ssbroker.dead_letters", IS_ERROR).await,
             waiting_errors,

@@ -39,7 +39,7 @@ pub(crate) enum Exemption {
     Expiry,
     /// The target has got it, and has not deleted it by an END WITH ERROR of its own.
     TargetsSide,
-    /// Service Broker has failed a dialog whose pending messages were then sent again.
+    /// Service Broker has failed a dialog with pending messages, which were sent again or are still pending.
     PendingMessages,
     /// Service Broker has failed a shared dialog with nothing pending.
     SharedDialog,
@@ -142,13 +142,14 @@ impl Evidence {
         let (code, testimony) = (code_of(error), &self.testimony);
         let is_dead_letter =
             error.sent_messages == 1 && error.peer.is_some_and(|peer| self.dead_messages.contains(&peer));
+        let has_pending = error.dropped_messages > 0 || self.pending.contains(&error.handle);
         let is_own_deletion = code > 0 && testimony.rejected_too_late.contains(&error.handle);
         let exemptions = [
             (Exemption::NoPump, !self.has_pump),
             (Exemption::Notification, &*error.contract == NOTIFICATIONS),
             (Exemption::Expiry, code == LIFETIME_EXCEEDED),
             (Exemption::TargetsSide, !error.is_initiator && !is_own_deletion),
-            (Exemption::PendingMessages, code < 0 && error.dropped_messages > 0),
+            (Exemption::PendingMessages, code < 0 && has_pending),
             (Exemption::SharedDialog, code < 0 && self.may_be_shared(error)),
             (Exemption::TimedOutRequest, testimony.timed_out.contains(&error.handle)),
             (Exemption::DeadLetter, code > 0 && is_dead_letter),
@@ -168,7 +169,11 @@ impl Evidence {
         let breach = |row: &StoredCause| {
             let error = self.errors.iter().find(|error| error.handle == row.handle)?;
             let mut causes = self.errors.iter().filter(|each| each.conversation == error.conversation);
-            let has_cause = causes.any(|each| Some(code_of(each)) == row.code);
+            // Whoever ends the dialog after such a reader finds no Error message any more.
+            let remover = error.removal.as_ref().map(|removal| &*removal.application);
+            let is_unknown =
+                row.code.is_none() && remover.is_some_and(|name| self.testimony.cannot_end.contains(name));
+            let has_cause = is_unknown || causes.any(|each| Some(code_of(each)) == row.code);
             (!has_cause)
                 .then(|| describe(error, &format!("has left unsent messages with the code {:?}", row.code)))
         };

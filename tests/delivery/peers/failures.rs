@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ssbroker::client::PoolOptions;
+use ssbroker::client::workers::UnknownType;
 use ssbroker::{Broker, Delivery, ErrorKind, Sender};
 use tokio::time::sleep;
 
@@ -80,6 +81,11 @@ impl Sending<'_> {
             Failure::PooledRejection(call) => self.reject_before(call).await,
             Failure::RejectedRequest(caller) => self.reject_request(caller).await,
             Failure::Withdrawal => self.withdraw().await,
+            Failure::EarlyWithdrawal => {
+                self.stage.run(&self.order_to_withdraw().await).await;
+                let worker = self.target().await.worker(target, UnknownType::Ignore);
+                worker.run_until(sleep(A_MOMENT)).await.unwrap();
+            }
             Failure::DroppedService(route) => {
                 for _ in 0..2 {
                     self.send(route, "DEFAULT").await;
@@ -197,15 +203,17 @@ impl Sending<'_> {
         sleep(A_MOMENT).await;
     }
 
-    async fn withdraw(&self) {
-        let (from, to) = (self.incident.sender(), self.incident.target());
-        let dialog = self.broker.dialog(from, &*to).begin().await.unwrap();
+    /// Sends an order, and returns the statement that withdraws it.
+    async fn order_to_withdraw(&self) -> String {
+        let dialog =
+            self.broker.dialog(self.incident.sender(), self.incident.target()).begin().await.unwrap();
         dialog.send("DEFAULT", "order").await.unwrap();
-        let withdraw = format!(
-            "END CONVERSATION '{}' WITH ERROR = {WITHDRAWN} DESCRIPTION = N'withdrawn';",
-            dialog.handle().as_uuid()
-        );
+        let handle = dialog.handle().as_uuid();
+        format!("END CONVERSATION '{handle}' WITH ERROR = {WITHDRAWN} DESCRIPTION = N'withdrawn';")
+    }
 
+    async fn withdraw(&self) {
+        let (to, withdraw) = (self.incident.target(), self.order_to_withdraw().await);
         let sender = self.stage.connect(BY_HAND, None).await;
         let handler = move |delivery: Delivery| {
             let (sender, withdraw) = (sender.clone(), withdraw.clone());

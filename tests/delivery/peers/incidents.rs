@@ -54,6 +54,8 @@ pub(super) enum Failure {
     RejectedRequest(Caller),
     /// The sender ends the dialog with an error while a handler works, and the handler then rejects the message.
     Withdrawal,
+    /// The sender ends the dialog with an error before a worker reads it.
+    EarlyWithdrawal,
     /// The target is dropped with unread messages.
     DroppedService(Route),
     RefusedContract(Route),
@@ -68,7 +70,7 @@ pub(super) enum Failure {
 }
 
 impl Failure {
-    const IN_THIS_PROCESS: [Self; 26] = [
+    const IN_THIS_PROCESS: [Self; 27] = [
         Self::Rejection(Route::Procedure),
         Self::Rejection(Route::ProcedureWithKey),
         Self::Rejection(Route::Sender),
@@ -85,6 +87,7 @@ impl Failure {
         Self::RejectedRequest(Caller::HasTimedOut),
         Self::RejectedRequest(Caller::HasGone),
         Self::Withdrawal,
+        Self::EarlyWithdrawal,
         Self::DroppedService(Route::Sender),
         Self::DroppedService(Route::SenderWithKey),
         Self::DroppedService(Route::ProcedureWithKey),
@@ -100,7 +103,7 @@ impl Failure {
     /// The code of an Error message that this failure must cause.
     pub(super) fn code(self) -> Option<i32> {
         match self {
-            Self::Withdrawal => Some(WITHDRAWN),
+            Self::Withdrawal | Self::EarlyWithdrawal => Some(WITHDRAWN),
             Self::DroppedService(_) => Some(-8470),
             Self::RefusedContract(_) => Some(-8408),
             Self::Cleanup => Some(-8462),
@@ -226,6 +229,17 @@ impl Incident {
     /// The name of the target service and of its queue.
     pub(super) fn target(self) -> String {
         format!("target_{}", self.number)
+    }
+
+    /// Only the owner of a conversation may end it, and the pump owns the dialogs of `ssbroker.send`.
+    pub(super) fn reader_may_end(self) -> bool {
+        let is_pumps = matches!(
+            self.failure,
+            Failure::Rejection(Route::Procedure | Route::ProcedureWithKey)
+                | Failure::DroppedService(Route::ProcedureWithKey)
+                | Failure::EndWhileDisabled
+        );
+        self.login == Login::Owner || (self.login == Login::Documented && !is_pumps)
     }
 
     /// The `Application Name` of the reader.

@@ -35,7 +35,9 @@ pub(super) async fn read(stage: &Stage<'_>, incident: Incident, sender: Option<&
         Reader::LongWorker => {
             connect(stage, incident).await.long_worker(queue, IgnoreReplies).run(sleep(SHIFT)).await.unwrap();
         }
-        Reader::Receiver => receive(&connect(stage, incident).await, &queue).await.unwrap(),
+        Reader::Receiver => {
+            receive(&connect(stage, incident).await, &queue, incident.reader_may_end()).await.unwrap();
+        }
         Reader::Process(process) => processes::read(stage, incident, process).await,
     }
 }
@@ -89,7 +91,7 @@ async fn run_worker(stage: &Stage<'_>, incident: Incident, on_error: OnError) {
     worker.run_until(sleep(SHIFT)).await.unwrap();
 }
 
-async fn receive(broker: &Broker, queue: &str) -> ssbroker::Result<()> {
+async fn receive(broker: &Broker, queue: &str, may_end: bool) -> ssbroker::Result<()> {
     let mut receiver = broker.receive(queue).open().await?;
     while let Some(mut batch) = receiver.next_within(SHIFT).await? {
         let messages = batch.take_messages();
@@ -101,12 +103,8 @@ async fn receive(broker: &Broker, queue: &str) -> ssbroker::Result<()> {
 
         let mut conversations: Vec<_> = messages.iter().map(|message| message.conversation).collect();
         conversations.dedup();
-        for conversation in conversations {
-            match batch.end_if_finished(conversation).await {
-                // Only the owner of a conversation may end it.
-                Err(error) if error.kind() == ssbroker::ErrorKind::PermissionDenied => {}
-                ending => _ = ending?,
-            }
+        for conversation in conversations.into_iter().filter(|_| may_end) {
+            batch.end_if_finished(conversation).await?;
         }
         batch.commit().await?;
     }

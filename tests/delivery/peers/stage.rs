@@ -108,6 +108,9 @@ impl<'a> Stage<'a> {
             }
         }
         self.run(&script).await;
+        if !incident.reader_may_end() {
+            self.testimony().cannot_end.insert(incident.reader_name());
+        }
     }
 
     /// Plays all of an incident but a reader that starts hours later.
