@@ -279,6 +279,8 @@ async fn a_login_that_cannot_see_the_initiators_ends_and_warns_once() {
         let mut peers = Peers::new(consumer).await;
         peers.restrict_login().await;
         peers.site.run("GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO ea").await;
+        // REFERENCES on the schema would reveal the initiators' queue.
+        peers.site.run("DENY VIEW DEFINITION ON dbo.Replies TO ea").await;
         peers.site.run("EXEC dbo.initiate 'leaves', 20").await;
         let running = peers.start(End::Each);
         peers.until_rows(ENDS_HEARD, 20).await;

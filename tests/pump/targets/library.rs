@@ -193,7 +193,8 @@ async fn a_dialog_per_message_needs_no_object_and_leaves_none_for_a_rejected_mes
         }
         if commits { tx.commit().await.unwrap() } else { tx.rollback().await.unwrap() }
     }
-    sender.flush().await.unwrap();
+    // This login sees neither the pending messages nor the endpoints of the target.
+    assert_eq!(sender.flush().await.unwrap_err().kind(), ErrorKind::PendingUnknown);
     let second = Duration::from_secs(1);
     for rejected in [
         sender.key("k").send("Work", "x").await,

@@ -210,10 +210,10 @@ async fn c128_a_malformed_reply_is_an_error_within_the_deadline_and_never_a_pani
     }
 }
 
-/// Assumed: a server without a cipher in common rejects the handshake by an alert. A closed socket has many
-/// other causes.
+/// A server without a cipher in common sends an alert, or just closes the socket. That has other causes too, so it is
+/// retried.
 #[tokio::test]
-async fn only_an_alert_is_blamed_on_the_ciphers() {
+async fn an_alert_and_a_close_both_name_the_ciphers_and_only_the_alert_is_final() {
     // PRELOGIN: version, and encryption required.
     let prelogin = vec![0, 0, 11, 0, 6, 1, 0, 17, 0, 1, 0xff, 16, 0, 0, 0, 0, 0, 3];
     let alert = [0x15, 3, 3, 0, 2, 2, 40];
@@ -237,7 +237,7 @@ async fn only_an_alert_is_blamed_on_the_ciphers() {
         let error = outcome.unwrap_err();
         assert_eq!(error.kind(), kind, "{error}");
         let names_ciphers = error.to_string().contains("ECDHE") && error.to_string().contains("2012 R2");
-        assert_eq!(names_ciphers, kind == ErrorKind::Tls, "{error}");
+        assert!(names_ciphers, "{error}");
     }
 }
 

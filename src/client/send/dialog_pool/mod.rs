@@ -304,7 +304,7 @@ impl DialogPool {
     /// With the number of messages: [`Transient`](ErrorKind::Transient) if some are still pending, which the
     /// server keeps trying to deliver; [`MessageRefused`](ErrorKind::MessageRefused) if some were moved to
     /// `ssbroker.unsent` or stay on a failed dialog. [`PendingUnknown`](ErrorKind::PendingUnknown) if this login
-    /// cannot see pending messages and the target is in another database. [`Timeout`](ErrorKind::Timeout) if the server
+    /// can see neither the pending messages nor the target's endpoint. [`Timeout`](ErrorKind::Timeout) if the server
     /// has not answered two seconds after `close_timeout`. Otherwise as [`Sender::send_all`](crate::Sender::send_all).
     /// The dialogs that were not closed stay in the pool, so it can be called again. Dropping the future does the same.
     ///

@@ -298,7 +298,7 @@ impl Closing<'_> {
         Ok(left)
     }
 
-    /// The status of a dialog. If the login cannot see pending messages, a target in this database still shows how
+    /// The status of a dialog. If the login cannot see pending messages, a target that it sees still shows how
     /// many have arrived.
     async fn read_delivery(
         &self,
@@ -311,7 +311,7 @@ impl Closing<'_> {
         }
         if !std::mem::replace(&mut self.pool.state().has_warned_of_pending, true) {
             tracing::warn!(
-                "this login cannot see pending messages, so flush and close cannot confirm delivery to another database, \
+                "this login cannot see pending messages, so flush and close cannot confirm delivery to a target that it cannot see, \
                  and close leaves the dialogs open; {SEE_PENDING}"
             );
         }
