@@ -968,7 +968,7 @@ GO
 -- or that its message is unread. On the initiator's side, an Error message is also unread while it waits as a job or a retry.
 --
 -- A conversation that has failed can get further Error messages, as when its lifetime expires. @error is the one that says most,
--- and @notices has the removal_notice of the others, for a caller that ends the conversation.
+-- and @notices has the removal_notice of up to two others, for a caller that ends the conversation.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
     @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT,
     @notices nvarchar(max) = NULL OUTPUT
@@ -992,8 +992,11 @@ BEGIN
         IF EXISTS (SELECT 1 FROM @unread WHERE type = @system + N''DialogTimer'') SET @has_timer = 1;
         SELECT TOP (1) @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error''
         ORDER BY [ssbroker_internal].[error_rank](CAST(body AS nvarchar(max)));
-        SELECT @notices = CONCAT(@notices + N'' '', [ssbroker_internal].[removal_notice](@handle, CAST(body AS nvarchar(max))))
-        FROM @unread WHERE type = @system + N''Error'' AND body <> CAST(@error AS varbinary(max));';
+        SELECT @notices = MIN(notice) + ISNULL(N'' '' + NULLIF(MAX(notice), MIN(notice)), N'''')
+        FROM (
+            SELECT [ssbroker_internal].[removal_notice](@handle, CAST(body AS nvarchar(max)))
+            FROM @unread WHERE type = @system + N''Error'' AND body <> CAST(@error AS varbinary(max))
+        ) AS others (notice);';
     SAVE TRANSACTION before_check;
     EXEC sp_executesql @sql,
         N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT,
@@ -2735,12 +2738,12 @@ BEGIN
             IF @failed IS NOT NULL
             BEGIN
                 EXEC [ssbroker_internal].[note_rejection] @failed, @error;
-                DECLARE @notices nvarchar(max) = N'';
-                SELECT @notices += [ssbroker_internal].[removal_notice](handle, CAST(body AS nvarchar(max))) + N' '
-                FROM @received
-                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
-                    AND (handle <> @failed OR body <> CAST(@error AS varbinary(max)));
-                IF @notices <> N'' PRINT @notices;
+                DECLARE @notice nvarchar(200) = (
+                    SELECT MAX([ssbroker_internal].[removal_notice](handle, CAST(body AS nvarchar(max))))
+                    FROM @received
+                    WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                        AND body <> CAST(@error AS varbinary(max)));
+                IF @notice IS NOT NULL PRINT @notice;
             END;
             COMMIT;
         END TRY

@@ -107,7 +107,7 @@ GO
 -- or that its message is unread. On the initiator's side, an Error message is also unread while it waits as a job or a retry.
 --
 -- A conversation that has failed can get further Error messages, as when its lifetime expires. @error is the one that says most,
--- and @notices has the removal_notice of the others, for a caller that ends the conversation.
+-- and @notices has the removal_notice of up to two others, for a caller that ends the conversation.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_unread]
     @handle uniqueidentifier, @queue nvarchar(600) OUTPUT, @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit = NULL OUTPUT,
     @notices nvarchar(max) = NULL OUTPUT
@@ -131,8 +131,11 @@ BEGIN
         IF EXISTS (SELECT 1 FROM @unread WHERE type = @system + N''DialogTimer'') SET @has_timer = 1;
         SELECT TOP (1) @error = CAST(body AS nvarchar(max)) FROM @unread WHERE type = @system + N''Error''
         ORDER BY [ssbroker_internal].[error_rank](CAST(body AS nvarchar(max)));
-        SELECT @notices = CONCAT(@notices + N'' '', [ssbroker_internal].[removal_notice](@handle, CAST(body AS nvarchar(max))))
-        FROM @unread WHERE type = @system + N''Error'' AND body <> CAST(@error AS varbinary(max));';
+        SELECT @notices = MIN(notice) + ISNULL(N'' '' + NULLIF(MAX(notice), MIN(notice)), N'''')
+        FROM (
+            SELECT [ssbroker_internal].[removal_notice](@handle, CAST(body AS nvarchar(max)))
+            FROM @unread WHERE type = @system + N''Error'' AND body <> CAST(@error AS varbinary(max))
+        ) AS others (notice);';
     SAVE TRANSACTION before_check;
     EXEC sp_executesql @sql,
         N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT,

@@ -89,12 +89,12 @@ BEGIN
             IF @failed IS NOT NULL
             BEGIN
                 EXEC [ssbroker_internal].[note_rejection] @failed, @error;
-                DECLARE @notices nvarchar(max) = N'';
-                SELECT @notices += [ssbroker_internal].[removal_notice](handle, CAST(body AS nvarchar(max))) + N' '
-                FROM @received
-                WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
-                    AND (handle <> @failed OR body <> CAST(@error AS varbinary(max)));
-                IF @notices <> N'' PRINT @notices;
+                DECLARE @notice nvarchar(200) = (
+                    SELECT MAX([ssbroker_internal].[removal_notice](handle, CAST(body AS nvarchar(max))))
+                    FROM @received
+                    WHERE type = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
+                        AND body <> CAST(@error AS varbinary(max)));
+                IF @notice IS NOT NULL PRINT @notice;
             END;
             COMMIT;
         END TRY

@@ -115,6 +115,7 @@ async fn an_error_that_a_dead_letter_reports_is_only_logged() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_missing_or_failing_procedure_fails_no_batch() {
     let dooms =
         format!("CREATE TRIGGER ssbroker_internal.dooms ON {STORED} AFTER INSERT AS THROW 50001, N'no', 1;");

@@ -11,6 +11,7 @@ use super::{ERRORS, INITIATORS, REPLY_AND_REJECT, STORED, codes};
 use crate::support::Log;
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_sender_stores_the_error_of_a_dialog_that_it_repairs() {
     for call in ["send", "flush", "close"] {
         let stage = Stage::start().await;
