@@ -19,8 +19,8 @@ pub(crate) fn enable(queue: &QueueLocation) -> Statement<'static> {
 /// the time is read. Both are NULL if it is not valid.
 pub(crate) fn event_age(post_time: &str) -> Statement<'_> {
     Statement::look(
-        "SELECT DATEDIFF_BIG(millisecond, TRY_CONVERT(datetime2(3), @posted, 126), SYSDATETIME()) AS if_local, \
-         DATEDIFF_BIG(millisecond, TRY_CONVERT(datetime2(3), @posted, 126), SYSUTCDATETIME()) AS if_utc;",
+        "SELECT DATEDIFF_BIG(millisecond, TRY_CAST(@posted AS datetime2(3)), SYSDATETIME()) AS if_local, \
+         DATEDIFF_BIG(millisecond, TRY_CAST(@posted AS datetime2(3)), SYSUTCDATETIME()) AS if_utc;",
     )
     .bind("@posted", "nvarchar(max)", Argument::Text(post_time))
 }
