@@ -5,6 +5,9 @@ use crate::activator::monitoring::status::{Activity, Attempt};
 use crate::client::inspect::snapshot::Jobs;
 use std::time::{Duration, Instant};
 
+/// The time between two polls always counts up to this much.
+const USUAL_GAP: Duration = Duration::from_secs(10);
+
 /// What one poll shows.
 pub(super) struct Observation<'a> {
     pub(super) own: &'a Activity,
@@ -22,6 +25,7 @@ pub(super) struct Observation<'a> {
 pub(super) struct Stall {
     /// Since when messages have waited without any progress.
     since: Option<Instant>,
+    polled_at: Option<Instant>,
     /// Whether a handler was at work at the last poll.
     was_working: bool,
     is_raised: bool,
@@ -45,6 +49,10 @@ impl Stall {
             *self = Self::default();
             return false;
         }
+
+        // Messages may have come and gone unseen while the server did not answer, so one gap cannot raise the warning.
+        let gap = self.polled_at.replace(now).map_or(Duration::ZERO, |at| now.saturating_duration_since(at));
+        self.since = self.since.map(|since| since + gap.saturating_sub(USUAL_GAP.max(after / 2)));
 
         let quiet_for = now.saturating_duration_since(*self.since.get_or_insert(now));
         let stalled_for = quiet_for.min(seen.due_for.unwrap_or_default());
@@ -153,6 +161,22 @@ mod tests {
             seen.is_queue_empty = minute > 30;
         });
         assert_eq!(in_flight_then_gone, Some((10, 30)));
+    }
+
+    #[test]
+    fn an_outage_of_the_polls_counts_for_at_most_half_of_the_time() {
+        let (config, mut stall, start) = (config(&[FEED]), Stall::default(), Instant::now());
+        let own = Activity::default();
+        let seen = Observation {
+            own: &own,
+            due_for: Some(60 * MINUTE),
+            has_progress: false,
+            is_queue_empty: false,
+            has_locked: false,
+        };
+        let is_warned =
+            |minute: u32| stall.see(&config.applications[0], 10 * MINUTE, &seen, start + minute * MINUTE);
+        assert_eq!([0, 30, 34, 35].map(is_warned), [false, false, false, true]);
     }
 
     #[test]
