@@ -74,7 +74,7 @@ pub(crate) use once::{prune_sent, send_once, send_once_separately};
 pub(crate) use pending::{
     BEFORE_CAUSE, CAUSE_MESSAGES, PENDING_RIGHTS, RECEIVABLE_QUEUES, count_pending, delivery_status,
     endpoint, group_of, has_message, note_unsent, pending_messages, pending_messages_lent, take_cause,
-    undelivered,
+    undelivered, waiting_error,
 };
 pub(crate) use receiving::{
     BEFORE_HANDLING, BEGIN_RECEIVING, Bodies, COMMIT, RECENT_FAILURES, ROLL_BACK, ReceiveSpec, Selection,

@@ -8,7 +8,7 @@ use super::guard::COUNT_PENDING;
 use super::template::{Template, template};
 use super::unsent::{ENCRYPTION_MARK, INSERT_UNSENT};
 use super::{Argument, DialogSpec, Statement, rollback_to};
-use crate::client::values::{ConversationHandle, OutgoingMessage, QueueName, SqlValue};
+use crate::client::values::{ConversationHandle, MessageTypeName, OutgoingMessage, QueueName, SqlValue};
 
 /// How many pending messages are read at once.
 pub(crate) const PENDING_PAGE: usize = 100;
@@ -81,6 +81,20 @@ pub(crate) fn count_pending(handles: &[ConversationHandle]) -> Statement<'static
 /// `from_service`, `to_service`, `broker_instance`, `contract`), or none.
 pub(crate) fn endpoint(handle: ConversationHandle) -> Statement<'static> {
     Statement::look(template!("sql/endpoint.sql")).bind_handle("@handle", handle)
+}
+
+/// The Error message of a conversation, if it has left its queue and waits as a job or a retry. Returns `message_body`
+/// from each of the two tables that this login may read.
+pub(crate) fn waiting_error(handle: ConversationHandle) -> Statement<'static> {
+    let read = |table: &str| {
+        format!(
+            "IF HAS_PERMS_BY_NAME(N'ssbroker.{table}', N'OBJECT', N'SELECT') = 1 \
+             SELECT message_body FROM [ssbroker].[{table}] WITH (NOLOCK) \
+             WHERE conversation_handle = @handle AND message_type_name = N'{}';",
+            MessageTypeName::ERROR
+        )
+    };
+    Statement::look(["work_items", "retries"].map(read).join("\n")).bind_handle("@handle", handle)
 }
 
 /// Records a message that will not be sent in `ssbroker.unsent`.

@@ -10,7 +10,7 @@ use super::cause::Cause;
 use super::replace::{EndedDialog, Replaced, end_or_leave_open, leave_open};
 use crate::client::connect::Session;
 use crate::client::conversation;
-use crate::client::error::Result;
+use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
@@ -23,11 +23,15 @@ use crate::client::values::{ConversationHandle, Message, MessageKind, PoolGroup,
 /// How long a slot is reserved for a reader that could not wait for it.
 const KEPT_FOR_READER: Duration = Duration::from_secs(3);
 
+/// The savepoint that undoes the repair of a dialog that this login may not end.
+const BEFORE_REPAIR: &str = "ssb_before_repair";
+
 /// What the pool did about an Error or EndDialog message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Repair {
-    /// Nothing was done: it is not such a message, or we are not the initiator of its conversation.
+    /// Nothing was done: it is not such a message, or we are not the initiator of its conversation, or it belongs
+    /// to another user, such as the pump.
     NotOurs,
     /// Nothing was done yet, because a call of the pool is using the dialog. Return the batch to the queue and wait
     /// briefly. That call repairs the dialog itself. If unread replies prevent that, the slot is reserved briefly for
@@ -203,7 +207,18 @@ async fn end_received(
     if is_known && cause.is_peers_end() {
         pool.report_end(session, dialog, &spec).await?;
     }
-    let mut ended = match end_or_leave_open(session, pool, queue, &spec, dialog, cause).await? {
+
+    if !is_known {
+        session.save(BEFORE_REPAIR).await?;
+    }
+    let replaced = match end_or_leave_open(session, pool, queue, &spec, dialog, cause).await {
+        Err(error) if !is_known && error.kind() == ErrorKind::PermissionDenied => {
+            session.rollback_to(BEFORE_REPAIR).await?;
+            return Ok(Repaired::Unchanged(Repair::NotOurs));
+        }
+        replaced => replaced?,
+    };
+    let mut ended = match replaced {
         Replaced::Ended(ended) => ended,
         Replaced::Stuck(cause, why) => return Ok(Repaired::Stuck(cause, why, spec)),
         // The dialog keeps its slot, so that a send waits a moment for the repair.

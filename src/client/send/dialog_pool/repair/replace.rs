@@ -21,7 +21,8 @@ use crate::client::send::dialog_pool::{
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, Opening, Scope};
 use crate::client::values::{
-    ConversationHandle, ConversationState, Message, MessageKind, MessageTypeName, OutgoingMessage, QueueName,
+    Body, ConversationHandle, ConversationState, ErrorBody, Message, MessageKind, MessageTypeName,
+    OutgoingMessage, QueueName,
 };
 
 /// The savepoint that undoes a resend whose rejected messages cannot be kept.
@@ -200,8 +201,11 @@ impl SlotInUse<'_> {
         if matches!(state, Some("DO" | "CD")) {
             return Ok(Replaced::Gone);
         }
-        let kinds: Vec<_> = messages.iter().map(|message| message.kind.clone()).collect();
+        let mut kinds: Vec<_> = messages.iter().map(|message| message.kind.clone()).collect();
         let all = kinds.len() < statements::CAUSE_MESSAGES as usize;
+        if state == Some("ER") && !kinds.iter().any(|kind| matches!(kind, MessageKind::Error(_))) {
+            kinds.extend(waiting_errors(session, dialog).await?);
+        }
         let cause = match cause::judge(&kinds, all, state, &options.also_resend) {
             DialogState::Alive => return Ok(Replaced::Alive),
             DialogState::Unread(cause) => return Ok(Replaced::Unread(cause)),
@@ -268,6 +272,16 @@ impl EndedDialog {
     pub(super) fn ends_stream(&self, pool: &Pool) -> bool {
         pool.end_of_stream.as_ref().is_some_and(|last| self.ends_with.as_ref() == Some(&last.message_type))
     }
+}
+
+/// The Error messages of a dialog that a worker has yet to finish as a job or a retry. They stay where they are.
+async fn waiting_errors(session: &mut Session, dialog: ConversationHandle) -> Result<Vec<MessageKind>> {
+    let mut errors = Vec::new();
+    for row in session.execute(&statements::waiting_error(dialog)).await?.into_rows() {
+        let body = Body::bytes(row.get::<Vec<u8>>("message_body")?);
+        errors.push(MessageKind::Error(ErrorBody::read(&body)));
+    }
+    Ok(errors)
 }
 
 /// Ends a dialog that has ended or failed, in the open transaction. Leaves it open, and changes nothing, if that would
