@@ -73,7 +73,8 @@ GO
 -- are altered, which keeps the permissions granted on them.
 --
 -- A body also needs RECEIVE on the queue of its conversation. A caller ends a dialog that has nothing pending, so a denial is an
--- error. Only a conversation that has neither an endpoint nor a message gives every caller an empty result.
+-- error. Only a conversation that has neither an endpoint nor a message gives every caller an empty result. @contract is for a
+-- target, whose permissions do not show it the contract.
 IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = N'ssbroker_pump' AND (type <> 'S' OR authentication_type <> 0))
     THROW 50000, N'The name ssbroker_pump belongs to a role, or to a user who can log in. Rename it first.', 1;
 IF USER_ID(N'ssbroker_pump') IS NULL CREATE USER [ssbroker_pump] WITHOUT LOGIN;
@@ -82,7 +83,8 @@ DECLARE @verb nvarchar(6), @check nvarchar(300) = N'
     IF ISNULL(IS_MEMBER(N''db_owner''), 0) = 0
         THROW 50000, N''This procedure cannot see sys.transmission_queue. Run sql/07-sending.sql again.'', 1;';
 SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.pending_messages', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
-EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifier, @after bigint
+EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifier, @after bigint,
+    @contract nvarchar(256) = NULL OUTPUT
     WITH EXECUTE AS ''ssbroker_pump'' AS' + @check + N'
     DECLARE @service int, @queue nvarchar(600), @may_read int;
     SET @service = (
@@ -102,7 +104,14 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifie
             OR EXISTS (SELECT 1 FROM sys.transmission_queue WHERE conversation_handle = @handle))
         THROW 50000, N''ssbroker.pending_messages needs RECEIVE on the queue of the conversation.'', 1;
 
-    SELECT TOP (100) message_sequence_number, message_type_name, message_body, service_contract_name
+    SET @contract = (
+        SELECT c.name
+        FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+        JOIN sys.service_contracts AS c WITH (NOLOCK) ON c.service_contract_id = e.service_contract_id
+        WHERE e.conversation_handle = @handle AND @may_read = 1
+    );
+
+    SELECT TOP (100) message_sequence_number, message_type_name, message_body
     FROM sys.transmission_queue
     WHERE conversation_handle = @handle AND message_sequence_number > @after AND is_conversation_error = 0
         AND is_end_of_dialog = 0 AND @may_read = 1

@@ -52,10 +52,11 @@ impl Access {
         if !self.runs_procedure {
             return Ok(None);
         }
-        let results = session.execute(&statements::pending_messages_lent(conversation, -1)).await?;
-        match results.first_row().map(|row| row.get::<String>("service_contract_name")) {
-            Some(Ok(name)) => Ok(Some(ContractName::new(name)?)),
-            Some(Err(_)) | None => Ok(None),
+        let rows = session.execute(&statements::contract_lent(conversation)).await?.into_rows();
+        let Some(row) = rows.last() else { return Ok(None) };
+        match row.get::<Option<String>>("contract")? {
+            Some(name) => Ok(Some(ContractName::new(name)?)),
+            None => Ok(None),
         }
     }
 

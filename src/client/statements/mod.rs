@@ -72,9 +72,9 @@ pub(crate) use left_behind::{
 pub(crate) use lock_timeout::BLOCKED_BY_LOCK;
 pub(crate) use once::{prune_sent, send_once, send_once_separately};
 pub(crate) use pending::{
-    BEFORE_CAUSE, CAUSE_MESSAGES, PENDING_RIGHTS, RECEIVABLE_QUEUES, count_pending, delivery_status,
-    endpoint, group_of, has_message, note_unsent, pending_messages, pending_messages_lent, take_cause,
-    undelivered, waiting_error,
+    BEFORE_CAUSE, CAUSE_MESSAGES, PENDING_RIGHTS, RECEIVABLE_QUEUES, contract_lent, count_pending,
+    delivery_status, endpoint, group_of, has_message, note_unsent, pending_messages, pending_messages_lent,
+    take_cause, undelivered, waiting_error,
 };
 pub(crate) use receiving::{
     BEFORE_HANDLING, BEGIN_RECEIVING, Bodies, COMMIT, RECENT_FAILURES, ROLL_BACK, ReceiveSpec, Selection,

@@ -51,3 +51,20 @@ async fn an_upgrade_keeps_them_and_the_scripts_of_that_commit_do_not_undo_it() {
     assert_both_wait_for_their_reader(&stage).await;
     assert_eq!(stage.finding("objects-outdated").await, None);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_script_can_still_insert_the_pending_messages_into_three_columns() {
+    let stage = restore(&SCRIPTS[..1]).await;
+    stage.install().await;
+    let rows = stage
+        .sql(
+            "DECLARE @handle uniqueidentifier;
+             DECLARE @pending TABLE (number bigint, type sysname, body varbinary(max));
+             BEGIN DIALOG @handle FROM SERVICE [//Web] TO SERVICE '//Elsewhere' WITH ENCRYPTION = OFF;
+             SEND ON CONVERSATION @handle;
+             INSERT INTO @pending EXEC ssbroker.pending_messages @handle, -1;
+             SELECT type FROM @pending;",
+        )
+        .await;
+    assert_eq!(rows[0].get::<String>(0).unwrap(), "DEFAULT");
+}

@@ -61,6 +61,11 @@ pub(crate) fn pending_messages_lent(handle: ConversationHandle, after: i64) -> S
         .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
 }
 
+/// The contract of a conversation, for a login that cannot see it in the catalog. One row: `contract`.
+pub(crate) fn contract_lent(handle: ConversationHandle) -> Statement<'static> {
+    Statement::look(template!("sql/contract_lent.sql")).bind_handle("@handle", handle)
+}
+
 /// How many messages are pending on several conversations. One row: `pending`, NULL when this login cannot
 /// know.
 pub(crate) fn count_pending(handles: &[ConversationHandle]) -> Statement<'static> {

@@ -358,6 +358,8 @@ fn table_texts() -> Vec<String> {
         delivery_status(handle),
         pending_messages(handle, -1),
         pending_messages_lent(handle, -1),
+        contract_lent(handle),
+        waiting_error(handle),
         count_pending(&[handle, handle]),
         endpoint(handle),
         note_unsent(&full, (Some(handle), Some(3)), &body, Some(-8489), "reason"),
