@@ -42,7 +42,7 @@ async fn assert_closes(stage: &Stage) {
     for table in ["dialogs", "separate_dialogs"] {
         stage.has(0, &format!("ssbroker_internal.{table} WHERE to_service_name = N'orders'")).await;
     }
-    assert_eq!(stage.error_log().await, [""; 0]);
+    assert_eq!(stage.logged_problems().await, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]

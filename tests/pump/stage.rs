@@ -178,6 +178,13 @@ impl Stage {
         self.sql(read).await.iter().map(|row| row.get("Text").unwrap()).collect()
     }
 
+    /// The lines of [`error_log`](Self::error_log) that report more than the removal of an exempt Error message.
+    pub(crate) async fn logged_problems(&self) -> Vec<String> {
+        let mut lines = self.error_log().await;
+        lines.retain(|line| !line.contains("says: Removed the Error message"));
+        lines
+    }
+
     /// Keeps a transaction with these statements open until [`OpenTransaction::finish`].
     pub(crate) async fn hold(&self, statements: &str) -> OpenTransaction {
         self.sql(

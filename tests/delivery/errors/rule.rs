@@ -11,6 +11,7 @@ use super::BY_HAND;
 use super::evidence::{Evidence, StoredCause};
 
 const LIFETIME_EXCEEDED: i32 = -8489;
+const PUMP_SERVICE: &str = "//ssbroker/pump";
 /// The errors of a SEND on a conversation that is over.
 const SEND_REFUSED: [i32; 2] = [8426, 8429];
 const NOTIFICATIONS: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
@@ -36,6 +37,8 @@ pub(crate) enum Fate {
 pub(crate) enum Exemption {
     NoPump,
     Notification,
+    /// The dialog only wakes the pump, and carries no message of the user.
+    PumpsOwnDialog,
     Expiry,
     /// The target has got it, and has not deleted it by an END WITH ERROR of its own.
     TargetsSide,
@@ -58,6 +61,15 @@ impl Evidence {
 
     pub(crate) fn fates(&self) -> BTreeSet<Fate> {
         self.errors.iter().filter_map(|error| self.judge(error).ok()).collect()
+    }
+
+    /// Leaves out the expiries that an END has deleted. The simulation injects an expiry without waiting for locks, so on
+    /// real threads it can arrive between an END and its commit, where no client can see it.
+    pub(crate) fn ignore_deleted_expiries(&mut self) {
+        self.errors.retain(|error| {
+            let is_deleted = error.removal.as_ref().is_some_and(|removal| !removal.was_received);
+            !is_deleted || code_of(error) != LIFETIME_EXCEEDED
+        });
     }
 
     /// Whether a reader can still get this Error message.
@@ -147,6 +159,7 @@ impl Evidence {
         let exemptions = [
             (Exemption::NoPump, !self.has_pump),
             (Exemption::Notification, &*error.contract == NOTIFICATIONS),
+            (Exemption::PumpsOwnDialog, &*error.service == PUMP_SERVICE),
             (Exemption::Expiry, code == LIFETIME_EXCEEDED),
             (Exemption::TargetsSide, !error.is_initiator && !is_own_deletion),
             (Exemption::PendingMessages, code < 0 && has_pending),

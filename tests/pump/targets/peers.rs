@@ -212,7 +212,7 @@ async fn assert_all_arrive(stage: &Stage, ways: &[Way], outside_reader: Option<&
     stage.pass_minutes(10).await;
     stage.has(0, OPEN).await;
     stage.has(0, SEPARATE).await;
-    assert_eq!(stage.error_log().await, [""; 0]);
+    assert_eq!(stage.logged_problems().await, [""; 0]);
 }
 
 #[tokio::test(start_paused = true)]
