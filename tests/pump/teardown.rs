@@ -94,7 +94,9 @@ async fn it_stops_at_pending_messages_and_replies_and_ends_its_dialogs_behind_th
     for dialogs in ["shared", "separate"] {
         let stage = Stage::start().await;
         stage.sql(&format!("EXEC ssbroker.set_target N'orders', N'{dialogs}';")).await;
-        stage.sql(&format!("ALTER QUEUE dbo.Inbox WITH STATUS = OFF; {}", send("order", ""))).await;
+        // A message for a queue that is already disabled would wait in the pump's log.
+        let disable = "ALTER QUEUE dbo.Inbox WITH STATUS = OFF;";
+        stage.sql(&format!("BEGIN TRANSACTION; {} {disable} COMMIT;", send("order", ""))).await;
         let error = tear_down(&stage).await.unwrap_err();
         assert!(error.contains("1 pending in sys.transmission_queue"), "{error}");
 
