@@ -63,15 +63,6 @@ impl Evidence {
         self.errors.iter().filter_map(|error| self.judge(error).ok()).collect()
     }
 
-    /// Leaves out the expiries that an END has deleted. The simulation injects an expiry without waiting for locks, so on
-    /// real threads it can arrive between an END and its commit, where no client can see it.
-    pub(crate) fn ignore_deleted_expiries(&mut self) {
-        self.errors.retain(|error| {
-            let is_deleted = error.removal.as_ref().is_some_and(|removal| !removal.was_received);
-            !is_deleted || code_of(error) != LIFETIME_EXCEEDED
-        });
-    }
-
     /// Whether a reader can still get this Error message.
     pub(crate) fn is_queued(&self, error: &RecordedError) -> bool {
         error.removal.is_none() || self.waiting_errors.contains(&error.handle)
