@@ -82,7 +82,7 @@ def run_here(seed: int, options: argparse.Namespace) -> str:
         verdict = judge(world, options.sabotage)
         if options.keep and verdict != RECOVERED:
             name = "-".join([str(seed), *(step.name for step in plan.steps)])
-            transient = shutil.ignore_patterns("*.sock", "pipes", "runs")
+            transient = shutil.ignore_patterns("*.sock", "*.tmp", "pipes", "runs")
             shutil.copytree(folder, options.keep / name, ignore=transient, dirs_exist_ok=True)
 
     missed = "".join(f" ({name} could not begin)" for name in world.missed)
