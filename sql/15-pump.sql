@@ -1054,9 +1054,11 @@ BEGIN
 END;
 GO
 -- Stores the Error message that this side of a conversation has got, unless it has a row. Only this procedure decides which
--- errors are exempt. With @logs_exempt, it writes such an error to the server's error log instead.
+-- errors are exempt. With @logs_exempt, it writes such an error to the server's error log instead. @stays_open says that
+-- the Error message leaves the queue while the conversation stays open.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejection]
-    @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL, @logs_exempt bit = 1
+    @handle uniqueidentifier, @error nvarchar(max), @noted datetime2(3) = NULL, @logs_exempt bit = 1,
+    @stays_open bit = 0
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -1075,13 +1077,17 @@ BEGIN
     -- -8489: the lifetime that the sender has chosen is over.
     IF ISNULL(@code, 0) IN (0, -8489) OR ISNULL(@to, N'//ssbroker/pump') = N'//ssbroker/pump' SET @is_exempt = 1;
     -- The sender gets its own copy of an error of Service Broker. A shared dialog fails even if it is idle. Pending
-    -- messages are sent again, or take the error to ssbroker.unsent.
+    -- messages are sent again, or take the error to ssbroker.unsent, but only if they move together with it.
     ELSE IF @code < 0
-        IF @is_initiator = 0 OR @is_shared = 1 OR EXISTS (
-            SELECT 1
-            FROM sys.transmission_queue WITH (NOLOCK)
-            WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0)
-            SET @is_exempt = 1;
+        SET @is_exempt = CASE
+            WHEN @is_initiator = 0 THEN 1
+            WHEN EXISTS (
+                SELECT 1
+                FROM sys.transmission_queue WITH (NOLOCK)
+                WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0)
+                THEN IIF(@stays_open = 1, 0, 1)
+            ELSE @is_shared
+            END;
 
     -- If the dialog has one message, its dead letter already reports this error. On a shared dialog it could be another one's.
     IF @is_exempt = 0 AND @is_initiator = 1 AND @is_shared = 0 AND @sent <= 1
@@ -1188,6 +1194,17 @@ BEGIN
 
     IF @has_pending = 1
     BEGIN
+        -- A reader has taken the Error message and stored it, because it could not move these messages.
+        DECLARE @stored datetime2(3);
+        IF @state = 'ER' AND @error IS NULL
+            SELECT @stored = noted, @code = error_code, @reason = reason
+            FROM [ssbroker_internal].[rejections] WITH (NOLOCK)
+            WHERE conversation_handle = @handle;
+        IF @stored IS NOT NULL AND @code < 0
+            DELETE r
+            FROM [ssbroker_internal].[rejections] AS r WITH (ROWLOCK, FORCESEEK)
+            WHERE noted = @stored AND conversation_handle = @handle;
+
         DECLARE @last_unsent bigint = (
             SELECT CASE
                 WHEN @state IN ('DI', 'CO') OR @code > 0 OR @is_own_queue = 1 THEN -1

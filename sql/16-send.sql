@@ -368,8 +368,10 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
 GO
 -- A consumer or a sender calls this before it ends a conversation whose Error message no code of the user has had. On the
 -- target's side, the error counts only with @is_deleted, which says that the caller's own end with an error deletes it.
--- Otherwise every initiator that gives up waiting would raise a warning.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[keep_error] @handle uniqueidentifier, @body varbinary(max), @is_deleted bit = 0
+-- Otherwise every initiator that gives up waiting would raise a warning. A caller that has not ended the conversation calls
+-- it again with @stays_open, because its pending messages have then not taken the error to ssbroker.unsent.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[keep_error]
+    @handle uniqueidentifier, @body varbinary(max), @is_deleted bit = 0, @stays_open bit = 0
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
@@ -393,7 +395,7 @@ BEGIN
     SET is_kept = 1
     FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
     WHERE conversation_handle = @handle;
-    IF @@ROWCOUNT = 0 EXEC [ssbroker_internal].[note_rejection] @handle, @error, @logs_exempt = 0;
+    IF @@ROWCOUNT = 0 EXEC [ssbroker_internal].[note_rejection] @handle, @error, @logs_exempt = 0, @stays_open = @stays_open;
 
     -- The pump deletes these too, but it runs only while it has dialogs or messages.
     DELETE TOP (100) r

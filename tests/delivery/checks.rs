@@ -316,6 +316,7 @@ mod tests {
         let scenario = Scenario {
             seed: 0,
             mode: Mode::Virtual,
+            audits_errors: true,
             max_delay: 1,
             server_delay: None,
             tables: Tables::All,

@@ -112,6 +112,14 @@ fn real_threads_and_processes_lose_no_accepted_message() {
     simulate(Mode::Real, 0..seeds::default_count(Mode::Real), runtime::run);
 }
 
+/// Which races occur depends on the machine, so this audit is not a part of the gate.
+#[test]
+#[ignore = "slow"]
+fn further_seeds_on_real_threads_lose_no_error_message() {
+    let with_audit = |scenario| runtime::run(Scenario { audits_errors: true, ..scenario });
+    simulate(Mode::Real, 0..seeds::default_count(Mode::Real), with_audit);
+}
+
 fn simulate(mode: Mode, range: Range<u64>, play: fn(Scenario) -> run::Outcome) {
     let summary = seeds::run(mode, Selection::from_environment(range), play);
     println!("{summary}");

@@ -294,11 +294,12 @@ async fn drain_and_audit(world: &Arc<World>, log: &Log) -> Outcome {
         let audit = Audit { scenario: &world.scenario, ledger: &ledger, census: &census };
         (outcome.accepted, outcome.violations) = (audit.accepted().count(), audit.violations());
 
-        let errors = error_evidence(world, log).await;
+        let mut errors = error_evidence(world, log).await;
+        if world.scenario.mode == Mode::Real {
+            errors.ignore_deleted_expiries();
+        }
         outcome.fates = errors.fates();
-        // On real threads, the verdict would depend on timing. For example, an injected expiry can arrive between an END
-        // and its commit, where no client can see it.
-        if world.scenario.mode == Mode::Virtual {
+        if world.scenario.audits_errors {
             outcome.violations.extend(errors.violations());
         }
         if outcome.violations.is_empty() {

@@ -29,6 +29,16 @@ impl ErrorKeeper {
     /// The transaction or the connection is lost. The error is retryable, and a failure that is likely to repeat does
     /// not affect the next attempt.
     pub(crate) async fn keep(&self, session: &mut Session, message: &Message) -> Result<()> {
+        self.store(session, message, false).await
+    }
+
+    /// Like [`keep`](Self::keep), for a conversation that stays open. Its pending messages then cannot take the error
+    /// to `ssbroker.unsent`, so they do not exempt it.
+    pub(crate) async fn keep_while_open(&self, session: &mut Session, message: &Message) -> Result<()> {
+        self.store(session, message, true).await
+    }
+
+    async fn store(&self, session: &mut Session, message: &Message, stays_open: bool) -> Result<()> {
         let MessageKind::Error(error) = &message.kind else { return Ok(()) };
         let conversation = message.conversation;
         if self.is_paused() {
@@ -36,7 +46,7 @@ impl ErrorKeeper {
             return Ok(());
         }
 
-        match session.execute(&statements::guard::keep_error(message)).await {
+        match session.execute(&statements::guard::keep_error(message, stays_open)).await {
             Ok(results) => {
                 results.first_row().into_iter().for_each(|row| log_store_failure(conversation, error, row));
                 Ok(())
@@ -58,6 +68,11 @@ impl ErrorKeeper {
     pub(crate) fn is_paused(&self) -> bool {
         self.failed_at.lock().unwrap_or_else(PoisonError::into_inner).is_some_and(|at| at.elapsed() < PAUSE)
     }
+}
+
+/// Whether Service Broker itself has sent this Error message. Only such an error is exempt because of pending messages.
+pub(crate) fn is_from_broker(message: &Message) -> bool {
+    matches!(&message.kind, MessageKind::Error(error) if error.code < 0)
 }
 
 /// Logs an error that no code of the user gets.

@@ -42,7 +42,7 @@ pub(crate) enum Exemption {
     Expiry,
     /// The target has got it, and has not deleted it by an END WITH ERROR of its own.
     TargetsSide,
-    /// Service Broker has failed a dialog with pending messages, which were sent again or are still pending.
+    /// Service Broker has failed a dialog with pending messages, which were sent again.
     PendingMessages,
     /// Service Broker has failed a shared dialog with nothing pending.
     SharedDialog,
@@ -61,6 +61,15 @@ impl Evidence {
 
     pub(crate) fn fates(&self) -> BTreeSet<Fate> {
         self.errors.iter().filter_map(|error| self.judge(error).ok()).collect()
+    }
+
+    /// Leaves out the expiries that an END has deleted. The simulation injects an expiry without waiting for locks, so on
+    /// real threads it can arrive between an END and its commit, where no client can see it.
+    pub(crate) fn ignore_deleted_expiries(&mut self) {
+        self.errors.retain(|error| {
+            let is_deleted = error.removal.as_ref().is_some_and(|removal| !removal.was_received);
+            !is_deleted || code_of(error) != LIFETIME_EXCEEDED
+        });
     }
 
     /// Whether a reader can still get this Error message.
@@ -125,8 +134,15 @@ impl Evidence {
         let code = code_of(error);
         // With a single message, a dialog of the pump may also be a separate one.
         let is_shared = is_pooled(error) || (self.may_be_shared(error) && error.sent_messages > 1);
-        code == LIFETIME_EXCEEDED
-            || (code < 0 && (!error.is_initiator || error.dropped_messages > 0 || is_shared))
+        let is_routine = (error.dropped_messages > 0 || is_shared) && !self.has_left_messages(error);
+        code == LIFETIME_EXCEEDED || (code < 0 && (!error.is_initiator || is_routine))
+    }
+
+    /// Whether a reader has taken this Error message and left undelivered messages of its dialog behind.
+    fn has_left_messages(&self, error: &RecordedError) -> bool {
+        let was_received = error.removal.as_ref().is_some_and(|removal| removal.was_received);
+        let has_unsent = self.unsent.iter().any(|row| row.handle == error.handle);
+        was_received && (has_unsent || self.pending.contains(&error.handle))
     }
 
     /// The pump stores the messages that it takes back from a target under the sender's handle.
@@ -145,7 +161,7 @@ impl Evidence {
         let (code, testimony) = (code_of(error), &self.testimony);
         let is_dead_letter =
             error.sent_messages == 1 && error.peer.is_some_and(|peer| self.dead_messages.contains(&peer));
-        let has_pending = error.dropped_messages > 0 || self.pending.contains(&error.handle);
+        let is_harmless = code < 0 && !self.has_left_messages(error);
         let is_own_deletion = code > 0 && testimony.rejected_too_late.contains(&error.handle);
         let exemptions = [
             (Exemption::NoPump, !self.has_pump),
@@ -153,8 +169,8 @@ impl Evidence {
             (Exemption::PumpsOwnDialog, &*error.service == PUMP_SERVICE),
             (Exemption::Expiry, code == LIFETIME_EXCEEDED),
             (Exemption::TargetsSide, !error.is_initiator && !is_own_deletion),
-            (Exemption::PendingMessages, code < 0 && has_pending),
-            (Exemption::SharedDialog, code < 0 && self.may_be_shared(error)),
+            (Exemption::PendingMessages, is_harmless && error.dropped_messages > 0),
+            (Exemption::SharedDialog, is_harmless && self.may_be_shared(error)),
             (Exemption::TimedOutRequest, testimony.timed_out.contains(&error.handle)),
             (Exemption::DeadLetter, code > 0 && is_dead_letter),
         ];
@@ -173,7 +189,7 @@ impl Evidence {
         let breach = |row: &StoredCause| {
             let error = self.errors.iter().find(|error| error.handle == row.handle)?;
             let mut causes = self.errors.iter().filter(|each| each.conversation == error.conversation);
-            // Whoever ends the dialog after such a reader finds no Error message any more.
+            // A session that ends the dialog after such a reader finds no Error message.
             let remover = error.removal.as_ref().map(|removal| &*removal.application);
             let is_unknown =
                 row.code.is_none() && remover.is_some_and(|name| self.testimony.cannot_end.contains(name));
@@ -312,6 +328,17 @@ mod tests {
             assert_eq!([shared.violations().is_empty(), pending.violations().is_empty()], [is_exempt; 2]);
         }
         assert_breach(&logged(-8470), "was only logged");
+    }
+
+    #[test]
+    fn an_error_that_leaves_pending_messages_behind_has_to_be_stored() {
+        let mut evidence = logged(-8408);
+        evidence.testimony.sharing_services.insert("web".to_owned());
+        evidence.pending.insert(HANDLE);
+        assert_breach(&evidence, "was only logged");
+
+        evidence.rejections.push(row(-8408));
+        assert_fate(&evidence, Fate::InRejections);
     }
 
     #[test]

@@ -27,6 +27,7 @@ impl Scenario {
         let scenario = Self {
             seed,
             mode,
+            audits_errors: mode == Mode::Virtual,
             max_delay: 0,
             server_delay: None,
             tables: random.pick(&[Tables::None, Tables::DeadLetters, Tables::All, Tables::All]),

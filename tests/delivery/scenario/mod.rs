@@ -26,6 +26,8 @@ pub(crate) enum Mode {
 pub(crate) struct Scenario {
     pub(crate) seed: u64,
     pub(crate) mode: Mode,
+    /// Whether a breach of the rule for Error messages fails the seed.
+    pub(crate) audits_errors: bool,
     /// The link delays each request by at least 1 and at most this many milliseconds. Only in virtual time.
     pub(crate) max_delay: u64,
     /// If the target is on another server: how many milliseconds a message or an acknowledgement takes.

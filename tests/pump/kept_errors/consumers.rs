@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use ssbroker::client::workers::UnknownType;
 use ssbroker::client::{LongHandler, PoisonAction, PoisonPolicy, WorkItem};
-use ssbroker::{Delivery, DeliveryRef, HandlerError, HandlerResult, MessageTypeName};
+use ssbroker::{Broker, Delivery, DeliveryRef, HandlerError, HandlerResult, MessageTypeName};
 use tokio::time::sleep;
 
 use super::super::rejections::reject;
-use super::super::stage::Stage;
-use super::{ERRORS, INITIATORS, STORED, codes, only_log, recipe, send_on_own_dialog};
+use super::super::stage::{Stage, send};
+use super::{ERRORS, INITIATORS, REPLY_AND_REJECT, STORED, codes, only_log, recipe, send_on_own_dialog};
 use crate::support::Log;
 
 const FAILED: &str = "a conversation failed";
@@ -119,7 +119,8 @@ async fn an_error_that_a_dead_letter_reports_is_only_logged() {
 async fn a_missing_or_failing_procedure_fails_no_batch() {
     let dooms =
         format!("CREATE TRIGGER ssbroker_internal.dooms ON {STORED} AFTER INSERT AS THROW 50001, N'no', 1;");
-    let fails = "ALTER PROCEDURE ssbroker_internal.keep_error @h uniqueidentifier, @b varbinary(max), @d bit
+    let fails =
+        "ALTER PROCEDURE ssbroker_internal.keep_error @h uniqueidentifier, @b varbinary(max), @d bit, @s bit
         AS THROW 50001, N'no', 1;";
     for (damage, is_reported) in
         [("DROP PROCEDURE ssbroker_internal.keep_error;", false), (fails, true), (dooms.as_str(), true)]
@@ -135,6 +136,85 @@ async fn a_missing_or_failing_procedure_fails_no_batch() {
         assert!(!log.lines_with(FAILED).is_empty(), "{damage}");
         assert_eq!(!log.lines_with("could not be stored").is_empty(), is_reported, "{damage}");
     }
+}
+
+/// With a contract that the target does not accept, so that a message on it stays pending.
+async fn with_unaccepted_contract() -> Stage {
+    let stage = Stage::start().await;
+    stage.sql("CREATE CONTRACT Billing ([DEFAULT] SENT BY INITIATOR);").await;
+    stage
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_job_of_an_error_moves_the_pending_messages_in_its_own_transaction() {
+    let stage = with_unaccepted_contract().await;
+    let dialog = stage.broker.dialog("web", "orders").contract("Billing").begin().await.unwrap();
+    dialog.send("DEFAULT", "invoice").await.unwrap();
+    stage
+        .sql(
+            "CREATE TRIGGER ssbroker.note_job ON ssbroker.unsent AFTER INSERT AS
+            INSERT INTO dbo.Seen SELECT COUNT(*) FROM ssbroker.work_items WITH (NOLOCK);",
+        )
+        .await;
+    stage.sql("CREATE TABLE dbo.Seen (jobs int);").await;
+
+    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore).jobs(1);
+    worker.run_until(stage.has(1, "ssbroker.unsent WHERE error_code = -8408")).await.unwrap();
+    assert_eq!(stage.count("dbo.Seen WHERE jobs = 1").await, 1);
+    assert_eq!((stage.count(INITIATORS).await, codes(&stage).await), (0, vec![]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reader_that_may_not_move_the_pending_messages_stores_their_error() {
+    let stage = with_unaccepted_contract().await;
+    let login = Broker::connect(&stage.login("reader").await).await.unwrap();
+    stage.sql("GRANT RECEIVE ON dbo.Replies TO reader;").await;
+    let dialog = stage.broker.dialog("web", "orders").contract("Billing").begin().await.unwrap();
+    dialog.send("DEFAULT", "invoice").await.unwrap();
+
+    only_log(&stage, &login).await;
+    assert_eq!((stage.count(INITIATORS).await, codes(&stage).await), (1, vec![-8408]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_pump_gives_pending_messages_the_error_that_a_reader_has_stored() {
+    let stage = Stage::start().await;
+    let login = Broker::connect(&stage.login("reader").await).await.unwrap();
+    stage.sql("GRANT RECEIVE ON dbo.Replies TO reader;").await;
+
+    let set_pump =
+        |status| format!("ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (STATUS = {status});");
+    stage.sql(&set_pump("OFF")).await;
+    stage
+        .sql("ALTER QUEUE dbo.Inbox WITH STATUS = OFF; EXEC ssbroker.set_target N'orders', N'separate';")
+        .await;
+    stage.sql(&send("order", "")).await;
+    stage
+        .sql("ALTER SERVICE orders (DROP CONTRACT [DEFAULT]); ALTER QUEUE dbo.Inbox WITH STATUS = ON;")
+        .await;
+    stage.has(1, ERRORS).await;
+    only_log(&stage, &login).await;
+    assert_eq!(codes(&stage).await, [-8408]);
+
+    stage.sql(&set_pump("ON")).await;
+    stage.pass_minutes(10).await;
+    assert_eq!(stage.count("ssbroker.unsent WHERE error_code = -8408").await, 1);
+    assert_eq!((stage.count(INITIATORS).await, stage.count(STORED).await), (0, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_error_is_stored_although_a_later_handler_commits_its_batch() {
+    let stage = Stage::start().await;
+    send_on_own_dialog(&stage).await;
+    stage.sql(REPLY_AND_REJECT).await;
+
+    let commits = |delivery: Delivery| async move { delivery.execute("COMMIT", &[]).await.map(drop) };
+    let is_done = async {
+        stage.has(1, "ssbroker.dead_letters").await;
+        sleep(Duration::from_secs(1)).await;
+    };
+    stage.broker.worker("dbo.Replies", commits).run_until(is_done).await.unwrap();
+    assert_eq!(codes(&stage).await, [402]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -41,6 +41,9 @@ impl BatchRun<'_> {
             self.handled = 0;
             self.dead_letter_all(0..culprit, &suspects).await?;
         }
+        if let Err(error) = self.keep_errors_elsewhere().await {
+            tracing::error!(queue = &*self.engine.queue, %error, "the error of a conversation could not be stored");
+        }
         self.end_later();
         self.committed();
         saved
@@ -118,6 +121,17 @@ impl BatchRun<'_> {
             for hold in holds {
                 hold.committed();
             }
+        }
+        Ok(())
+    }
+
+    /// Stores the finished Error messages that no code of the user has had.
+    async fn keep_errors_elsewhere(&mut self) -> Result<()> {
+        for position in self.effects.errors_to_keep(self.handled) {
+            let mut session = self.sessions.dedicated().await?;
+            session.begin().await?;
+            self.engine.errors.keep_while_open(&mut session, &self.messages[position]).await?;
+            session.commit().await?;
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use super::super::stats::count;
 use super::BatchRun;
 use super::admit::is_from_queue;
 use super::fail::Failure;
-use crate::client::conversation::errors;
+use crate::client::conversation::{Ending, errors};
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
@@ -139,10 +139,11 @@ impl BatchRun<'_> {
             return Ok(Some(setback));
         }
         self.move_failed(batch).await?;
-        self.keep_errors(batch).await?;
+        let unhandled = self.keep_errors(batch).await?;
         if let Some(setback) = self.end_conversations(batch).await? {
             return Ok(Some(setback));
         }
+        self.keep_errors_of_open_conversations(batch, unhandled).await?;
         self.record_attempts(batch).await?;
         if forwards_with_commit { self.forward(batch).await } else { Ok(None) }
     }
@@ -230,8 +231,9 @@ impl BatchRun<'_> {
         batch.run(statement.into_owned()).await.map(drop)
     }
 
-    /// Stores the Error messages that leave the queue although no code of the user has handled them.
-    async fn keep_errors(&mut self, batch: &mut Batch) -> Result<()> {
+    /// Stores the Error messages that leave the queue although no code of the user has handled them, and returns their
+    /// positions.
+    async fn keep_errors(&mut self, batch: &mut Batch) -> Result<Vec<usize>> {
         let mut positions = self.effects.errors_to_keep(self.handled);
         if let Some(failure) = self.leaving().filter(|it| it.disposal == Some(Disposal::Drop))
             && let Message { conversation, kind: MessageKind::Error(error), .. } =
@@ -241,8 +243,34 @@ impl BatchRun<'_> {
             positions.push(failure.position);
         }
 
-        for position in positions {
+        for &position in &positions {
             batch.keep_error(&self.engine.errors, &self.messages[position]).await?;
+        }
+        Ok(positions)
+    }
+
+    /// Stores those of the unhandled errors that were exempt only if this batch ended their conversation.
+    async fn keep_errors_of_open_conversations(
+        &mut self,
+        batch: &mut Batch,
+        unhandled: Vec<usize>,
+    ) -> Result<()> {
+        for position in unhandled {
+            let message = &self.messages[position];
+            let is_ended = self
+                .ended
+                .iter()
+                .any(|it| it.conversation == message.conversation && it.report.ending == Ending::Ended);
+            if is_ended || !errors::is_from_broker(message) {
+                continue;
+            }
+
+            let (keeper, message) = (self.engine.errors.clone(), message.clone());
+            batch
+                .on_session(move |session| {
+                    Box::pin(async move { keeper.keep_while_open(session, &message).await })
+                })
+                .await?;
         }
         Ok(())
     }

@@ -10,6 +10,7 @@ use super::super::rejection;
 use super::super::replies::Undelivered;
 use super::super::shared::Engine;
 use super::board::LeasedRow;
+use super::unhandled_error;
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule};
 use crate::client::conversation::{self, CommitAttempt, Ending};
@@ -61,11 +62,14 @@ impl Commit<'_> {
         {
             completion.record(&engine.settings.queue);
         }
-        if dead_letter.is_none() && effects.is_some_and(|effects| !effects.errors_to_keep(1).is_empty()) {
-            Box::pin(engine.errors.keep(session, message)).await?;
-        }
 
         let mut wanted = wanted_end(message, effects);
+        let mut early_end = None;
+        if dead_letter.is_none() && effects.is_some_and(|effects| !effects.errors_to_keep(1).is_empty()) {
+            early_end = Box::pin(unhandled_error::keep(engine, session, message)).await?;
+            wanted = wanted.filter(|_| early_end.is_none());
+        }
+
         let mut rejected = None;
         if let Some((cause, failure, attempts)) = dead_letter {
             completion.dead_letter(cause.as_str(), &failure.stored_reason(), attempts);
@@ -115,6 +119,9 @@ impl Commit<'_> {
 
         if let Some(reason) = &rejected {
             engine.note_rejection(message.conversation, reason);
+        }
+        if let Some(report) = early_end {
+            engine.note_ending(message.conversation, report);
         }
         note_results(engine, message, wanted, &rows, has_sent)?;
         Ok(rejected.is_some())

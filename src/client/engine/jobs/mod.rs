@@ -37,6 +37,7 @@ mod run;
 mod single_job;
 mod slowdown;
 mod transaction;
+mod unhandled_error;
 mod watcher;
 
 pub(super) use dispatcher::Dispatcher;

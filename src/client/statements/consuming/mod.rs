@@ -120,6 +120,15 @@ pub(crate) fn waits_in_table(table: &'static str, handle: ConversationHandle) ->
     .bind_handle("@handle", handle)
 }
 
+/// Returns one row if a conversation has more than one job.
+pub(crate) fn has_several_jobs(handle: ConversationHandle) -> Statement<'static> {
+    Statement::new(
+        "SELECT COUNT(*) AS jobs FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_handle = @handle \
+         HAVING COUNT(*) > 1;",
+    )
+    .bind_handle("@handle", handle)
+}
+
 /// The text of [`keep_undelivered_reply`].
 pub(super) static KEEP_UNDELIVERED: &Template =
     template!("sql/keep_undelivered.sql", insert_unsent = INSERT_UNSENT);

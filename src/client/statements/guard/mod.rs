@@ -172,8 +172,8 @@ pub(crate) fn keeps_rejected(handle: ConversationHandle) -> Statement<'static> {
 }
 
 /// Stores an Error message that was received in the open transaction. Returns one row: `store_failure`.
-pub(crate) fn keep_error(message: &Message) -> Statement<'_> {
-    let keep = KEEP_ERROR.fill(&[("is_deleted", "0")]);
+pub(crate) fn keep_error(message: &Message, stays_open: bool) -> Statement<'_> {
+    let keep = KEEP_ERROR.fill(&[("is_deleted", "0"), ("stays_open", if stays_open { "1" } else { "0" })]);
     let text =
         format!("DECLARE @store_failure nvarchar(2048);\n{keep}\nSELECT @store_failure AS store_failure;");
     Statement::new(text).bind_handle("@handle", message.conversation).bind(
@@ -213,7 +213,7 @@ fn check_and_end(queue: &str, rule: &EndRule, find_pending: &str) -> String {
         "sql/check_and_end_with_error.sql",
         roll_back_to_savepoint = rollback_to("ssb_before_end"),
         is_user_message = IS_USER_MESSAGE,
-        keep_error = KEEP_ERROR.fill(&[("is_deleted", "1")]),
+        keep_error = KEEP_ERROR.fill(&[("is_deleted", "1"), ("stays_open", "0")]),
     )
     .fill(&[("queue", queue), ("find_pending", find_pending), ("end_with_error", end_with_error)])
 }

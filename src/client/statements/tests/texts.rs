@@ -437,7 +437,7 @@ fn guard_texts() -> Vec<String> {
         };
         guard::end_guarded(&queue, handle, rule, options).text().to_owned()
     };
-    let keep = guard::keep_error(&received()).text().to_owned();
+    let keep = guard::keep_error(&received(), false).text().to_owned();
     let each = [None, Some("retries")].map(|table| {
         guard::end_each_guarded(&queue, &[handle; 2], &guard::EndRule::Requested, table).text().to_owned()
     });
@@ -463,6 +463,7 @@ fn consuming_texts() -> Vec<String> {
         consuming::finished_conversations(&queue, Some(group), (9, false)),
         consuming::finished_conversations(&queue, None, (9, true)),
         consuming::waits_in_table("retries", handle),
+        consuming::has_several_jobs(handle),
         consuming::keep_undelivered_reply(handle, ("//s", "//c"), &reply, Some(8429)),
         group_locks::hold_group(group),
         group_locks::is_group_held(group),

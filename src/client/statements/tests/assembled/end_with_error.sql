@@ -181,7 +181,7 @@ BEGIN
                     AND message_body <> @error_body;
                 BEGIN TRY
                     IF HAS_PERMS_BY_NAME(N'ssbroker_internal.keep_error', N'OBJECT', N'EXECUTE') = 1
-                        EXEC [ssbroker_internal].[keep_error] @handle, @error_body, 1;
+                        EXEC [ssbroker_internal].[keep_error] @handle, @error_body, 1, 0;
                 END TRY
                 BEGIN CATCH
                     IF XACT_STATE() <> 1
