@@ -115,7 +115,7 @@ impl Supervisor {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{Bench, config, notice, orders};
+    use super::super::tests::{Bench, config, notice, orders, records};
     use super::super::{Action, AnyEvent, Event};
     use crate::activator::launch::{LaunchId, Outcome};
     use crate::activator::notification::{Notice, QueueEvent};
@@ -202,6 +202,18 @@ mod tests {
         assert_eq!(orders(&bench.tick_when_due()).len(), 1);
         bench.handle(Event::Exited { launch: launches[1], outcome: Outcome::Code(1) });
         assert!(bench.supervisor.has_given_up(0));
+    }
+
+    #[test]
+    fn the_log_shows_no_limit_below_the_processes_from_before_the_queue_was_disabled() {
+        let mut bench = Bench::new(&[EIGHT]);
+        let launch = orders(&bench.notify("q0"))[0].launch;
+        see(&mut bench, 0, Some(false));
+
+        let mut actions = bench.handle(Event::Launched { launch, pid: 100 });
+        actions.extend(bench.notify("q0"));
+        let log = records(&actions).join("\n");
+        assert!(log.contains("8 of 8 running") && log.contains("runs 8 of 8"), "{log}");
     }
 
     #[test]

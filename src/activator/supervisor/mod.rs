@@ -239,8 +239,8 @@ impl Supervisor {
         let state = &mut self.apps[index];
         let permits = state.slots.notified();
         let permits = self.within_rate(index, permits, now);
-        let slots = &self.apps[index].slots;
-        let (running, max) = (slots.occupied(), slots.max());
+        let state = &self.apps[index];
+        let (running, max) = (state.slots.occupied(), state.shown_max());
         let starting = u32::try_from(permits.len()).unwrap_or(u32::MAX);
         out.push(Action::Log(match starting {
             0 => Record::AtMax { app: app.clone(), max },
@@ -330,7 +330,7 @@ impl Supervisor {
             pid,
             command_line: launch.command_line.clone(),
             running: state.slots.occupied(),
-            max: state.slots.max(),
+            max: state.shown_max(),
         }));
         if self.stage == Stage::StandingBy {
             self.end_at_once(id, now, out);
