@@ -47,7 +47,9 @@ impl Supervisor {
     /// is why an application has `reenable`. So such an application gets only one process until its first poll.
     pub(crate) fn await_first_polls(&mut self, now: Instant) {
         for state in &mut self.apps {
-            let suspected_until = state.app.reenable.map(|_| now + SUSPICION);
+            // A reload that changes only `reenable` does not replace `state.app`.
+            let configured = self.config.applications.iter().find(|app| app.name == state.app.name);
+            let suspected_until = configured.and_then(|app| app.reenable).map(|_| now + SUSPICION);
             state.queue = QueueSwitch { suspected_until, ..QueueSwitch::default() };
             state.resize();
         }
@@ -214,6 +216,17 @@ mod tests {
         actions.extend(bench.notify("q0"));
         let log = records(&actions).join("\n");
         assert!(log.contains("8 of 8 running") && log.contains("runs 8 of 8"), "{log}");
+    }
+
+    #[test]
+    fn a_takeover_follows_a_reload_that_has_only_added_or_removed_reenable() {
+        let reenabling = format!("{EIGHT}\nreenable = {{}}");
+        for (before, after, launches) in [(EIGHT, reenabling.as_str(), 1), (reenabling.as_str(), EIGHT, 8)] {
+            let mut bench = Bench::new(&[before]);
+            bench.handle(Event::Reconfigured { config: config(&[after]) });
+            bench.supervisor.await_first_polls(bench.now);
+            assert_eq!(orders(&bench.notify("q0")).len(), launches, "{after}");
+        }
     }
 
     #[test]
