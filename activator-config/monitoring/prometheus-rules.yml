@@ -141,8 +141,10 @@ groups:
           summary: "{{ $labels.instance }} has rejected its changed configuration."
           description: It runs with the previous one, and its next start will fail. `ssbroker activator check` lists the errors.
 
+      # Every handler fails while its queue is disabled, which ActivatorWarning reports. The extra minute covers the failures
+      # after the last scrape that shows that warning.
       - alert: HandlersFail
-        expr: increase(ssbroker_activator_handler_failures_total[10m]) > 5
+        expr: increase(ssbroker_activator_handler_failures_total[10m]) > 5 unless ignoring (id) max_over_time(ssbroker_activator_warning{id="queue-disabled"}[11m])
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanize }} handlers of {{ $labels.app }} have failed within ten minutes."
