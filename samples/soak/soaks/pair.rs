@@ -277,8 +277,9 @@ impl Counter {
         std::thread::spawn(move || {
             let mut gone = std::collections::HashSet::new();
             while !is_over.load(Ordering::Relaxed) {
-                let all = logs.iter().flat_map(|log| started(log));
-                let running = all.filter(|(pid, launch)| {
+                // Both logs are read before any process is checked, so all that are counted ran at the same moment.
+                let all = logs.each_ref().map(|log| started(log)).concat();
+                let running = all.iter().filter(|(pid, launch)| {
                     let runs = !gone.contains(launch) && is_running(*pid) && is_of(*pid, launch);
                     if !runs {
                         gone.insert(launch.clone());
