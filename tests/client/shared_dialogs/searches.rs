@@ -83,6 +83,29 @@ async fn a_worker_that_ends_each_dialog_of_a_backlog_searches_once_for_a_batch()
 }
 
 #[tokio::test(start_paused = true)]
+async fn hidden_initiators_are_searched_once_for_a_batch() {
+    let shop = Shop::start(&[]).await;
+    shop.log_in(
+        "GRANT RECEIVE ON dbo.Orders TO app; ALTER AUTHORIZATION ON SERVICE::orders TO app;
+         GRANT SEND ON SERVICE::orders TO public;",
+    )
+    .await;
+    let connection = shop.server.connection_of("app", "Secret-1234");
+    let consumer = Broker::connect(&format!("{connection};Application Name={APPLICATION}")).await.unwrap();
+    shop.run(&format!(
+        "DECLARE @h uniqueidentifier, @n int = 0; WHILE @n < {DIALOGS} BEGIN SET @n += 1;
+         BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h; END;"
+    ))
+    .await;
+
+    let worker = consumer.worker("dbo.Orders", end).drain_then_exit(Duration::from_millis(200));
+    worker.run_forever().await.unwrap();
+
+    assert_eq!(shop.count(ENDED_TARGETS).await, DIALOGS);
+    assert!(shop.searches() <= 20, "{}", shop.searches());
+}
+
+#[tokio::test(start_paused = true)]
 async fn jobs_that_end_their_dialogs_search_once_for_a_take() {
     for is_restricted in [false, true] {
         let shop = Shop::with_all_objects().await;

@@ -2,7 +2,13 @@
 IF @is_none_shared = 0
 BEGIN
     SELECT @may_be_shared = 0, @is_shared = NULL;
-    SELECT @is_shared = is_shared FROM @checked WHERE handle = @handle;
+    -- For an initiator of this database, check_shared.sql would only repeat the search.
+    IF @are_hidden = 1
+        SELECT @is_shared = 0, @may_be_shared = CASE WHEN state IN ('DI', 'ER') THEN 0 ELSE 1 END
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND is_initiator = 0 AND LEFT(UPPER(far_broker_instance), 8) = @owner;
+    ELSE
+        SELECT @is_shared = is_shared FROM @checked WHERE handle = @handle;
 
     IF @is_shared IS NULL
     BEGIN

@@ -155,9 +155,13 @@ BEGIN
             THROW;
     END CATCH;
 END;
-DECLARE @is_none_shared bit = 0;
+DECLARE @is_none_shared bit = 0, @are_hidden bit = 0;
 IF (SELECT COUNT(*) FROM @checked WHERE is_shared = 0) = @count
     SET @is_none_shared = 1;
+ELSE IF @count <= 256 AND @are_initiators = 0 AND LEFT(@far_broker, 8) = @owner
+    AND SCHEMA_ID(N'ssbroker_internal') IS NULL AND ISNULL(@asks_procedure, 0) = 0
+    AND ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 AND NOT EXISTS (SELECT 1 FROM @checked)
+    SET @are_hidden = 1;
 IF IS_MEMBER(N'db_owner') = 1
     IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK))
     SET @all_pending = 0;
@@ -173,7 +177,12 @@ BEGIN
     IF @is_none_shared = 0
     BEGIN
         SELECT @may_be_shared = 0, @is_shared = NULL;
-        SELECT @is_shared = is_shared FROM @checked WHERE handle = @handle;
+        IF @are_hidden = 1
+            SELECT @is_shared = 0, @may_be_shared = CASE WHEN state IN ('DI', 'ER') THEN 0 ELSE 1 END
+            FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_handle = @handle AND is_initiator = 0 AND LEFT(UPPER(far_broker_instance), 8) = @owner;
+        ELSE
+            SELECT @is_shared = is_shared FROM @checked WHERE handle = @handle;
         IF @is_shared IS NULL
         BEGIN
             SELECT @is_shared = 0, @may_be_shared = 0, @conversation = NULL, @initiator = NULL, @initiator_group = NULL,
