@@ -133,6 +133,19 @@ async fn a_filter_ends_nothing_without_yes() {
 }
 
 #[tokio::test]
+async fn a_filter_says_that_conversations_may_be_hidden() {
+    const PASSWORD: &str = "Just-enough-1";
+    let server = AtServer::start(SHOP).await;
+    server.batch(&server.backend.create_user("app", PASSWORD)).await;
+    send(&server, &[]).await;
+
+    for filter in [&["end", "--service=//shop/web"][..], &["end", "--to=//shop/orders", "--yes"]] {
+        let ended = server.run_as(filter, "app", PASSWORD).await;
+        assert!(ended.code == Some(0) && ended.err.contains("without VIEW DEFINITION"), "{ended:?}");
+    }
+}
+
+#[tokio::test]
 async fn end_shows_the_messages_it_would_delete_and_needs_yes() {
     let server = AtServer::start(SHOP).await;
     send(&server, &["1"]).await;

@@ -16,6 +16,9 @@ use crate::client::{
     ServiceName,
 };
 
+/// Returns a row if conversations may be hidden from this login.
+const HIDES_ENDPOINTS: &str =
+    "SELECT 1 WHERE ISNULL(HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION'), 0) = 0;";
 /// How many conversations are listed at once.
 const PAGE: u32 = 1_000;
 /// How many conversations are ended concurrently.
@@ -89,6 +92,13 @@ pub(in crate::cli) async fn end(
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
+    if arguments.conversation.is_none() && broker.execute(HIDES_ENDPOINTS, &[]).await?.first_row().is_some() {
+        terminal::remark(
+            "the filter finds only the conversations of queues on which this login has a permission; the others are \
+             not visible without VIEW DEFINITION on the database",
+        );
+    }
+
     match arguments.conversation {
         Some(conversation) => arguments.end_named(&broker, conversation).await,
         None if arguments.yes => arguments.end_all(&broker).await,
