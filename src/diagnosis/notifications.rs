@@ -395,8 +395,9 @@ pub(super) fn untaken(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
+/// Without VIEW DEFINITION, even the default route is hidden.
 pub(super) fn no_way(facts: &Facts<'_>, found: &mut Sightings) {
-    for (it, queue) in all(facts) {
+    for (it, queue) in all(facts).into_iter().filter(|_| facts.sees_all()) {
         let way = facts.way_to(&it.service, Some(&it.broker));
         if way.choices.iter().all(|choice| choice.end == RouteEnd::Waits(9750)) {
             found.add(

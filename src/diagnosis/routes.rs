@@ -48,8 +48,9 @@ fn routed_services<'a>(facts: &Facts<'a>) -> Vec<&'a str> {
     names
 }
 
+/// Without VIEW DEFINITION, even the default route is hidden.
 pub(super) fn missing(facts: &Facts<'_>, found: &mut Sightings) {
-    for pair in facts.pairs.iter().filter(|pair| !facts.is_stranded(pair)) {
+    for pair in facts.pairs.iter().filter(|pair| facts.sees_all() && !facts.is_stranded(pair)) {
         if facts.way_to(pair.to, pair.broker).choices.iter().all(|choice| choice.end == RouteEnd::Waits(9750))
         {
             found.add(

@@ -41,6 +41,29 @@ async fn a_reader_is_told_what_it_does_not_see() {
     );
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_hidden_route_is_not_reported_as_missing() {
+    let embedded = Embedded::start().await;
+    let owner = Broker::connect(&embedded.emulator.connection_string("master")).await.unwrap();
+    owner.batch("CREATE DATABASE Shop; CREATE LOGIN app WITH PASSWORD = 'Sender#12345';").await.unwrap();
+    let shop = embedded.emulator.connection_string("Shop");
+    let owner = Broker::connect(&shop).await.unwrap();
+    owner
+        .batch(
+            "CREATE USER app FOR LOGIN app; CREATE QUEUE dbo.Web; CREATE SERVICE web AUTHORIZATION app ON QUEUE dbo.Web;
+             CREATE ROUTE far WITH SERVICE_NAME = 'orders', ADDRESS = 'TCP://far:4022';
+             DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;",
+        )
+        .await
+        .unwrap();
+
+    let login = shop.replace("=sa;", "=app;").replace(embedded.emulator.password(), "Sender#12345");
+    let snapshot = Broker::connect(&login).await.unwrap().snapshot(None).await.unwrap();
+    let diagnosis = judge(&snapshot, &Focus::default());
+    let found: Vec<&str> = diagnosis.findings.iter().map(|finding| finding.id).collect();
+    assert!(!found.contains(&"route-missing"), "{found:?}");
+}
+
 /// Snapshots are shared with other people, so they must contain nothing confidential.
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_holds_no_password_and_no_message() {
