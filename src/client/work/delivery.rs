@@ -76,7 +76,8 @@ impl Delivery {
     /// Reads the body as JSON in any usual encoding. An [`Envelope`](crate::client::Envelope) is unpacked.
     ///
     /// # Errors
-    /// The body is not valid JSON for this type. A worker does not retry the message.
+    /// The body is not valid JSON for this type. A worker does not retry the message, unless it is a job with valid
+    /// JSON of another shape.
     ///
     /// # Examples
     /// ```no_run

@@ -149,7 +149,7 @@ impl Message {
     /// # Errors
     /// The errors of `read`. An error of the kind [`BodyUnreadable`](ErrorKind::BodyUnreadable) then carries
     /// the [conversation](crate::client::Error::conversation) and the [bytes](crate::client::Error::body). A
-    /// worker does not try such a message again.
+    /// worker does not retry such a message, unless it is a job with valid JSON of another shape.
     pub fn read_body<'a, T>(&'a self, read: impl FnOnce(&'a Body) -> Result<T>) -> Result<T> {
         read(&self.body).map_err(|error| match error.kind() {
             ErrorKind::BodyUnreadable => {
