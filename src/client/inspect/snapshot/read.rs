@@ -6,6 +6,7 @@
 
 use serde_json::{Map, Value};
 
+use super::super::queue::DROPPED_MONITOR;
 use super::{Contents, FORM, Queue, Snapshot, unreadable};
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
@@ -193,11 +194,13 @@ impl<'a> Taking<'a> {
             .several(&all.filter(|(part, _)| matches!(*part, "queues" | "monitors")).collect::<Vec<_>>())
             .await?;
 
+        // A queue can have dropped monitors beside its live one.
+        let is_live = |row: &Value| row["state"] != DROPPED_MONITOR;
         for (part, key) in [("queues", "id"), ("monitors", "queue")] {
             let newer = again.document.get(part).and_then(Value::as_array);
             let rows = self.document.get_mut(part).and_then(Value::as_array_mut).into_iter().flatten();
-            for row in rows.filter(|row| ids.contains(&row[key])) {
-                match newer.into_iter().flatten().find(|new| new[key] == row[key]) {
+            for row in rows.filter(|row| is_live(row) && ids.contains(&row[key])) {
+                match newer.into_iter().flatten().find(|new| is_live(new) && new[key] == row[key]) {
                     Some(new) => row.clone_from(new),
                     None if part == "queues" => row["depth"] = Value::Null,
                     None => {}
