@@ -10,14 +10,19 @@ use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
 use uuid::Uuid;
 
 use super::stage::Stage;
+use crate::support::Backend;
 
 type Caller = Client<Compat<DuplexStream>>;
 
 /// A connection that the caller opened without the library.
 async fn caller(stage: &Stage) -> Caller {
+    caller_as(stage, "sa", stage.backend.embedded.emulator.password()).await
+}
+
+async fn caller_as(stage: &Stage, login: &str, password: &str) -> Caller {
     let emulator = &stage.backend.embedded.emulator;
     let mut config = Config::new();
-    config.authentication(AuthMethod::sql_server("sa", emulator.password()));
+    config.authentication(AuthMethod::sql_server(login, password));
     config.database("ssb1");
     config.encryption(EncryptionLevel::NotSupported);
     Client::connect(config, emulator.connect().compat_write()).await.unwrap()
@@ -53,6 +58,31 @@ async fn message_and_row_are_committed_together() {
     stage.objects.send_through(&pool, &stage.objects.messages(1)).await.unwrap();
     assert_eq!(stage.objects.broker.requests_sent() - before, 1, "the dialog is trusted and used again");
     assert_eq!(pool.stats().begun, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dialog_that_the_login_cannot_see_is_not_taken_for_an_ended_one() {
+    const PASSWORD: &str = "Secret-1234";
+    let stage = Stage::start().await;
+    let objects = &stage.objects;
+    stage.run(&stage.backend.create_user("app", PASSWORD)).await;
+    stage
+        .run(&format!(
+            "GRANT RECEIVE ON [{}] TO app; GRANT REFERENCES ON CONTRACT::[{}] TO app;
+             GRANT SEND ON SERVICE::[{}] TO public; DENY VIEW DEFINITION TO app;",
+            objects.initiator_queue, objects.contract, objects.target
+        ))
+        .await;
+    let broker = ssbroker::Broker::connect(&stage.backend.connection_of("app", PASSWORD)).await.unwrap();
+    let pool = broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
+
+    let mut client = caller_as(&stage, &stage.backend.login_of("app"), PASSWORD).await;
+    run(&mut client, "BEGIN TRANSACTION").await;
+    let outbox = pool.outbox(&objects.destination()).await.unwrap();
+    let joined = outbox.send_checked(&mut client, &objects.messages(2)).await.unwrap();
+    run(&mut client, "COMMIT TRANSACTION").await;
+    joined.committed();
+    assert_eq!((objects.waiting().await.len(), pool.stats().begun), (2, 1));
 }
 
 #[tokio::test(start_paused = true)]

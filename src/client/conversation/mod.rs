@@ -125,7 +125,9 @@ pub(crate) async fn send_unless_locked(
     let chunks = split(&valid);
     let answer = match (scope, chunks.as_slice()) {
         (_, [chunk]) => send_chunk(session, scope, opening, check, chunk).await,
-        (Scope::Joined | Scope::Guest, chunks) => send_chunks(session, scope, opening, check, chunks).await,
+        (Scope::Joined | Scope::Guest | Scope::UncheckedGuest, chunks) => {
+            send_chunks(session, scope, opening, check, chunks).await
+        }
         (Scope::Own, chunks) => {
             session.begin().await?;
             let answer = send_chunks(session, Scope::Joined, opening, check, chunks).await;
@@ -144,14 +146,14 @@ pub(crate) async fn send_unless_locked(
 /// Sends messages on one conversation in the transaction that the caller's connection has open.
 pub(crate) async fn send_as_guest(
     connection: &mut impl Connection,
+    scope: Scope,
     opening: Opening<'_>,
     messages: &[&OutgoingMessage],
 ) -> Result<SendAnswer> {
     check_bodies(connection, messages.iter().copied())?;
     let rejections = Rejections::find(connection, messages).await?;
     let valid = rejections.others(messages.iter().copied());
-    let answer =
-        send_chunks(connection, Scope::Guest, (opening, LockWait::Unlimited), None, &split(&valid)).await?;
+    let answer = send_chunks(connection, scope, (opening, LockWait::Unlimited), None, &split(&valid)).await?;
     Ok(rejections.add_to(answer))
 }
 
@@ -235,7 +237,7 @@ async fn run(
     let answer = session.execute_directly(statement).await.and_then(Response::into_results);
     match scope {
         Scope::Own => answer.map_err(Error::into_commit_outcome),
-        Scope::Joined | Scope::Guest => answer,
+        Scope::Joined | Scope::Guest | Scope::UncheckedGuest => answer,
     }
 }
 
@@ -265,7 +267,7 @@ async fn send_chunk(
         });
     let answered = match scope {
         Scope::Own => answered.map_err(Error::into_commit_outcome),
-        Scope::Joined | Scope::Guest => answered,
+        Scope::Joined | Scope::Guest | Scope::UncheckedGuest => answered,
     };
     if let Ok(answer) = &answered {
         count_sent(chunk, answer);

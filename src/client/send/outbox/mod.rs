@@ -224,13 +224,16 @@ impl Joined {
         let untouched = self.slot.is_untouched();
         self.slot.sending(messages);
         let dialog = self.slot.dialog()?;
-        let mut answer = conversation::send_as_guest(connection, Opening::Existing(dialog), &batch).await;
+        let scope = self.slot.guest_scope();
+        let mut answer =
+            conversation::send_as_guest(connection, scope, Opening::Existing(dialog), &batch).await;
         // Before anything was sent the transaction holds no lock of the dialog, so another connection may
         // repair it.
         if untouched && answer.as_ref().is_err_and(|error| error.dialog_is_over()) {
             self.slot.replace(dialog).await?;
             let successor = self.slot.dialog()?;
-            answer = conversation::send_as_guest(connection, Opening::Existing(successor), &batch).await;
+            answer =
+                conversation::send_as_guest(connection, scope, Opening::Existing(successor), &batch).await;
         }
         let outcomes = judge(answer?)?;
         self.report_unseen_rejection();

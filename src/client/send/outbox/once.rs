@@ -8,7 +8,7 @@ use super::super::once::{self, SendOnce};
 use super::{Joined, Outbox};
 use crate::client::connect::Guest;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::statements::{Opening, Scope};
+use crate::client::statements::Opening;
 use crate::client::values::OutgoingMessage;
 
 impl Outbox {
@@ -58,14 +58,13 @@ impl Joined {
         let untouched = self.slot.is_untouched();
         self.slot.sending(messages.iter().map(|(_, message)| message));
         let dialog = self.slot.dialog()?;
-        let mut attempt =
-            once::send_chunks(connection, Scope::Guest, Opening::Existing(dialog), messages).await;
+        let scope = self.slot.guest_scope();
+        let mut attempt = once::send_chunks(connection, scope, Opening::Existing(dialog), messages).await;
         // As in `send`: before anything was sent the dialog can be repaired by another connection.
         if untouched && attempt.as_ref().is_err_and(|error| error.dialog_is_over()) {
             self.slot.replace(dialog).await?;
             let successor = self.slot.dialog()?;
-            attempt =
-                once::send_chunks(connection, Scope::Guest, Opening::Existing(successor), messages).await;
+            attempt = once::send_chunks(connection, scope, Opening::Existing(successor), messages).await;
         }
         let attempt = attempt?;
         if attempt.rolled_back {

@@ -19,7 +19,9 @@ pub(crate) fn send_once<'a>(
     messages: &[&'a (Uuid, OutgoingMessage)],
 ) -> Statement<'a> {
     let checks = match scope {
-        Scope::Guest => format!("SET XACT_ABORT OFF; {}", check_guest(Opening::Existing(handle))),
+        Scope::Guest | Scope::UncheckedGuest => {
+            format!("SET XACT_ABORT OFF; {}", check_guest(scope, Opening::Existing(handle)))
+        }
         Scope::Own | Scope::Joined => String::new(),
     };
     let (slots, sends) = TEXTS.fitting(messages.len());

@@ -188,6 +188,8 @@ pub(crate) enum Scope {
     /// Like `Joined`, but on the caller's connection. It first checks that a transaction is open and that the dialog
     /// can be sent on, and otherwise sends nothing. That check never dooms the transaction.
     Guest,
+    /// Like `Guest`, for a login that cannot see its dialogs. It checks only the transaction.
+    UncheckedGuest,
 }
 
 /// The `refused` value that a [`Scope::Guest`] request returns instead of sending when no transaction is open.
@@ -248,7 +250,7 @@ pub(crate) fn send_batch<'a>(
     let (transaction, roll_back) = match scope {
         Scope::Own => ("BEGIN TRANSACTION;", super::ROLL_BACK),
         Scope::Joined => ("", ""),
-        Scope::Guest => (check_guest(opening), ""),
+        Scope::Guest | Scope::UncheckedGuest => (check_guest(scope, opening), ""),
     };
     let begin_dialog = match opening {
         Opening::Existing(_) => String::new(),
@@ -288,7 +290,7 @@ pub(crate) fn send_each(
 ) -> Statement<'static> {
     let transaction = match scope {
         Scope::Own => "SET LOCK_TIMEOUT 20; SET DEADLOCK_PRIORITY LOW; BEGIN TRANSACTION;",
-        Scope::Joined | Scope::Guest => "",
+        Scope::Joined | Scope::Guest | Scope::UncheckedGuest => "",
     };
     let text =
         template!("sql/send_each.sql", variables = VARIABLES, read_run = READ_RUN, send_next = SEND_NEXT)
@@ -297,13 +299,13 @@ pub(crate) fn send_each(
 }
 
 /// The checks of a [`Scope::Guest`] request.
-pub(super) fn check_guest(opening: Opening<'_>) -> &'static str {
+pub(super) fn check_guest(scope: Scope, opening: Opening<'_>) -> &'static str {
     static CHECK_DIALOG: &Template = template!("sql/check_guest_dialog.sql", dialog_over = DIALOG_OVER);
     let checks = match opening {
-        Opening::Existing(_) => {
+        Opening::Existing(_) if scope == Scope::Guest => {
             template!("sql/check_guest.sql", no_transaction = NO_TRANSACTION, check_dialog = CHECK_DIALOG)
         }
-        Opening::Begin(_) => {
+        Opening::Existing(_) | Opening::Begin(_) => {
             template!("sql/check_guest.sql", no_transaction = NO_TRANSACTION, check_dialog = "")
         }
     };
@@ -313,7 +315,7 @@ pub(super) fn check_guest(opening: Opening<'_>) -> &'static str {
 pub(super) fn conclusion(scope: Scope) -> &'static str {
     match scope {
         Scope::Own => template!("sql/commit_own.sql").text(),
-        Scope::Joined | Scope::Guest => template!("sql/report_joined.sql").text(),
+        Scope::Joined | Scope::Guest | Scope::UncheckedGuest => template!("sql/report_joined.sql").text(),
     }
 }
 

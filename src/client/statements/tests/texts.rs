@@ -95,7 +95,7 @@ pub(super) fn every_text() -> Vec<String> {
         send_batch(Scope::Own, (Opening::Begin(&repairing), LockWait::Commit), &[]),
         send_batch(Scope::Joined, (Opening::Begin(&skipping), LockWait::SeveralCommits), &many[..2]),
     ];
-    for scope in [Scope::Own, Scope::Joined, Scope::Guest] {
+    for scope in [Scope::Own, Scope::Joined, Scope::Guest, Scope::UncheckedGuest] {
         for size in SEND_SIZES {
             let existing = || (Opening::Existing(handle), LockWait::Unlimited);
             statements.push(send_batch(scope, existing(), &many[..size]));

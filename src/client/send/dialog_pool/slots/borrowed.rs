@@ -13,7 +13,7 @@ use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::dialog_pool::{Choice, Destination, DialogPool, MAX_ATTEMPTS, Pool, Route, Sharing};
-use crate::client::statements::{DialogSpec, LockWait, Opening};
+use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
 /// How long a caller that has other work waits for a slot.
@@ -191,6 +191,11 @@ impl BorrowedSlot {
     /// Whether nothing has been tried on the dialog since it was borrowed.
     pub(crate) fn is_untouched(&self) -> bool {
         self.unsettled == (0, 0)
+    }
+
+    /// How to send on the caller's connection. A dialog that this login cannot see is not taken for an ended one.
+    pub(crate) fn guest_scope(&self) -> Scope {
+        if self.inner.state().hides_dialogs { Scope::UncheckedGuest } else { Scope::Guest }
     }
 
     /// The connections of its pool.

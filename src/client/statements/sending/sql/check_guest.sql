@@ -5,5 +5,5 @@ BEGIN
     SELECT $(no_transaction) AS refused;
     RETURN;
 END;
--- check_guest_dialog.sql, or nothing if the request begins its dialog
+-- check_guest_dialog.sql, or nothing if the request begins its dialog or the login cannot see it
 $(check_dialog)
