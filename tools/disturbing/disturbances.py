@@ -118,7 +118,12 @@ def rollbacks(world: World) -> Iterator[None]:
 @contextmanager
 def queue_off(world: World) -> Iterator[None]:
     """The manual promises that a queue which a person has disabled stays so. One that is off already is left alone."""
-    world.sql(f"IF EXISTS ({IS_OFF}) THROW 50000, 'it is off already', 1; {ENABLE.replace('= ON', '= OFF')}", seconds=3)
+    # The first ALTER only waits for the readers, whose rollbacks may still disable the queue before this person does.
+    world.sql(
+        "BEGIN TRANSACTION; ALTER QUEUE dbo.Orders WITH RETENTION = OFF; "
+        f"IF EXISTS ({IS_OFF}) THROW 50000, 'it is off already', 1; {ENABLE.replace('= ON', '= OFF')}; COMMIT",
+        seconds=3,
+    )
     yield
     if world.sql(f"IF NOT EXISTS ({IS_OFF}) PRINT 'on'; {ENABLE}"):
         world.fault(OVERSTEPPED, "enabled a queue that a person had disabled")
