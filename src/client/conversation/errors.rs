@@ -29,24 +29,41 @@ impl ErrorKeeper {
     /// The transaction or the connection is lost. The error is retryable, and a failure that is likely to repeat does
     /// not affect the next attempt.
     pub(crate) async fn keep(&self, session: &mut Session, message: &Message) -> Result<()> {
-        self.store(session, message, false).await
+        let MessageKind::Error(_) = message.kind else { return Ok(()) };
+        self.store(session, message.conversation, &message.body, false).await
+    }
+
+    /// Like [`keep`](Self::keep), for the body of an Error message.
+    pub(crate) async fn keep_body(
+        &self,
+        session: &mut Session,
+        conversation: ConversationHandle,
+        body: &Body,
+    ) -> Result<()> {
+        self.store(session, conversation, body, false).await
     }
 
     /// Like [`keep`](Self::keep), for a conversation that stays open. Its pending messages then cannot take the error
     /// to `ssbroker.unsent`, so they do not exempt it.
     pub(crate) async fn keep_while_open(&self, session: &mut Session, message: &Message) -> Result<()> {
-        self.store(session, message, true).await
+        let MessageKind::Error(_) = message.kind else { return Ok(()) };
+        self.store(session, message.conversation, &message.body, true).await
     }
 
-    async fn store(&self, session: &mut Session, message: &Message, stays_open: bool) -> Result<()> {
-        let MessageKind::Error(error) = &message.kind else { return Ok(()) };
-        let conversation = message.conversation;
+    async fn store(
+        &self,
+        session: &mut Session,
+        conversation: ConversationHandle,
+        body: &Body,
+        stays_open: bool,
+    ) -> Result<()> {
+        let error = &ErrorBody::read(body);
         if self.is_paused() {
             log_unstored(conversation, error, "storing an error has just rolled back a transaction");
             return Ok(());
         }
 
-        match session.execute(&statements::guard::keep_error(message, stays_open)).await {
+        match session.execute(&statements::guard::keep_error(conversation, body, stays_open)).await {
             Ok(results) => {
                 results.first_row().into_iter().for_each(|row| log_store_failure(conversation, error, row));
                 Ok(())

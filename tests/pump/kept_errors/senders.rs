@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use ssbroker::ErrorKind;
 use ssbroker::client::requests::DiscardReplies;
+use ssbroker::client::workers::UnknownType;
+use ssbroker::{ErrorKind, HandlerError};
 
 use super::super::rejections::reject;
 use super::super::stage::Stage;
@@ -25,6 +26,31 @@ async fn a_sender_stores_the_error_of_a_dialog_that_it_repairs() {
         }
         assert_eq!((stage.count(ERRORS).await, codes(&stage).await), (0, vec![402]), "{call}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_sender_leaves_a_dialog_open_whose_rejection_waits_as_a_job() {
+    const JOBS: &str = "ssbroker.work_items WITH (NOLOCK)";
+    let stage = Stage::start().await;
+    let orders = stage.broker.sender("web", "orders").key("customer 7");
+    orders.send("DEFAULT", "first").await.unwrap();
+    reject(&stage, "dbo.Inbox", "declined").await;
+
+    let worker = || stage.broker.worker("dbo.Replies", UnknownType::Ignore).jobs(1);
+    let defers = worker()
+        .on_error(|_, _| async { Err(HandlerError::retry_after(Duration::from_secs(3_600), "down")) });
+    let is_deferred = async {
+        stage.has(1, JOBS).await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    };
+    defers.run_until(is_deferred).await.unwrap();
+
+    orders.flush().await.unwrap();
+    assert_eq!((stage.count(INITIATORS).await, stage.count(STORED).await), (1, 0));
+
+    stage.sql("UPDATE ssbroker.work_items SET due = DATEADD(hour, -2, due);").await;
+    worker().run_until(stage.has(0, INITIATORS)).await.unwrap();
+    assert_eq!(codes(&stage).await, [402]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,7 +5,7 @@ mod shared_dialogs;
 use super::template::{Template, template};
 use super::watches::WATCH_SCHEMA;
 use super::{Argument, COMMIT, Statement, quoted_text, rollback_to};
-use crate::client::values::{ConversationHandle, ErrorBody, Message, QueueName, SqlValue};
+use crate::client::values::{Body, ConversationHandle, ErrorBody, QueueName, SqlValue};
 pub(super) use shared_dialogs::REPORT_SHARING;
 use shared_dialogs::{FIND_FAR_DATABASE, SPARE_SHARED, check_each_shared, check_shared};
 
@@ -171,15 +171,15 @@ pub(crate) fn keeps_rejected(handle: ConversationHandle) -> Statement<'static> {
     Statement::new(text.text()).bind_handle("@handle", handle)
 }
 
-/// Stores an Error message that was received in the open transaction. Returns one row: `store_failure`.
-pub(crate) fn keep_error(message: &Message, stays_open: bool) -> Statement<'_> {
+/// Stores the body of an Error message in the open transaction. Returns one row: `store_failure`.
+pub(crate) fn keep_error(handle: ConversationHandle, body: &Body, stays_open: bool) -> Statement<'_> {
     let keep = KEEP_ERROR.fill(&[("is_deleted", "0"), ("stays_open", if stays_open { "1" } else { "0" })]);
     let text =
         format!("DECLARE @store_failure nvarchar(2048);\n{keep}\nSELECT @store_failure AS store_failure;");
-    Statement::new(text).bind_handle("@handle", message.conversation).bind(
+    Statement::new(text).bind_handle("@handle", handle).bind(
         "@error_body",
         "varbinary(max)",
-        Argument::Bytes(message.body.as_bytes()),
+        Argument::Bytes(body.as_bytes()),
     )
 }
 

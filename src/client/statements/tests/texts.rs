@@ -437,7 +437,7 @@ fn guard_texts() -> Vec<String> {
         };
         guard::end_guarded(&queue, handle, rule, options).text().to_owned()
     };
-    let keep = guard::keep_error(&received(), false).text().to_owned();
+    let keep = guard::keep_error(handle, &received().body, false).text().to_owned();
     let each = [None, Some("retries")].map(|table| {
         guard::end_each_guarded(&queue, &[handle; 2], &guard::EndRule::Requested, table).text().to_owned()
     });

@@ -196,27 +196,38 @@ impl SlotInUse<'_> {
             Err(error) if error.dialog_is_over() => return Ok(Replaced::Gone),
             Err(error) => return Err(error),
         };
-        let state = delivery_status::undelivered(session, dialog).await?.state.map(ConversationState::code);
+        let status = delivery_status::undelivered(session, dialog).await?;
+        let state = status.state.map(ConversationState::code);
         // Another process has ended it.
         if matches!(state, Some("DO" | "CD")) {
             return Ok(Replaced::Gone);
         }
         let mut kinds: Vec<_> = messages.iter().map(|message| message.kind.clone()).collect();
         let all = kinds.len() < statements::CAUSE_MESSAGES as usize;
-        if state == Some("ER") && !kinds.iter().any(|kind| matches!(kind, MessageKind::Error(_))) {
-            kinds.extend(waiting_errors(session, dialog).await?);
-        }
+        let is_error_taken =
+            state == Some("ER") && !kinds.iter().any(|kind| matches!(kind, MessageKind::Error(_)));
+        let waiting = if is_error_taken { waiting_errors(session, dialog).await? } else { Vec::new() };
+        kinds.extend(waiting.iter().map(|body| MessageKind::Error(ErrorBody::read(body))));
         let cause = match cause::judge(&kinds, all, state, &options.also_resend) {
             DialogState::Alive => return Ok(Replaced::Alive),
             DialogState::Unread(cause) => return Ok(Replaced::Unread(cause)),
             DialogState::Over(cause) => cause,
         };
+        // A worker can store the target's error only while the dialog is open. Pending messages cannot wait for that, so
+        // with them the error is stored below.
+        if !waiting.is_empty() && status.pending == Some(0) && cause.code.is_some_and(|code| code > 0) {
+            return Ok(Replaced::Unread(cause));
+        }
+
         if cause.is_peers_end() {
             self.pool.report_end(session, dialog, spec).await?;
         }
         // If the dialog stays open, this is undone together with the RECEIVE.
         for message in &messages {
             self.pool.errors.keep(session, message).await?;
+        }
+        for body in &waiting {
+            self.pool.errors.keep_body(session, dialog, body).await?;
         }
         // The cause is logged with the result of the repair.
         for kind in &kinds {
@@ -274,12 +285,11 @@ impl EndedDialog {
     }
 }
 
-/// The Error messages of a dialog that a worker has yet to finish as a job or a retry. They stay where they are.
-async fn waiting_errors(session: &mut Session, dialog: ConversationHandle) -> Result<Vec<MessageKind>> {
+/// The bodies of a dialog's Error messages that a worker has yet to finish as a job or a retry. They stay where they are.
+async fn waiting_errors(session: &mut Session, dialog: ConversationHandle) -> Result<Vec<Body>> {
     let mut errors = Vec::new();
     for row in session.execute(&statements::waiting_error(dialog)).await?.into_rows() {
-        let body = Body::bytes(row.get::<Vec<u8>>("message_body")?);
-        errors.push(MessageKind::Error(ErrorBody::read(&body)));
+        errors.push(Body::bytes(row.get::<Vec<u8>>("message_body")?));
     }
     Ok(errors)
 }
