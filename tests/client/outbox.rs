@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{ErrorKind, OutgoingMessage, PoolOptions, QueueName, SendOnce, server_codes};
+use ssbroker::client::{
+    DialogPool, ErrorKind, OutgoingMessage, PoolOptions, QueueName, SendOnce, server_codes,
+};
 use tiberius::{AuthMethod, Client, Config, EncryptionLevel};
 use tokio::io::DuplexStream;
 use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
@@ -60,10 +62,9 @@ async fn message_and_row_are_committed_together() {
     assert_eq!(pool.stats().begun, 1);
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_dialog_that_the_login_cannot_see_is_not_taken_for_an_ended_one() {
+/// A pool and a connection of a login that cannot see its dialogs.
+async fn with_hidden_dialogs(stage: &Stage) -> (DialogPool, Caller) {
     const PASSWORD: &str = "Secret-1234";
-    let stage = Stage::start().await;
     let objects = &stage.objects;
     stage.run(&stage.backend.create_user("app", PASSWORD)).await;
     stage
@@ -75,8 +76,42 @@ async fn a_dialog_that_the_login_cannot_see_is_not_taken_for_an_ended_one() {
         .await;
     let broker = ssbroker::Broker::connect(&stage.backend.connection_of("app", PASSWORD)).await.unwrap();
     let pool = broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
+    (pool, caller_as(stage, &stage.backend.login_of("app"), PASSWORD).await)
+}
 
-    let mut client = caller_as(&stage, &stage.backend.login_of("app"), PASSWORD).await;
+#[tokio::test(start_paused = true)]
+async fn a_hidden_dialog_is_used_after_a_dropped_guard_until_it_rejects_a_message() {
+    let stage = Stage::start().await;
+    let objects = &stage.objects;
+    let (pool, mut client) = with_hidden_dialogs(&stage).await;
+    for _ in 0..2 {
+        run(&mut client, "BEGIN TRANSACTION").await;
+        let outbox = pool.outbox(&objects.destination()).await.unwrap();
+        drop(outbox.send_checked(&mut client, &objects.messages(1)).await.unwrap());
+        run(&mut client, "COMMIT TRANSACTION").await;
+    }
+    assert_eq!((objects.waiting().await.len(), pool.stats().begun), (2, 1));
+
+    run(&mut client, "BEGIN TRANSACTION").await;
+    let outbox = pool.outbox(&objects.destination()).await.unwrap();
+    let mut joined = outbox.send_checked(&mut client, &[]).await.unwrap();
+    stage.fail_all(8489).await;
+    joined.send(&mut client, &objects.messages(1)).await.unwrap();
+    assert!(!joined.outcomes()[0].is_sent());
+    run(&mut client, "ROLLBACK TRANSACTION").await;
+    joined.rolled_back();
+
+    // The repair has to find the queue and the pending messages.
+    stage.run("GRANT VIEW DEFINITION TO app; GRANT EXECUTE ON ssbroker.count_pending TO app;").await;
+    drop(pool.outbox(&objects.destination()).await.unwrap());
+    assert_eq!((pool.stats().begun, pool.stats().replaced), (2, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dialog_that_the_login_cannot_see_is_not_taken_for_an_ended_one() {
+    let stage = Stage::start().await;
+    let objects = &stage.objects;
+    let (pool, mut client) = with_hidden_dialogs(&stage).await;
     run(&mut client, "BEGIN TRANSACTION").await;
     let outbox = pool.outbox(&objects.destination()).await.unwrap();
     let joined = outbox.send_checked(&mut client, &objects.messages(2)).await.unwrap();

@@ -235,7 +235,9 @@ impl Joined {
             answer =
                 conversation::send_as_guest(connection, scope, Opening::Existing(successor), &batch).await;
         }
-        let outcomes = judge(answer?)?;
+        let answer = answer?;
+        self.slot.note_rejections(answer.outcomes.iter().filter_map(SendOutcome::error));
+        let outcomes = judge(answer)?;
         self.report_unseen_rejection();
         *self.has_unseen_rejection.get_mut() = !outcomes.iter().all(SendOutcome::is_sent);
         self.outcomes = outcomes;

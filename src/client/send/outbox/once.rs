@@ -67,6 +67,10 @@ impl Joined {
             attempt = once::send_chunks(connection, scope, Opening::Existing(successor), messages).await;
         }
         let attempt = attempt?;
+        self.slot.note_rejections(attempt.outcomes.iter().filter_map(|outcome| match outcome {
+            SendOnce::Failed(error) => Some(error),
+            SendOnce::Sent | SendOnce::AlreadySent => None,
+        }));
         if attempt.rolled_back {
             let text = "the transaction can only be rolled back: roll it back";
             return Err(Error::new(ErrorKind::TransactionDoomed, text));

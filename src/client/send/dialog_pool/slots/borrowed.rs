@@ -238,6 +238,13 @@ impl BorrowedSlot {
         }
     }
 
+    /// Records why messages were rejected, so that the next use replaces a dialog that has ended or failed.
+    pub(crate) fn note_rejections<'e>(&mut self, errors: impl IntoIterator<Item = &'e Error>) {
+        if errors.into_iter().any(Error::dialog_is_over) {
+            self.lease.note_over();
+        }
+    }
+
     /// Records that the transaction was committed.
     pub(crate) fn committed(mut self) {
         let (messages, bytes) = std::mem::take(&mut self.unsettled);

@@ -126,7 +126,14 @@ impl<'a> SlotInUse<'a> {
 
     async fn verify(&mut self, dialog: ConversationHandle) -> Result<Option<ConversationHandle>> {
         let state = delivery_status::undelivered(self.session, dialog).await?.state;
-        if matches!(state, Some(ConversationState::StartedOutbound | ConversationState::Conversing)) {
+        let is_open = match state {
+            Some(state) => {
+                matches!(state, ConversationState::StartedOutbound | ConversationState::Conversing)
+            }
+            // Only a SEND shows whether a hidden dialog works.
+            None => self.pool.state().hides_dialogs && !self.slot.is_over(),
+        };
+        if is_open {
             self.slot.trust();
         } else {
             self.replace(dialog).await?;

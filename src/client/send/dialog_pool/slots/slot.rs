@@ -65,6 +65,8 @@ struct OpenDialog {
     sends: u64,
     bytes: u64,
     doubtful: bool,
+    /// Whether it has rejected a message because it has ended or failed.
+    is_over: bool,
 }
 
 impl Slot {
@@ -102,10 +104,23 @@ impl Slot {
         }
     }
 
+    /// Records that the dialog has rejected a message because it has ended or failed. The next use replaces it.
+    pub(crate) fn note_over(&mut self) {
+        if let Some(dialog) = &mut self.dialog {
+            dialog.doubtful = true;
+            dialog.is_over = true;
+        }
+    }
+
+    pub(crate) fn is_over(&self) -> bool {
+        self.dialog.as_ref().is_some_and(|dialog| dialog.is_over)
+    }
+
     /// Records the server's confirmation that the dialog accepts messages.
     pub(crate) fn trust(&mut self) {
         if let Some(dialog) = &mut self.dialog {
             dialog.doubtful = false;
+            dialog.is_over = false;
         }
     }
 
@@ -149,6 +164,7 @@ impl Slot {
             sends: 0,
             bytes: 0,
             doubtful: false,
+            is_over: false,
         });
     }
 
