@@ -963,6 +963,23 @@ BEGIN
         WHERE conversation_handle = @handle AND dialog_timer > DATEADD(day, -1, GETUTCDATE()));
 END;
 GO
+-- The Error message of a conversation that waits as a job or a retry, or NULL.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[find_waiting_error] @handle uniqueidentifier, @error nvarchar(max) OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    SET @error = NULL;
+    IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+        SELECT @error = CAST(message_body AS nvarchar(max))
+        FROM [ssbroker].[work_items] WITH (NOLOCK)
+        WHERE conversation_handle = @handle
+            AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+    IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+        SELECT @error = CAST(message_body AS nvarchar(max))
+        FROM [ssbroker].[retries] WITH (NOLOCK)
+        WHERE conversation_handle = @handle
+            AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
+END;
+GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
 -- then 1. Four messages are enough to find one of the application among those of the broker. @has_timer says that a timer is set,
 -- or that its message is unread. On the initiator's side, an Error message is also unread while it waits as a job or a retry.
@@ -1012,19 +1029,7 @@ BEGIN
     END CATCH;
     IF @has_timer = 0 SET @has_timer = [ssbroker_internal].[awaits_timer](@handle);
 
-    IF @is_failed_initiator = 1 AND @error IS NULL
-    BEGIN
-        IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-            SELECT @error = CAST(message_body AS nvarchar(max))
-            FROM [ssbroker].[work_items] WITH (NOLOCK)
-            WHERE conversation_handle = @handle
-                AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
-        IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
-            SELECT @error = CAST(message_body AS nvarchar(max))
-            FROM [ssbroker].[retries] WITH (NOLOCK)
-            WHERE conversation_handle = @handle
-                AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
-    END;
+    IF @is_failed_initiator = 1 AND @error IS NULL EXEC [ssbroker_internal].[find_waiting_error] @handle, @error OUTPUT;
 END;
 GO
 -- The text of an element of an Error message: 'Code' or 'Description'. The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd

@@ -369,7 +369,8 @@ GO
 -- A consumer or a sender calls this before it ends a conversation whose Error message no code of the user has had. On the
 -- target's side, the error counts only with @is_deleted, which says that the caller's own end with an error deletes it.
 -- Otherwise every initiator that gives up waiting would raise a warning. A caller that has not ended the conversation calls
--- it again with @stays_open, because its pending messages have then not taken the error to ssbroker.unsent.
+-- it again with @stays_open, because its pending messages have then not taken the error to ssbroker.unsent. An empty @body
+-- stands for an Error message that waits as a job or a retry, which a sender may be unable to read.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[keep_error]
     @handle uniqueidentifier, @body varbinary(max), @is_deleted bit = 0, @stays_open bit = 0
 WITH EXECUTE AS 'ssbroker_pump' AS
@@ -389,13 +390,23 @@ BEGIN
     SET @may_receive = HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE');
     REVERT;
     IF ISNULL(@may_receive, 0) = 0 RETURN;
+    IF ISNULL(DATALENGTH(@body), 0) = 0 EXEC [ssbroker_internal].[find_waiting_error] @handle, @error OUTPUT;
+    IF @error IS NULL RETURN;
 
     -- The pump has judged such an error already. Its row stays, because this login may be unable to end the dialog.
     UPDATE u
     SET is_kept = 1
     FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
     WHERE conversation_handle = @handle;
-    IF @@ROWCOUNT = 0 EXEC [ssbroker_internal].[note_rejection] @handle, @error, @logs_exempt = 0, @stays_open = @stays_open;
+    IF @@ROWCOUNT = 0
+    BEGIN
+        EXEC [ssbroker_internal].[note_rejection] @handle, @error, @logs_exempt = 0, @stays_open = @stays_open;
+        -- A job does not lock its conversation, so the pump may just have stored the error.
+        UPDATE u
+        SET is_kept = 1
+        FROM [ssbroker_internal].[unread_errors] AS u WITH (ROWLOCK, FORCESEEK)
+        WHERE conversation_handle = @handle;
+    END;
 
     -- The pump deletes these too, but it runs only while it has dialogs or messages.
     DELETE TOP (100) r

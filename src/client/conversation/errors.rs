@@ -43,6 +43,15 @@ impl ErrorKeeper {
         self.store(session, conversation, body, false).await
     }
 
+    /// Lets the procedure look for an Error message that waits as a job or a retry, and store it.
+    pub(crate) async fn keep_waiting(
+        &self,
+        session: &mut Session,
+        conversation: ConversationHandle,
+    ) -> Result<()> {
+        self.store(session, conversation, &Body::empty(), true).await
+    }
+
     /// Like [`keep`](Self::keep), for a conversation that stays open. Its pending messages then cannot take the error
     /// to `ssbroker.unsent`, so they do not exempt it.
     pub(crate) async fn keep_while_open(&self, session: &mut Session, message: &Message) -> Result<()> {

@@ -28,29 +28,50 @@ async fn a_sender_stores_the_error_of_a_dialog_that_it_repairs() {
     }
 }
 
+/// Rejects the next message, and lets its Error message wait as a job for an hour.
+async fn reject_and_defer(stage: &Stage) {
+    reject(stage, "dbo.Inbox", "declined").await;
+    let defers = |_, _| async { Err(HandlerError::retry_after(Duration::from_secs(3_600), "down")) };
+    let is_deferred = async {
+        stage.has(1, "ssbroker.work_items WITH (NOLOCK)").await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    };
+    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore).jobs(1);
+    worker.on_error(defers).run_until(is_deferred).await.unwrap();
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_sender_leaves_a_dialog_open_whose_rejection_waits_as_a_job() {
-    const JOBS: &str = "ssbroker.work_items WITH (NOLOCK)";
     let stage = Stage::start().await;
     let orders = stage.broker.sender("web", "orders").key("customer 7");
     orders.send("DEFAULT", "first").await.unwrap();
-    reject(&stage, "dbo.Inbox", "declined").await;
-
-    let worker = || stage.broker.worker("dbo.Replies", UnknownType::Ignore).jobs(1);
-    let defers = worker()
-        .on_error(|_, _| async { Err(HandlerError::retry_after(Duration::from_secs(3_600), "down")) });
-    let is_deferred = async {
-        stage.has(1, JOBS).await;
-        tokio::time::sleep(Duration::from_secs(1)).await;
-    };
-    defers.run_until(is_deferred).await.unwrap();
+    reject_and_defer(&stage).await;
 
     orders.flush().await.unwrap();
     assert_eq!((stage.count(INITIATORS).await, stage.count(STORED).await), (1, 0));
 
     stage.sql("UPDATE ssbroker.work_items SET due = DATEADD(hour, -2, due);").await;
-    worker().run_until(stage.has(0, INITIATORS)).await.unwrap();
+    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore).jobs(1);
+    worker.run_until(stage.has(0, INITIATORS)).await.unwrap();
     assert_eq!(codes(&stage).await, [402]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_sender_that_cannot_read_the_jobs_stores_the_rejection_before_it_ends_the_dialog() {
+    let stage = Stage::start().await;
+    let login = ssbroker::Broker::connect(&stage.login("app").await).await.unwrap();
+    stage
+        .sql(
+            "ALTER ROLE ssbroker_sender ADD MEMBER app; GRANT RECEIVE ON dbo.Replies TO app;
+            GRANT SEND ON SERVICE::orders TO public; DENY SELECT ON ssbroker.work_items TO app;",
+        )
+        .await;
+    let orders = login.sender("web", "orders").key("customer 7");
+    orders.send("DEFAULT", "first").await.unwrap();
+    reject_and_defer(&stage).await;
+
+    orders.flush().await.unwrap();
+    assert_eq!((stage.count(INITIATORS).await, codes(&stage).await), (0, vec![402]));
 }
 
 #[tokio::test(start_paused = true)]

@@ -69,13 +69,24 @@ struct Closing<'a> {
     confirmed: HashSet<ConversationHandle>,
     /// Whether this round began a dialog, which the next one has to close.
     has_successors: bool,
+    /// Dialogs of slots that another process has ended, with the spec of each until its successor has been looked for.
+    ended_elsewhere: HashMap<ConversationHandle, Option<DialogSpec>>,
 }
 
 /// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
 pub(crate) async fn close(pool: &Pool, selection: Selection<'_>, goal: Goal) -> Result<()> {
-    let (is_alone, selected, delivered, confirmed) = Default::default();
-    let closing =
-        Closing { pool, selection, goal, is_alone, selected, delivered, confirmed, has_successors: false };
+    let (is_alone, selected, delivered, confirmed, ended_elsewhere) = Default::default();
+    let closing = Closing {
+        pool,
+        selection,
+        goal,
+        is_alone,
+        selected,
+        delivered,
+        confirmed,
+        has_successors: false,
+        ended_elsewhere,
+    };
     within(pool.options.close_timeout, closing.run()).await
 }
 
@@ -90,6 +101,7 @@ impl Closing<'_> {
         loop {
             self.is_alone.clear();
             let in_slots = self.close_slots().await?;
+            self.adopt_successors().await?;
             let mut left = self.close_aside(in_slots).await?;
             self.count_separate(&mut left).await?;
             let has_successors = std::mem::take(&mut self.has_successors);
@@ -103,6 +115,27 @@ impl Closing<'_> {
             tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
             checks += 1;
         }
+    }
+
+    /// The process that has ended the dialog of a slot may have sent our pending messages again, on a new dialog of that
+    /// slot. They are not delivered before that one is.
+    async fn adopt_successors(&mut self) -> Result<()> {
+        let pool = self.pool;
+        let specs: Vec<DialogSpec> = self.ended_elsewhere.values_mut().filter_map(Option::take).collect();
+        let mut scanned = Vec::new();
+        for spec in specs {
+            let route = Route::of(&spec);
+            if !scanned.contains(&route.number()) {
+                pool.clean_up(&mut *pool.sessions.get().await?, &route, Ends::None).await;
+                scanned.push(route.number());
+            }
+
+            let state = &mut *pool.state();
+            if let Some(successor) = state.adopt_listed(&spec, Instant::now()) {
+                state.note_sent(&route, successor);
+            }
+        }
+        Ok(())
     }
 
     /// Adds the undelivered messages of the routes on which this pool has used separate dialogs.
@@ -215,7 +248,10 @@ impl Closing<'_> {
         let may_end = standing == Standing::Spare && self.may_end(spec).await?;
         let mut session = self.pool.sessions.get().await?;
         let mut in_use = SlotInUse::new(self.pool, &mut session, slot, spec);
-        in_use.close(dialog, standing, may_end, self.goal).await?;
+        let was_ended = in_use.close(dialog, standing, may_end, self.goal).await?;
+        if was_ended && groups::is_of_slot(spec) && !matches!(self.selection, Selection::Idle(_)) {
+            self.ended_elsewhere.entry(dialog).or_insert_with(|| Some(spec.clone()));
+        }
         let remaining = in_use.dialog();
         if in_use.unsent > 0 {
             self.pool.state().unsent.add_repaired(Route::of(spec).number(), dialog, in_use.unsent);
@@ -316,13 +352,20 @@ impl Closing<'_> {
             );
         }
         // The process that ended our side has already dealt with the dialog's pending messages.
-        let is_ended = match status.state {
-            None => !self.pool.state().hides_dialogs,
-            Some(state) => matches!(state.code(), "DO" | "CD"),
+        status.pending = if is_ended(self.pool, &status) {
+            Some(0)
+        } else {
+            delivery_status::not_arrived(session, dialog).await?
         };
-        status.pending =
-            if is_ended { Some(0) } else { delivery_status::not_arrived(session, dialog).await? };
         Ok(status)
+    }
+}
+
+/// Whether our side of a dialog is known to be ended.
+fn is_ended(pool: &Pool, status: &DeliveryStatus) -> bool {
+    match status.state {
+        None => !pool.state().hides_dialogs,
+        Some(state) => matches!(state.code(), "DO" | "CD"),
     }
 }
 
@@ -346,18 +389,22 @@ async fn without_delivered(
 
 impl SlotInUse<'_> {
     /// Retires, ends or repairs a dialog, as far as that is possible now. `may_end` is true only for an open dialog.
+    /// Returns whether our side had been ended before.
     async fn close(
         &mut self,
         dialog: ConversationHandle,
         standing: Standing,
         may_end: bool,
         goal: Goal,
-    ) -> Result<()> {
+    ) -> Result<bool> {
         if may_end && self.pool.end_of_stream.is_some() {
-            return self.retire(dialog).await;
+            return self.retire(dialog).await.map(|()| false);
         }
-        if may_end && self.end_if_delivered(dialog).await? {
-            return Ok(());
+        if may_end {
+            let status = delivery_status::undelivered(self.session, dialog).await?;
+            if self.end_if_delivered(dialog).await? {
+                return Ok(is_ended(self.pool, &status));
+            }
         }
         let status = delivery_status::undelivered(self.session, dialog).await?;
         if standing == Standing::Spare && status.state.is_none() && !self.pool.state().hides_dialogs {
@@ -372,7 +419,7 @@ impl SlotInUse<'_> {
             && is_evidence
             && !self.pool.report_end(self.session, dialog, self.spec).await?
         {
-            return Ok(());
+            return Ok(false);
         }
         // Ending a retiring dialog is left to the reader of the queue, unless messages need a new dialog.
         let needs_repair = match standing {
@@ -380,7 +427,10 @@ impl SlotInUse<'_> {
             Standing::Retiring => status.is_finished() && status.pending != Some(0),
             Standing::Unread | Standing::Stuck | Standing::Foreign => true,
         };
-        if needs_repair { self.replace(dialog).await } else { Ok(()) }
+        if needs_repair {
+            self.replace(dialog).await?;
+        }
+        Ok(is_ended(self.pool, &status))
     }
 
     /// Ends our side if nothing is unread, pending or uncommitted, and returns whether it did.

@@ -229,6 +229,10 @@ impl SlotInUse<'_> {
         for body in &waiting {
             self.pool.errors.keep_body(session, dialog, body).await?;
         }
+        // This login may be unable to read the jobs and retries.
+        if is_error_taken && waiting.is_empty() {
+            self.pool.errors.keep_waiting(session, dialog).await?;
+        }
         // The cause is logged with the result of the repair.
         for kind in &kinds {
             match kind {
