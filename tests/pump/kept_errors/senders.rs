@@ -63,7 +63,8 @@ async fn a_sender_that_cannot_read_the_jobs_stores_the_rejection_before_it_ends_
     stage
         .sql(
             "ALTER ROLE ssbroker_sender ADD MEMBER app; GRANT RECEIVE ON dbo.Replies TO app;
-            GRANT SEND ON SERVICE::orders TO public; DENY SELECT ON ssbroker.work_items TO app;",
+            GRANT REFERENCES ON CONTRACT::[DEFAULT] TO app; GRANT SEND ON SERVICE::orders TO public;
+            DENY SELECT ON ssbroker.work_items TO app;",
         )
         .await;
     let orders = login.sender("web", "orders").key("customer 7");
