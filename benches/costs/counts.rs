@@ -11,7 +11,9 @@ pub(crate) const PERIOD: Duration = Duration::from_secs(60);
 
 /// The application names of the caller, the pump and the worker.
 const PARTS: [&str; 3] = ["caller", "internal activation", "worker"];
-/// Each column's title, and its number of decimals.
+/// What the table calls those parts.
+const PART_TITLES: [&str; PARTS.len()] = ["send", "pump", "worker"];
+/// Each counter's title, and its number of decimals. The table has a column for each part of each counter.
 const COLUMNS: [(&str, usize); 5] =
     [("Statements", 1), ("Row writes", 1), ("Conversation writes", 1), ("Commits", 2), ("Searches", 2)];
 
@@ -20,10 +22,11 @@ const COLUMNS: [(&str, usize); 5] =
 pub(crate) struct Counts([[f64; COLUMNS.len()]; PARTS.len()]);
 
 pub(crate) fn print_header() {
-    println!("Each cell is send + pump + worker, for one message.");
+    let titles = COLUMNS.map(|(title, _)| format!("{title}: {}", PART_TITLES.join(" | ")));
+    println!("The figures are for one message.");
     println!("A search is a read of sys.conversation_endpoints that names no handle.\n");
-    println!("| Message | {} |", COLUMNS.map(|(title, _)| title).join(" | "));
-    println!("|---|{}", "--:|".repeat(COLUMNS.len()));
+    println!("| Message | {} |", titles.join(" | "));
+    println!("|---|{}", "--:|".repeat(COLUMNS.len() * PARTS.len()));
 }
 
 impl Counts {
@@ -59,7 +62,7 @@ impl Counts {
 
     pub(crate) fn print(self, title: &str, messages: u32) {
         let cells = COLUMNS.iter().enumerate().map(|(column, (_, decimals))| {
-            self.0.map(|part| format!("{:.decimals$}", part[column] / f64::from(messages))).join(" + ")
+            self.0.map(|part| format!("{:.decimals$}", part[column] / f64::from(messages))).join(" | ")
         });
         println!("| {title} | {} |", Vec::from_iter(cells).join(" | "));
     }

@@ -36,7 +36,7 @@ pub(crate) async fn count_by_queue(server: &Server, title: &str) -> Outcome {
     let query =
         "SELECT 1 FROM sys.parameters WHERE object_id = OBJECT_ID(N'ssbroker.send') AND name = N'@queue';";
     if server.connect("installer").await?.batch(query).await?.first_row().is_none() {
-        println!("| {title} | not in these scripts | | | | |");
+        println!("| {title} | not in these scripts |");
         return Ok(());
     }
     count_paces(server, title, "EXEC ssbroker.send @queue = N'mail', @text = N'x'").await
