@@ -1,108 +1,194 @@
 //! What ordinary code costs when each request takes a network round trip.
 //!
-//! `cargo bench --bench network` prints the tables of `docs/operations/performance.md`. Every client talks to the
-//! emulator through a proxy that delays each request. The library runs with default settings. mssql-python and
-//! tedious do the same work with the same guarantee: in the plain way, batched by hand, or committing each message by
-//! itself. A peer gets as many connections as the library has held at its peak, including idle ones.
-//! In the row `deferred-readers` it gets one for each of the library's readers.
+//! `cargo bench --profile dist --bench network` prints the tables of `docs/operations/performance.md` on stdout, and
+//! each run on stderr. Every client talks to the emulator through a proxy that delays each request. mssql-python and
+//! tedious do the library's work with the same login, the same backlog and as many working connections. A message
+//! counts when it is committed, and each run ends with a check of the database.
 //!
-//! Arguments select a part: delays in milliseconds, names of workloads, and `--no-peers`. For example:
-//! `cargo bench --bench network -- 2 send request`. `--peer-connections=N` gives the peers that many instead.
+//! Arguments select a part, as in `cargo bench --profile dist --bench network -- 0.5 send request --runs 1`.
+//! `--help` lists the options, and `rows.rs` has the rows.
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
     reason = "printing the numbers is what this program is for"
 )]
 
-#[path = "../support/connections.rs"]
-mod connections;
+mod database;
 mod own;
+mod peer;
 mod proxy;
+mod report;
+mod rows;
+mod run;
+#[expect(dead_code, reason = "this benchmark reads the output of its peers while they run")]
 #[path = "../support/mod.rs"]
 mod support;
 
 use std::time::Duration;
 
-use connections::with_peak;
-use own::{SHARED_DIALOGS, Work};
-use proxy::Proxy;
-use support::{Outcome, Peer, Server, measured};
+use clap::{Parser, value_parser};
+use database::{Login, Setup};
+use report::{PeerRuns, RowResult, Runs};
+use rows::{Row, Style, TABLES};
+use run::{Conditions, Figures};
+use support::{Outcome, Peer};
 
-const DELAYS: [f64; 4] = [0.0, 0.5, 2.0, 20.0];
-const STYLES: [&str; 3] = ["plain", "batched", "each"];
-/// Every figure is the median of this many runs.
-const ROUNDS: usize = 3;
-/// A run ends after this time, or when its backlog is used up.
-const RUN_TIME: Duration = Duration::from_secs(1);
+const DEFAULT_DELAY: Duration = Duration::from_millis(2);
+/// Selects the table that compares `sa` with an ordinary login.
+const LOGINS: &str = "logins";
+
+/// Compare ssbroker with hand-written clients on a delayed network
+#[derive(Parser)]
+struct Options {
+    /// Names of rows, `logins`, and delays in milliseconds [default: every row, at 2 ms]
+    selection: Vec<String>,
+    /// Take the median of this many runs
+    #[arg(long, default_value_t = 3, value_parser = value_parser!(u32).range(1..))]
+    runs: u32,
+    /// Measure each run for this long
+    #[arg(long, default_value_t = 3, value_parser = value_parser!(u64).range(1..=60))]
+    seconds: u64,
+    /// Give the peers this many connections [default: the library's working connections]
+    #[arg(long, value_parser = value_parser!(u32).range(1..))]
+    peer_connections: Option<u32>,
+    /// Measure only the library
+    #[arg(long)]
+    no_peers: bool,
+    /// `cargo bench` passes this flag.
+    #[arg(long = "bench", hide = true)]
+    _bench: bool,
+}
+
+struct Benchmark {
+    options: Options,
+    /// The selected rows.
+    names: Vec<String>,
+    setup: Setup,
+    peers: Vec<Peer>,
+}
 
 #[tokio::main]
 async fn main() -> Outcome {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let is_named = |name: &str| arguments.iter().any(|argument| argument == name);
-    let delays = or_all(arguments.iter().filter_map(|argument| argument.parse().ok()).collect(), &DELAYS);
-    let works = or_all(Work::ALL.into_iter().filter(|work| is_named(work.name())).collect(), &Work::ALL);
-    let peers = match is_named("--no-peers") {
-        true => Vec::new(),
-        false => Peer::install("benches/network", &["mssql-python"]),
-    };
-    let connections = arguments.iter().find_map(|argument| argument.strip_prefix("--peer-connections="));
-    let connections: Option<u32> = connections.map(str::parse).transpose()?;
-    let names: String =
-        peers.iter().map(|peer| format!(" {}, {} |", peer.name, STYLES.join(" | "))).collect();
+    let options = Options::parse();
+    let (names, delays) = parse_selection(&options.selection)?;
+    let has_peers = !options.no_peers && names != [LOGINS];
+    let peers = if has_peers { Peer::install("benches/network", &["mssql-python"]) } else { Vec::new() };
+    let benchmark = Benchmark { options, names, setup: Setup::new()?, peers };
+
     for delay in delays {
-        println!(
-            "\n| {delay} ms for each request | requests per message | connections | per second | connections of each peer |{names} share of the best peer |"
-        );
-        println!("|---|{}", "---:|".repeat(5 + STYLES.len() * peers.len()));
-        for work in &works {
-            row(*work, Duration::from_secs_f64(delay / 1e3), &peers, connections).await?;
-        }
+        benchmark.compare_with_peers(delay).await?;
+    }
+    if benchmark.is_selected(LOGINS) {
+        benchmark.compare_logins().await?;
     }
     Ok(())
 }
 
-fn or_all<T: Clone>(chosen: Vec<T>, all: &[T]) -> Vec<T> {
-    if chosen.is_empty() { all.to_vec() } else { chosen }
-}
-
-async fn row(work: Work, delay: Duration, peers: &[Peer], connections: Option<u32>) -> Outcome {
-    let mut rounds = Vec::new();
-    for _ in 0..ROUNDS {
-        rounds.push(round(work, delay, peers, connections).await?);
-    }
-    let median = |column: usize| {
-        let mut numbers: Vec<f64> = rounds.iter().map(|round| round[column]).collect();
-        numbers.sort_by(f64::total_cmp);
-        numbers[ROUNDS / 2]
-    };
-    let cell = |number: f64| if number.is_nan() { " - |".to_owned() } else { format!(" {number:.0} |") };
-    let others: String = (1..rounds[0].len()).map(median).map(cell).collect();
-    let best = (4..rounds[0].len()).map(median).fold(f64::NAN, f64::max);
-    let share = if best.is_nan() { "-".to_owned() } else { format!("{:.2}", median(2) / best) };
-    println!("| {} | {:.3} |{others} {share} |", work.description(), median(0));
-    Ok(())
-}
-
-/// The cells of one row. The clients take turns, and each gets a new emulator.
-async fn round(work: Work, delay: Duration, peers: &[Peer], connections: Option<u32>) -> Outcome<Vec<f64>> {
-    let (own, held) = {
-        let server = Server::emulator()?;
-        let _responder = work.prepare(&server.address, SHARED_DIALOGS).await?;
-        with_peak(&server.address, work.run(&Proxy::start(&server.address, delay)?)).await?
-    };
-    let connections = connections.unwrap_or(work.connections_of_peers(held));
-    let mut cells = vec![own.requests_per_message, held.into(), own.per_second, connections.into()];
-    for (peer, style) in peers.iter().flat_map(|peer| STYLES.map(|style| (peer, style))) {
-        if !work.compares_with(style) {
-            cells.push(f64::NAN);
-            continue;
+/// Returns the names of the rows and the delays.
+fn parse_selection(selection: &[String]) -> Outcome<(Vec<String>, Vec<Duration>)> {
+    let rows = TABLES.iter().flat_map(|table| table.rows).map(|row| row.name);
+    let all: Vec<String> = rows.chain([LOGINS]).map(String::from).collect();
+    let (mut names, mut delays) = (Vec::new(), Vec::new());
+    for word in selection {
+        match word.parse::<f64>() {
+            Ok(milliseconds) => delays.push(Duration::try_from_secs_f64(milliseconds / 1e3)?),
+            Err(_) if all.contains(word) => names.push(word.clone()),
+            Err(_) => return Err(format!("there is no row {word}; choose from {}", all.join(", ")).into()),
         }
-        let server = Server::emulator()?;
-        let _responder = work.prepare(&server.address, connections).await?;
-        let (proxy, mut command) = (Proxy::start(&server.address, delay)?, peer.command());
-        command.args([&proxy.connection_string, work.of_peers().name(), style, &connections.to_string()]);
-        command.arg(RUN_TIME.as_secs_f64().to_string());
-        cells.extend(tokio::task::block_in_place(|| measured(&mut command))?);
     }
-    Ok(cells)
+    if delays.is_empty() {
+        delays.push(DEFAULT_DELAY);
+    }
+    Ok((if names.is_empty() { all } else { names }, delays))
+}
+
+impl Benchmark {
+    fn is_selected(&self, name: &str) -> bool {
+        self.names.iter().any(|selected| selected == name)
+    }
+
+    fn conditions<'a>(&'a self, row: &'a Row, delay: Duration) -> Conditions<'a> {
+        Conditions {
+            setup: &self.setup,
+            row,
+            delay,
+            duration: Duration::from_secs(self.options.seconds),
+            peer_connections: self.options.peer_connections.unwrap_or(row.connections),
+        }
+    }
+
+    async fn compare_with_peers(&self, delay: Duration) -> Outcome {
+        let mut note = format!("with a delay of {delay:?}");
+        if let Some(count) = self.options.peer_connections {
+            note = format!("{note}; the peers have {count} connections");
+        }
+
+        let mut all_results = Vec::new();
+        for table in &TABLES {
+            let mut results = Vec::new();
+            for row in table.rows.iter().filter(|row| self.is_selected(row.name)) {
+                results.push(self.measure_row(row, delay).await?);
+            }
+            if !results.is_empty() {
+                println!("\n{}, {note}:\n", table.title);
+                report::print_rates(table, &self.peers, &results);
+            }
+            all_results.extend(results);
+        }
+        if !all_results.is_empty() {
+            println!("\nTraffic, {note}:\n");
+            report::print_counts(&all_results);
+        }
+        Ok(())
+    }
+
+    /// The clients take turns, so that a slow period of the machine affects them all.
+    async fn measure_row<'a>(&'a self, row: &'a Row, delay: Duration) -> Outcome<RowResult<'a>> {
+        let conditions = self.conditions(row, delay);
+        let mut own = Runs::default();
+        let mut peers: Vec<PeerRuns<'a>> = Vec::new();
+        for peer in &self.peers {
+            peers.extend(row.styles.iter().map(|&style| PeerRuns { peer, style, runs: Runs::default() }));
+        }
+
+        for round in 0..self.options.runs {
+            let figures = conditions.run_library(conditions.ordinary_login()).await;
+            own.0.push(logged(&conditions, "ssbroker", figures)?);
+            for PeerRuns { peer, style, runs } in &mut peers {
+                // Plain code mostly waits for round trips and varies little, so it is repeated only for a ratio.
+                if round > 0 && *style == Style::Plain && row.styles.last() != Some(&Style::Plain) {
+                    continue;
+                }
+                let figures = conditions.run_peer(peer, *style).await;
+                runs.0.push(logged(&conditions, &format!("{}, {}", peer.name, style.name()), figures)?);
+            }
+        }
+        Ok(RowResult { row, own, peers })
+    }
+
+    /// There is no delay, because it would hide the server's extra work for an ordinary login.
+    async fn compare_logins(&self) -> Outcome {
+        let conditions = self.conditions(&rows::END, Duration::ZERO);
+        let (mut administrator, mut consumer) = (Runs::default(), Runs::default());
+        for _ in 0..self.options.runs {
+            let figures = conditions.run_library(Login::Administrator).await;
+            administrator.0.push(logged(&conditions, "sa", figures)?);
+            let figures = conditions.run_library(Login::Consumer).await;
+            consumer.0.push(logged(&conditions, "ssbroker_consumer", figures)?);
+        }
+        println!("\nLogins, without a delay:\n");
+        report::print_logins(conditions.row, &administrator, &consumer);
+        Ok(())
+    }
+}
+
+/// Prints the rate of a run, or adds the row and the client to its error.
+fn logged(conditions: &Conditions<'_>, client: &str, figures: Outcome<Figures>) -> Outcome<Figures> {
+    let run = format!("{}, {client}", conditions.row.name);
+    let figures = figures.map_err(|error| format!("{run}: {error}"))?;
+    eprintln!("{run}: {} a second", report::rounded(figures.per_second));
+    if figures.duration < conditions.duration {
+        eprintln!("{run}: the backlog was used up after {:.1?}", figures.duration);
+    }
+    Ok(figures)
 }

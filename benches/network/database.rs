@@ -1,0 +1,133 @@
+//! The database of one run: ssbroker's objects, two ordinary logins, a backlog, and the check of the result.
+
+use std::ffi::OsStr;
+use std::io::Write as _;
+use std::process::Command;
+
+use ssbroker::Broker;
+use tempfile::NamedTempFile;
+
+use crate::rows::Task;
+use crate::support::{Outcome, PROGRAM, Server};
+
+const TOPOLOGY: &str = "--from //b/i --from-queue bi --from-user producer --from-login producer \
+    --to //b/t --to-queue bt --to-user consumer --to-login consumer";
+const OWN_TABLE: &str = "CREATE TABLE dbo.bs (body varbinary(100)); GRANT INSERT ON dbo.bs TO consumer;";
+
+#[derive(Clone, Copy)]
+pub(super) enum Login {
+    Administrator,
+    /// Owns the initiator's service.
+    Producer,
+    /// Owns the target's service.
+    Consumer,
+}
+
+/// The script that sets up each database. The logins get what `ssbroker setup print grants` gives them.
+pub(super) struct Setup {
+    script: NamedTempFile,
+    password: String,
+}
+
+impl Setup {
+    pub(super) fn new() -> Outcome<Self> {
+        let (mut script, password) = (NamedTempFile::new()?, uuid::Uuid::new_v4().to_string());
+        for login in ["producer", "consumer"] {
+            writeln!(script, "CREATE LOGIN {login} WITH PASSWORD = '{password}', CHECK_POLICY = OFF;\nGO")?;
+        }
+        for part in ["objects", "tables", "grants"] {
+            let mut command = Command::new(PROGRAM);
+            let output = command.args(["setup", "print", part]).args(TOPOLOGY.split_whitespace()).output()?;
+            if !output.status.success() {
+                return Err(String::from_utf8_lossy(&output.stderr).into());
+            }
+            script.write_all(&output.stdout)?;
+        }
+        writeln!(script, "{OWN_TABLE}")?;
+        Ok(Self { script, password })
+    }
+
+    /// Starts a new emulator.
+    pub(super) fn start(&self) -> Outcome<Database> {
+        let options = ["--database", "bench", "--script"].map(OsStr::new);
+        let server = Server::emulator_with(&[&options[..], &[self.script.path().as_os_str()]].concat())?;
+        Ok(Database { server, password: self.password.clone(), backlog: 0 })
+    }
+}
+
+pub(super) struct Database {
+    server: Server,
+    password: String,
+    /// The messages that were sent before the run.
+    pub(super) backlog: u64,
+}
+
+/// What a run has left in the database.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Contents {
+    /// Messages in the target's queue, and jobs that were taken from it and are not finished.
+    waiting: i64,
+    /// Distinct replies in the initiator's queue.
+    replies: i64,
+    inserted: i64,
+    inserted_twice: i64,
+    ended_by_target: i64,
+    /// Conversations that the target has ended and the initiator has not.
+    left_to_initiator: i64,
+}
+
+impl Database {
+    pub(super) fn connection_string(&self, login: Login) -> String {
+        let administrator = &self.server.address;
+        let user = match login {
+            Login::Administrator => return administrator.replace("database=msdb", "database=bench"),
+            Login::Producer => "producer",
+            Login::Consumer => "consumer",
+        };
+        let server = administrator.split(';').next().unwrap_or_default();
+        format!("{server};database=bench;user id={user};password={};encrypt=false", self.password)
+    }
+
+    pub(super) async fn connect(&self, login: Login) -> Outcome<Broker> {
+        Ok(Broker::connect(&self.connection_string(login)).await?)
+    }
+
+    pub(super) async fn fill(&mut self, dialogs: u32, messages_on_each: u32) -> Outcome {
+        let values = [i64::from(dialogs).into(), i64::from(messages_on_each).into()];
+        self.connect(Login::Producer).await?.execute(include_str!("sql/fill.sql"), &values).await?;
+        self.backlog += u64::from(dialogs) * u64::from(messages_on_each);
+        Ok(())
+    }
+
+    /// Fails unless the database shows exactly the work that a stopped client has counted.
+    pub(super) async fn verify(&self, task: Task, committed: u64) -> Outcome {
+        let done = i64::try_from(committed)?;
+        let received = Contents { waiting: i64::try_from(self.backlog)? - done, ..Contents::default() };
+        let expected = match task {
+            Task::Send => Contents { waiting: done, ..Contents::default() },
+            Task::Request => Contents { ended_by_target: done, ..Contents::default() },
+            Task::Empty | Task::Wait => received,
+            Task::Reply => Contents { replies: done, ..received },
+            Task::End => Contents { ended_by_target: done, left_to_initiator: done, ..received },
+            Task::Insert | Task::Deferred => Contents { inserted: done, ..received },
+        };
+        let found = self.contents().await?;
+        if found != expected {
+            return Err(format!("the database should have {expected:?}, but has {found:?}").into());
+        }
+        Ok(())
+    }
+
+    async fn contents(&self) -> Outcome<Contents> {
+        let results = self.connect(Login::Administrator).await?.batch(include_str!("sql/count.sql")).await?;
+        let row = results.first_row().ok_or("the count returned no row")?;
+        Ok(Contents {
+            waiting: row.get(0)?,
+            replies: row.get(1)?,
+            inserted: row.get(2)?,
+            inserted_twice: row.get(3)?,
+            ended_by_target: row.get(4)?,
+            left_to_initiator: row.get(5)?,
+        })
+    }
+}

@@ -1,0 +1,137 @@
+//! One run of one client. The same code times and verifies the library and its peers.
+
+use std::time::{Duration, Instant};
+
+use crate::database::{Database, Login, Setup};
+use crate::own::Library;
+use crate::peer::PeerProcess;
+use crate::proxy::Proxy;
+use crate::rows::{Row, Style, Task};
+use crate::support::{Outcome, Peer};
+
+/// The time after the first commit that does not count. Batches grow in it, and jobs open their connections.
+const WARM_UP: Duration = Duration::from_millis(150);
+/// A run fails if its client commits nothing for this long.
+const STALL: Duration = Duration::from_secs(60);
+const POLL: Duration = Duration::from_millis(2);
+/// The dialogs of a default sender.
+const SHARED_DIALOGS: u32 = 16;
+
+/// A client that is working.
+pub(super) trait Client {
+    /// The messages that it has committed so far. Fails if the client has failed.
+    fn committed(&mut self) -> Outcome<u64>;
+
+    /// Lets it finish the messages in flight, and returns how many it has committed in all.
+    async fn stop(self) -> Outcome<u64>;
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Figures {
+    pub(super) per_second: f64,
+    pub(super) requests_per_message: f64,
+    pub(super) bytes_per_message: f64,
+    /// The mean number of connections that wait for a response.
+    pub(super) busy_connections: f64,
+    /// Less than the time that was asked for if the backlog was used up.
+    pub(super) duration: Duration,
+}
+
+/// What all runs of a row have in common. Each run gets a new emulator.
+pub(super) struct Conditions<'a> {
+    pub(super) setup: &'a Setup,
+    pub(super) row: &'a Row,
+    pub(super) delay: Duration,
+    pub(super) duration: Duration,
+    pub(super) peer_connections: u32,
+}
+
+impl Conditions<'_> {
+    pub(super) fn ordinary_login(&self) -> Login {
+        if self.row.task.is_initiator() { Login::Producer } else { Login::Consumer }
+    }
+
+    pub(super) async fn run_library(&self, login: Login) -> Outcome<Figures> {
+        self.run(login, async |connection: &str| Library::start(self.row, connection).await).await
+    }
+
+    pub(super) async fn run_peer(&self, peer: &Peer, style: Style) -> Outcome<Figures> {
+        let start = async |connection: &str| {
+            PeerProcess::start(peer, connection, self.row.task, style, self.peer_connections)
+        };
+        self.run(self.ordinary_login(), start).await
+    }
+
+    async fn run<C: Client>(
+        &self,
+        login: Login,
+        start: impl AsyncFnOnce(&str) -> Outcome<C>,
+    ) -> Outcome<Figures> {
+        let mut database = self.setup.start()?;
+        self.fill(&mut database).await?;
+        // The responder has no delay, and is the same for every client.
+        let responder = match self.row.task {
+            Task::Request => Some(Library::respond(&database.connect(Login::Consumer).await?)),
+            _ => None,
+        };
+
+        let proxy = Proxy::start(&database.connection_string(login), self.delay)?;
+        let mut client = start(&proxy.connection_string).await?;
+        let available = if self.row.task.is_initiator() { u64::MAX } else { database.backlog };
+        let figures = self.measure(&mut client, &proxy, available).await?;
+
+        let committed = client.stop().await?;
+        if let Some(responder) = responder {
+            responder.stop().await?;
+        }
+        database.verify(self.row.task, committed).await?;
+        Ok(figures)
+    }
+
+    async fn fill(&self, database: &mut Database) -> Outcome {
+        let messages =
+            (f64::from(self.row.backlog_per_second) * (WARM_UP + self.duration).as_secs_f64()) as u32;
+        // A peer locks a conversation group on each of its connections.
+        let dialogs = SHARED_DIALOGS.max(self.peer_connections);
+        match self.row.task {
+            Task::Send | Task::Request => Ok(()),
+            Task::End => database.fill(messages, 1).await,
+            _ => database.fill(dialogs, messages.div_ceil(dialogs)).await,
+        }
+    }
+
+    /// The measurement begins and ends at a commit, so that it includes no part of a batch.
+    async fn measure(&self, client: &mut impl Client, proxy: &Proxy, available: u64) -> Outcome<Figures> {
+        commit_after(client, Duration::ZERO, available).await?;
+        let first = commit_after(client, WARM_UP, available).await?;
+        let (begun, _) = (Instant::now(), proxy.take_traffic());
+        let last = commit_after(client, self.duration, available).await?;
+        let (duration, traffic) = (begun.elapsed(), proxy.take_traffic());
+        if last == first {
+            return Err("the backlog was used up during the warm-up; raise --seconds".into());
+        }
+
+        let messages = (last - first) as f64;
+        Ok(Figures {
+            per_second: messages / duration.as_secs_f64(),
+            requests_per_message: traffic.requests as f64 / messages,
+            bytes_per_message: traffic.bytes as f64 / messages,
+            busy_connections: traffic.busy.div_duration_f64(duration),
+            duration,
+        })
+    }
+}
+
+/// Waits for the first commit after this time, or for the last available message. Returns the client's count.
+async fn commit_after(client: &mut impl Client, time: Duration, available: u64) -> Outcome<u64> {
+    let (begun, mut previous) = (Instant::now(), client.committed()?);
+    while begun.elapsed() < time + STALL {
+        tokio::time::sleep(POLL).await;
+        let count = client.committed()?;
+        if count >= available || (count > previous && begun.elapsed() >= time) {
+            return Ok(count);
+        }
+        previous = count;
+    }
+    Err(format!("the client has stalled after {previous} messages").into())
+}
