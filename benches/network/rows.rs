@@ -87,7 +87,7 @@ pub(super) struct Row {
     pub(super) connections: u32,
     /// The styles that the peers run in. The last one does the same work as the library, and gives the ratio.
     pub(super) styles: &'static [Style],
-    /// The size of the backlog, for each second of a run. It is above the rate of the fastest client at 2 ms.
+    /// The size of the backlog, for each second of a run. A faster client ends its run early, with a notice.
     pub(super) backlog_per_second: u32,
 }
 
