@@ -165,6 +165,17 @@ async fn the_job_of_an_error_moves_the_pending_messages_in_its_own_transaction()
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_long_worker_ends_no_conversation_whose_error_still_waits_as_a_work_item() {
+    let stage = with_error().await;
+    let defers = |_, _| async { Err(HandlerError::retry_after(Duration::from_secs(3_600), "down")) };
+    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore).jobs(1).on_error(defers);
+    worker.run_until(sleep(Duration::from_secs(5))).await.unwrap();
+
+    stage.broker.long_worker("dbo.Replies", NoWork).run(sleep(Duration::from_secs(70))).await.unwrap();
+    assert_eq!((stage.count("ssbroker.work_items").await, stage.count(INITIATORS).await), (1, 1));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_reader_that_may_not_move_the_pending_messages_stores_their_error() {
     let stage = with_unaccepted_contract().await;
     let login = Broker::connect(&stage.login("reader").await).await.unwrap();

@@ -12,10 +12,11 @@ use super::super::shared::{Engine, guarded_end};
 use super::super::state::State;
 use super::Reader;
 use crate::client::connect::{PooledSession, Session, SessionPool};
+use crate::client::conversation::Ending;
 use crate::client::conversation::guard::EndRule;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::statements::{Selection, Statement, consuming};
+use crate::client::statements::{self, Selection, Statement, consuming};
 use crate::client::values::{ConversationHandle, Row};
 
 /// How often an idle consumer searches for finished conversations.
@@ -221,6 +222,15 @@ impl Engine {
         rule: &EndRule,
     ) -> Result<()> {
         let settings = &self.settings;
+        // An Error message that waits as a work item or a retry can be stored only while its conversation is open.
+        let may_wait = *rule == EndRule::IfFinished && settings.waiting_table(&EndRule::Requested).is_some();
+        if may_wait
+            && !session.execute(&statements::waiting_error(conversation)).await?.into_rows().is_empty()
+        {
+            self.note_ending(conversation, Ending::Unread.into());
+            return Ok(());
+        }
+
         session.begin().await?;
         session.batch(consuming::DO_NOT_WAIT_FOR_LOCKS).await?;
         let ended =
