@@ -13,6 +13,8 @@ use crate::support::{Outcome, PROGRAM, Server};
 const TOPOLOGY: &str = "--from //b/i --from-queue bi --from-user producer --from-login producer \
     --to //b/t --to-queue bt --to-user consumer --to-login consumer";
 const OWN_TABLE: &str = "CREATE TABLE dbo.bs (body varbinary(100)); GRANT INSERT ON dbo.bs TO consumer;";
+/// A worker stores this when it starts, but none runs while senders are measured. The peers share their dialogs too.
+const SHARE_TARGET: &str = "EXEC ssbroker.set_target N'//b/t', N'shared';";
 
 #[derive(Clone, Copy)]
 pub(super) enum Login {
@@ -43,7 +45,7 @@ impl Setup {
             }
             script.write_all(&output.stdout)?;
         }
-        writeln!(script, "{OWN_TABLE}")?;
+        writeln!(script, "{OWN_TABLE}\n{SHARE_TARGET}")?;
         Ok(Self { script, password })
     }
 
