@@ -138,10 +138,11 @@ impl Evidence {
         code == LIFETIME_EXCEEDED || (code < 0 && (!error.is_initiator || is_routine))
     }
 
-    /// Whether a reader has taken this Error message and left undelivered messages of its dialog behind.
+    /// Whether a reader has taken this Error message and left undelivered messages of its dialog without its code.
     fn has_left_messages(&self, error: &RecordedError) -> bool {
         let was_received = error.removal.as_ref().is_some_and(|removal| removal.was_received);
-        let has_unsent = self.unsent.iter().any(|row| row.handle == error.handle);
+        let has_unsent =
+            self.unsent.iter().any(|row| row.handle == error.handle) && !self.is_in_unsent(error);
         was_received && (has_unsent || self.pending.contains(&error.handle))
     }
 
