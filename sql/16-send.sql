@@ -366,13 +366,44 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.keeps_rejected') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[keeps_rejected] TO [public];
 GO
+-- Records a pool's failed dialog if none of its messages is pending.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_delivered] @handle uniqueidentifier AS
+BEGIN
+    SET NOCOUNT ON;
+    -- The transmission queue looks empty to any other user.
+    IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 OR OBJECT_ID(N'ssbroker_internal.delivered_dialogs', N'U') IS NULL RETURN;
+    IF EXISTS (
+        SELECT 1
+        FROM sys.transmission_queue WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0)
+        RETURN;
+
+    -- The state comes second, because an end would also have emptied the transmission queue. That mark in the group is
+    -- for the dialogs of a pool.
+    INSERT INTO [ssbroker_internal].[delivered_dialogs] WITH (ROWLOCK) (conversation_handle, noted)
+    SELECT @handle, SYSUTCDATETIME()
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle
+        AND state = 'ER'
+        AND CAST(conversation_group_id AS nchar(36)) LIKE N'55B0C0DE-0004-%'
+        AND NOT EXISTS (
+            SELECT 1 FROM [ssbroker_internal].[delivered_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle);
+    IF @@ROWCOUNT > 0
+        DELETE TOP (100) d
+        FROM [ssbroker_internal].[delivered_dialogs] AS d WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE noted < DATEADD(day, -7, SYSUTCDATETIME());
+END;
+GO
 -- A consumer or a sender calls this before it ends a conversation whose Error message no code of the user has had. On the
 -- target's side, the error counts only with @is_deleted, which says that the caller's own end with an error deletes it.
 -- Otherwise every initiator that gives up waiting would raise a warning. A caller that has not ended the conversation calls
--- it again with @stays_open, because its pending messages have then not taken the error to ssbroker.unsent. An empty @body
--- stands for an Error message that waits as a job or a retry, which a sender may be unable to read.
+-- it again with @stays_open, because its pending messages have then not taken the error to ssbroker.unsent.
+--
+-- Every end of a failed conversation also calls it with an empty @body. That records whether the dialog's messages were
+-- delivered, and stores an Error message that waits as a job or a retry, which the caller may be unable to read. That
+-- message is ignored if it has the code @known_code, because the caller has then dealt with it.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[keep_error]
-    @handle uniqueidentifier, @body varbinary(max), @is_deleted bit = 0, @stays_open bit = 0
+    @handle uniqueidentifier, @body varbinary(max), @is_deleted bit = 0, @stays_open bit = 0, @known_code int = NULL
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
@@ -390,8 +421,14 @@ BEGIN
     SET @may_receive = HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE');
     REVERT;
     IF ISNULL(@may_receive, 0) = 0 RETURN;
-    IF ISNULL(DATALENGTH(@body), 0) = 0 EXEC [ssbroker_internal].[find_waiting_error] @handle, @error OUTPUT;
+
+    IF ISNULL(DATALENGTH(@body), 0) = 0
+    BEGIN
+        EXEC [ssbroker_internal].[note_delivered] @handle;
+        EXEC [ssbroker_internal].[find_waiting_error] @handle, @error OUTPUT;
+    END;
     IF @error IS NULL RETURN;
+    IF TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int) = @known_code RETURN;
 
     -- The pump has judged such an error already. Its row stays, because this login may be unable to end the dialog.
     UPDATE u
@@ -503,12 +540,23 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     GRANT EXECUTE ON [ssbroker_internal].[check_sharing] TO [public];
 GO
 -- Counts the unsent messages of one dialog for a sender, who may not read that table. @last is the id of the last one.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[count_unsent] @handle uniqueidentifier, @unsent bigint OUTPUT, @last bigint OUTPUT
+-- @is_delivered says that the dialog has failed with nothing pending. Without a dialog, it only sets @last to the table's last id.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[count_unsent]
+    @handle uniqueidentifier, @unsent bigint OUTPUT, @last bigint OUTPUT, @is_delivered bit = 0 OUTPUT
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    SELECT @unsent = 0, @last = NULL;
-    IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NOT NULL
+    SELECT @unsent = 0, @last = NULL, @is_delivered = 0;
+    IF OBJECT_ID(N'ssbroker_internal.delivered_dialogs', N'U') IS NOT NULL
+        SELECT @is_delivered = 1
+        FROM [ssbroker_internal].[delivered_dialogs] WITH (NOLOCK)
+        WHERE conversation_handle = @handle;
+    IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NULL RETURN;
+
+    IF @handle IS NULL
+        SELECT @last = MAX(id)
+        FROM [ssbroker].[unsent] WITH (NOLOCK);
+    ELSE
         SELECT @unsent = COUNT_BIG(*), @last = MAX(id)
         FROM [ssbroker].[unsent] WITH (NOLOCK)
         WHERE conversation_handle = @handle;

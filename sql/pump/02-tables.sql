@@ -188,6 +188,18 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[unread_errors] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
+-- The dialogs of pools that have failed in the last seven days with no pending message. A sender that finds its dialog
+-- ended cannot otherwise know that nothing was sent again on another one.
+IF OBJECT_ID(N'ssbroker_internal.delivered_dialogs', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[delivered_dialogs] (
+        conversation_handle uniqueidentifier NOT NULL CONSTRAINT [pk_delivered_dialogs] PRIMARY KEY,
+        noted datetime2(3) NOT NULL,
+        INDEX [ix_delivered_dialogs_noted] (noted)
+    );
+    ALTER TABLE [ssbroker_internal].[delivered_dialogs] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
 -- The messages that the pump takes back from a dialog that is over. `position` is the sequence number.
 IF TYPE_ID(N'ssbroker_internal.dialog_messages') IS NULL
     CREATE TYPE [ssbroker_internal].[dialog_messages] AS TABLE (

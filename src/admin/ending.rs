@@ -8,6 +8,7 @@ use uuid::Uuid;
 use super::Admin;
 use super::statements::queues::{disabled_conversations, pending_to_service, queued_error, unread_counts};
 use crate::client::connect::Session;
+use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::conversation::{self, pending};
 use crate::client::error::{ErrorKind, Result};
@@ -158,6 +159,7 @@ impl Admin<'_> {
     ) -> Result<DeletedError> {
         let mut session = self.session().await?;
         let deleted = begin_and_read_error(&mut session, handle).await?;
+        ErrorKeeper::default().keep_waiting(&mut session, handle).await?;
         session.execute(&announce_end(handle)).await?;
         let ended = match (error, statement) {
             (Some((code, text)), _) => {

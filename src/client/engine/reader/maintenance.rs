@@ -222,9 +222,8 @@ impl Engine {
         rule: &EndRule,
     ) -> Result<()> {
         let settings = &self.settings;
-        // An Error message that waits as a work item or a retry can be stored only while its conversation is open.
-        let may_wait = *rule == EndRule::IfFinished && settings.waiting_table(&EndRule::Requested).is_some();
-        if may_wait
+        // An Error message that waits as a job or a retry is left to its consumer, whose `on_error` may handle it.
+        if *rule == EndRule::IfFinished
             && !session.execute(&statements::waiting_error(conversation)).await?.into_rows().is_empty()
         {
             self.note_ending(conversation, Ending::Unread.into());

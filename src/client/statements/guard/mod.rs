@@ -93,8 +93,6 @@ pub(crate) fn end_guarded<'a>(
 ) -> Statement<'a> {
     let queue = queue.quoted();
     let read_state = if *rule == EndRule::IfFinished { template!("sql/read_state.sql").text() } else { "" };
-    let keeps_pending = pending_are_kept || matches!(rule, EndRule::BeforeError { .. });
-    let find_pending = if keeps_pending { "SET @pending = 0;".to_owned() } else { find_pending(rule) };
     let (declare, check_shared) = match (spares_shared, is_shared, rule) {
         (false, ..) | (true, Some(false), _) => Default::default(),
         (true, Some(true), EndRule::Requested) => ("", SPARE_SHARED.text().to_owned()),
@@ -113,7 +111,7 @@ pub(crate) fn end_guarded<'a>(
         ("read_state", read_state),
         ("check_shared", &check_shared),
         ("check_waiting", &check_waiting(waiting_table)),
-        ("check_and_end", &check_and_end(&queue, rule, &find_pending)),
+        ("check_and_end", &check_and_end(&queue, rule, pending_are_kept)),
     ]);
     let statement = Statement::new(text).bind_handle("@handle", handle).bind(
         "@queue",
@@ -127,6 +125,7 @@ pub(crate) fn end_guarded<'a>(
         EndRule::BeforeError { description } => {
             statement.bind("@text", "nvarchar(3000)", Argument::Text(description))
         }
+        EndRule::Failed(error) | EndRule::RequestFailed(error) => statement.bind_int("@code", error.code),
         _ => statement,
     }
 }
@@ -147,7 +146,7 @@ pub(crate) fn end_each_guarded(
         ("assumed_state", rule.assumed_state()),
         ("check_shared", &check_shared),
         ("check_waiting", &check_waiting(waiting_table)),
-        ("check_and_end", &check_and_end(&queue.quoted(), rule, &find_pending(rule))),
+        ("check_and_end", &check_and_end(&queue.quoted(), rule, false)),
     ]);
     Statement::new(text).bind_length(handles.len()).bind_handles(handles.iter().copied())
 }
@@ -196,8 +195,12 @@ fn check_waiting(table: Option<&'static str>) -> String {
     table.map_or_else(String::new, |table| template!("sql/check_waiting.sql").fill(&[("table", table)]))
 }
 
-/// Ends `@handle` unless a message would be deleted, and sets `@outcome`. `find_pending` sets `@pending`.
-fn check_and_end(queue: &str, rule: &EndRule, find_pending: &str) -> String {
+/// Ends `@handle` unless a message would be deleted, and sets `@outcome`.
+fn check_and_end(queue: &str, rule: &EndRule, pending_are_kept: bool) -> String {
+    let keeps_pending = pending_are_kept || matches!(rule, EndRule::BeforeError { .. });
+    let find_pending = if keeps_pending { "SET @pending = 0;".to_owned() } else { find_pending(rule) };
+    let keep_waiting_error = keep_waiting_error(rule, !keeps_pending);
+
     let end_with_error = match rule {
         EndRule::WithError { .. } => "END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;",
         EndRule::BeforeError { .. } => "",
@@ -206,7 +209,11 @@ fn check_and_end(queue: &str, rule: &EndRule, find_pending: &str) -> String {
                 "sql/check_and_end.sql",
                 roll_back_to_savepoint = rollback_to("ssb_before_end")
             )
-            .fill(&[("queue", queue), ("find_pending", find_pending)]);
+            .fill(&[
+                ("queue", queue),
+                ("find_pending", &find_pending),
+                ("keep_waiting_error", &keep_waiting_error),
+            ]);
         }
     };
     template!(
@@ -215,7 +222,25 @@ fn check_and_end(queue: &str, rule: &EndRule, find_pending: &str) -> String {
         is_user_message = IS_USER_MESSAGE,
         keep_error = KEEP_ERROR.fill(&[("is_deleted", "1"), ("stays_open", "0")]),
     )
-    .fill(&[("queue", queue), ("find_pending", find_pending), ("end_with_error", end_with_error)])
+    .fill(&[
+        ("queue", queue),
+        ("find_pending", &find_pending),
+        ("keep_waiting_error", &keep_waiting_error),
+        ("end_with_error", end_with_error),
+    ])
+}
+
+fn keep_waiting_error(rule: &EndRule, has_read_state: bool) -> String {
+    let (known_code, stays_open) = match rule {
+        EndRule::PeerEnded | EndRule::BeforeError { .. } => return String::new(),
+        EndRule::Failed(_) | EndRule::RequestFailed(_) => ("@code", "0"),
+        _ => ("NULL", "1"),
+    };
+    template!("sql/keep_waiting_error.sql").fill(&[
+        ("may_have_failed", if has_read_state { "@state = 'ER'" } else { "1 = 1" }),
+        ("known_code", known_code),
+        ("stays_open", stays_open),
+    ])
 }
 
 fn find_pending(rule: &EndRule) -> String {

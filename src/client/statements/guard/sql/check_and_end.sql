@@ -13,6 +13,8 @@ BEGIN TRY
         SET @outcome = 'pending';
     ELSE
     BEGIN
+        -- keep_waiting_error.sql, or nothing after an EndDialog message
+        $(keep_waiting_error)
         END CONVERSATION @handle;
         SET @outcome = 'ended';
     END;

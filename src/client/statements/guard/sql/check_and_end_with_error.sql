@@ -31,6 +31,9 @@ BEGIN TRY
         SET @outcome = 'pending';
     ELSE
     BEGIN
+        -- keep_waiting_error.sql, or nothing if the end follows in another transaction
+        $(keep_waiting_error)
+
         SELECT TOP (1) @error_body = message_body
         FROM @unread
         WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'

@@ -15,6 +15,10 @@ $(check_all_shared)
 IF IS_MEMBER(N'db_owner') = 1
     IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK))
         SET @all_pending = 0;
+-- That also saves reading their states, which are needed if an Error message may wait as a job.
+IF @all_pending = 0 AND '$(assumed_state)' = 'CO' AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+    IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
+        SET @all_pending = NULL;
 
 WHILE @position < @count
 BEGIN

@@ -165,6 +165,9 @@ ELSE IF @count <= 256 AND @are_initiators = 0 AND LEFT(@far_broker, 8) = @owner
 IF IS_MEMBER(N'db_owner') = 1
     IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK))
     SET @all_pending = 0;
+IF @all_pending = 0 AND 'CO' = 'CO' AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+    IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
+    SET @all_pending = NULL;
 WHILE @position < @count
 BEGIN
     SELECT
@@ -326,6 +329,17 @@ BEGIN
                 SET @outcome = 'pending';
             ELSE
             BEGIN
+                IF @state = 'ER'
+                BEGIN
+                    BEGIN TRY
+                        IF HAS_PERMS_BY_NAME(N'ssbroker_internal.keep_error', N'OBJECT', N'EXECUTE') = 1
+                            EXEC [ssbroker_internal].[keep_error] @handle, NULL, 0, 1, NULL;
+                    END TRY
+                    BEGIN CATCH
+                        IF XACT_STATE() <> 1
+                            THROW;
+                    END CATCH;
+                END;
                 END CONVERSATION @handle;
                 SET @outcome = 'ended';
             END;

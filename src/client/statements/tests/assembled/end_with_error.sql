@@ -169,6 +169,17 @@ BEGIN
             SET @outcome = 'pending';
         ELSE
         BEGIN
+            IF @state = 'ER'
+            BEGIN
+                BEGIN TRY
+                    IF HAS_PERMS_BY_NAME(N'ssbroker_internal.keep_error', N'OBJECT', N'EXECUTE') = 1
+                        EXEC [ssbroker_internal].[keep_error] @handle, NULL, 0, 1, NULL;
+                END TRY
+                BEGIN CATCH
+                    IF XACT_STATE() <> 1
+                        THROW;
+                END CATCH;
+            END;
             SELECT TOP (1) @error_body = message_body
                 FROM @unread
                 WHERE message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error'
