@@ -44,6 +44,7 @@ mod replicas;
 mod request_recovery;
 mod requests;
 mod resending;
+mod resent_elsewhere;
 mod sending;
 mod sending_cases;
 mod service;

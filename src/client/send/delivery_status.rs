@@ -5,6 +5,7 @@
 
 use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::statements::slots::targets::{Counted, separate_status};
 use crate::client::statements::{self, DialogSpec, Statement};
 use crate::client::values::{ConversationGroup, ConversationHandle, ConversationState, Row};
 
@@ -109,11 +110,15 @@ pub(crate) async fn count_pending(session: &mut Session, dialogs: &[Conversation
 /// The messages of one dialog in `ssbroker.unsent`.
 pub(crate) struct UnsentRows {
     pub(crate) dialog: ConversationHandle,
+    /// Whether this login sees that our side is not ended.
+    pub(crate) is_open: bool,
+    /// Whether it is known to have failed with nothing pending.
+    pub(crate) is_delivered: bool,
     pub(crate) count: u64,
     pub(crate) last_id: i64,
 }
 
-/// The dialogs among these that have unsent messages. It finds none if this login cannot count them.
+/// The unsent messages of each of these dialogs. It finds none if this login cannot count them.
 pub(crate) async fn count_unsent(
     session: &mut Session,
     dialogs: &[ConversationHandle],
@@ -123,6 +128,8 @@ pub(crate) async fn count_unsent(
         for row in session.execute(&statements::count_unsent(some)).await?.into_rows() {
             found.push(UnsentRows {
                 dialog: row.get("handle")?,
+                is_open: row.get("is_open")?,
+                is_delivered: row.get("is_delivered")?,
                 count: row.get::<i64>("unsent")?.unsigned_abs(),
                 last_id: row.get("last_unsent")?,
             });
@@ -147,9 +154,21 @@ pub(crate) async fn of_separate(
     after_unsent: i64,
     sees_dialogs: bool,
 ) -> Result<SeparateStatus> {
-    let results = session
-        .execute(&statements::slots::targets::separate_status(spec, after_unsent, sees_dialogs))
-        .await?;
+    read_separate_status(session, &separate_status(spec, Counted::Separate, after_unsent, sees_dialogs)).await
+}
+
+/// Like [`of_separate`], but every login also counts the pending messages of shared dialogs.
+pub(crate) async fn of_destination(
+    session: &mut Session,
+    spec: &DialogSpec,
+    after_unsent: i64,
+    sees_dialogs: bool,
+) -> Result<SeparateStatus> {
+    read_separate_status(session, &separate_status(spec, Counted::All, after_unsent, sees_dialogs)).await
+}
+
+async fn read_separate_status(session: &mut Session, statement: &Statement<'_>) -> Result<SeparateStatus> {
+    let results = session.execute(statement).await?;
     let row = results.first_row().ok_or_else(|| {
         Error::new(ErrorKind::Protocol, "the server did not return the number of pending messages")
     })?;

@@ -94,8 +94,8 @@ pub(crate) use sending::{
 pub(crate) use setup_objects::enable_queue;
 pub(crate) use shared_pool::{SlotKey, claim_free_slot, claim_slot, claim_slot_of, create_slots, fill_slot};
 pub(crate) use unsent::{
-    ENCRYPTION_MARK, count_unsent, delete_unsent, get_unsent, later_unsent, list_unsent, purge_unsent,
-    replace_unsent_body,
+    ENCRYPTION_MARK, count_unsent, delete_unsent, get_unsent, last_unsent, later_unsent, list_unsent,
+    purge_unsent, replace_unsent_body,
 };
 
 use super::values::{ConversationGroup, ConversationHandle, ServiceName, SqlValue};

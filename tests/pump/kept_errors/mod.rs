@@ -6,10 +6,14 @@ mod procedure;
 #[allow(unreachable_pub, reason = "the manual has the same text")]
 mod recipe;
 mod senders;
+mod waiting_jobs;
+
+use std::time::Duration;
 
 use ssbroker::client::workers::UnknownType;
-use ssbroker::{Broker, ConversationHandle};
+use ssbroker::{Broker, ConversationHandle, HandlerError};
 
+use super::rejections::reject;
 use super::stage::Stage;
 
 const STORED: &str = "ssbroker_internal.rejections";
@@ -39,6 +43,18 @@ async fn only_log(stage: &Stage, login: &Broker) {
         stage.pass_minutes(0).await;
     };
     login.worker("dbo.Replies", UnknownType::Ignore).run_until(is_done).await.unwrap();
+}
+
+/// Rejects the next message, and lets its Error message wait as a job for an hour.
+async fn reject_and_defer(stage: &Stage) {
+    reject(stage, "dbo.Inbox", "declined").await;
+    let defers = |_, _| async { Err(HandlerError::retry_after(Duration::from_secs(3_600), "down")) };
+    let is_deferred = async {
+        stage.has(1, "ssbroker.work_items WITH (NOLOCK)").await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    };
+    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore).jobs(1);
+    worker.on_error(defers).run_until(is_deferred).await.unwrap();
 }
 
 /// The stored codes, in order.

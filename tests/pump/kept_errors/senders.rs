@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use ssbroker::ErrorKind;
 use ssbroker::client::requests::DiscardReplies;
 use ssbroker::client::workers::UnknownType;
-use ssbroker::{ErrorKind, HandlerError};
 
 use super::super::rejections::reject;
 use super::super::stage::Stage;
-use super::{ERRORS, INITIATORS, REPLY_AND_REJECT, STORED, codes};
+use super::{ERRORS, INITIATORS, REPLY_AND_REJECT, STORED, codes, reject_and_defer};
 use crate::support::Log;
 
 #[tokio::test(start_paused = true)]
@@ -26,18 +26,6 @@ async fn a_sender_stores_the_error_of_a_dialog_that_it_repairs() {
         }
         assert_eq!((stage.count(ERRORS).await, codes(&stage).await), (0, vec![402]), "{call}");
     }
-}
-
-/// Rejects the next message, and lets its Error message wait as a job for an hour.
-async fn reject_and_defer(stage: &Stage) {
-    reject(stage, "dbo.Inbox", "declined").await;
-    let defers = |_, _| async { Err(HandlerError::retry_after(Duration::from_secs(3_600), "down")) };
-    let is_deferred = async {
-        stage.has(1, "ssbroker.work_items WITH (NOLOCK)").await;
-        tokio::time::sleep(Duration::from_secs(1)).await;
-    };
-    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore).jobs(1);
-    worker.on_error(defers).run_until(is_deferred).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

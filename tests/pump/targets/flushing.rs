@@ -1,6 +1,7 @@
 //! `flush` and `close` report the messages that other code has moved to `ssbroker.unsent`.
 
 use ssbroker::ErrorKind;
+use ssbroker::client::PoolOptions;
 use ssbroker::client::workers::UnknownType;
 
 use super::*;
@@ -97,7 +98,7 @@ async fn shared_and_separate_dialogs_of_one_destination_are_counted_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_role_lets_a_login_count_and_without_the_procedure_it_gets_no_error() {
+async fn the_role_lets_a_login_count_also_without_the_procedure_of_schema_9() {
     let stage = without_pump().await;
     stage.install().await;
     let stage = rejecting(stage).await;
@@ -110,5 +111,54 @@ async fn the_role_lets_a_login_count_and_without_the_procedure_it_gets_no_error(
     stage.sql("DROP PROCEDURE ssbroker_internal.count_unsent;").await;
     sender.send_all(messages(1)).await.unwrap();
     move_to_unsent(&stage, 3).await;
+    assert_reports(sender.flush().await, 1);
     sender.flush().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_role_lets_a_login_follow_messages_that_were_resent_on_separate_dialogs() {
+    let stage = without_pump().await;
+    stage.install().await;
+    let login = restricted(&stage).await;
+    stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app; ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
+    let earlier = "INSERT INTO ssbroker.unsent
+            (noted, from_service_name, to_service_name, contract_name, message_type_name, reason)
+        VALUES (SYSUTCDATETIME(), N'web', N'orders', N'Classic', N'Work', N'of an earlier run');";
+    stage.sql(earlier).await;
+    let pool = login.dialog_pool(PoolOptions::default().lifetime(Duration::from_secs(10))).unwrap();
+    let sender = pool.sender("web", "orders").contract("Classic").key("k");
+    sender.send_all(messages(3)).await.unwrap();
+
+    stage.set_target(Some("separate")).await;
+    let other = orders(&stage.broker);
+    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore).repairs(other.pool());
+    worker.run_until(stage.has(3, SEPARATE)).await.unwrap();
+    let error = sender.flush().await.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::Transient, "{error}");
+
+    let stage = rejecting(stage).await;
+    stage.sql("ALTER QUEUE dbo.Orders WITH STATUS = ON;").await;
+    stage.pass_minutes(10).await;
+    assert_reports(sender.flush().await, 3);
+    sender.flush().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_pools_dialog_without_pending_messages_is_recorded_and_old_records_go() {
+    const DELIVERED: &str = "ssbroker_internal.delivered_dialogs";
+    let stage = with_record().await;
+    stage
+        .sql(&format!("INSERT INTO {DELIVERED} VALUES (NEWID(), DATEADD(day, -8, SYSUTCDATETIME()));"))
+        .await;
+    orders(&stage.broker).key("other").send_all(messages(1)).await.unwrap();
+    let rows = stage.sql(&format!("SELECT conversation_handle FROM {INITIATORS};")).await;
+    let delivered: ssbroker::ConversationHandle = rows[0].get(0).unwrap();
+    orders(&stage.broker).dialog_per_message().send_all(messages(1)).await.unwrap();
+
+    let stage = rejecting(stage).await;
+    orders(&stage.broker).key("k").send_all(messages(2)).await.unwrap();
+    move_to_unsent(&stage, 2).await;
+
+    let recorded = stage.count(&format!("{DELIVERED} WHERE conversation_handle = '{delivered}'")).await;
+    assert_eq!((recorded, stage.count(DELIVERED).await), (1, 1));
 }

@@ -311,6 +311,9 @@ impl DialogPool {
     /// Each unsent message of a dialog that this pool has sent on is reported once, also if a worker or another process
     /// has moved it. That needs SELECT on `ssbroker.unsent`, or the pump and the role `ssbroker_sender`. The pool
     /// remembers the last 1,000 dialogs that it no longer uses.
+    ///
+    /// A session that ends one of those dialogs may send its messages again on another one. Unless they are known to
+    /// have arrived, the pool then counts all pending and newly unsent messages to that destination.
     pub async fn close(&self) -> Result<()> {
         close(&self.inner, Selection::All, Goal::End).await
     }

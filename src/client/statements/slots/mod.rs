@@ -7,6 +7,7 @@ pub(crate) mod targets;
 
 use super::sending::bind_dialog;
 use super::template::{Template, template};
+use super::unsent::READ_LAST_UNSENT;
 use super::{Argument, DialogSpec, Statement, rollback_to};
 use crate::client::values::{ConversationHandle, PoolGroup};
 
@@ -65,12 +66,13 @@ pub(super) fn find_or_begin(begin: &str, skips_finished: bool) -> String {
 /// The dialogs to a destination that our side has not ended, from one scan: those of its slots, whose groups start
 /// like one of `slots`, and those that a pool of an earlier version owned, if that pool's application lock is free.
 /// Rows, in the order in which [`find_or_begin`] prefers them: `conversation_handle`, `conversation_group_id`,
-/// `state`, `is_in_slot` and `is_abandoned`. One last row has only `rule_kind`.
+/// `state`, `is_in_slot` and `is_abandoned`. One last row has only `rule_kind` and `last_unsent`.
 ///
 /// It must run outside a transaction, and may leave one open if it fails.
 pub(crate) fn dialogs_to(spec: &DialogSpec, slots: [PoolGroup; 2], owned: PoolGroup) -> Statement<'_> {
     let text = template!(
         "sql/dialogs_to.sql",
+        read_last_unsent = READ_LAST_UNSENT,
         read_rule = rule::READ_RULE,
         read_owner = READ_OWNER,
         read_destination = READ_DESTINATION,

@@ -49,8 +49,20 @@ pub(in super::super) fn send_separately<'a>(
         .bind_int("@is_own", (scope == Scope::Own).into())
 }
 
+/// The dialogs on which a login counts pending messages if it has to count them one by one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Counted {
+    Separate,
+    All,
+}
+
 /// One row about the messages to a destination: `pending`, `reason`, `unsent` and `last_unsent`.
-pub(crate) fn separate_status(spec: &DialogSpec, after_unsent: i64, sees_dialogs: bool) -> Statement<'_> {
+pub(crate) fn separate_status(
+    spec: &DialogSpec,
+    counted: Counted,
+    after_unsent: i64,
+    sees_dialogs: bool,
+) -> Statement<'_> {
     let contract = spec.contract.as_ref().map_or("DEFAULT", ContractName::as_str);
     Statement::look(template!("sql/separate_status.sql", count_pending = COUNT_PENDING))
         .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
@@ -58,6 +70,7 @@ pub(crate) fn separate_status(spec: &DialogSpec, after_unsent: i64, sees_dialogs
         .bind("@contract", "nvarchar(256)", Argument::Text(contract))
         .bind("@after", "bigint", Argument::Value(after_unsent.into()))
         .bind_int("@sees_dialogs", sees_dialogs.into())
+        .bind_int("@includes_shared", (counted == Counted::All).into())
 }
 
 /// One row about a shared dialog that is over: `target`, `may_have_lost`, `is_learned` and `rule_kind`.

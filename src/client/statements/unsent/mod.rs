@@ -7,6 +7,7 @@ use super::{Argument, Statement};
 use crate::client::values::{Body, ConversationHandle, SqlValue};
 
 pub(super) static INSERT_UNSENT: &Template = template!("sql/insert_unsent.sql");
+pub(super) static READ_LAST_UNSENT: &Template = template!("sql/read_last_unsent.sql");
 
 /// Starts the reason of a message whose dialog required encryption. It is a stored format, which the pump writes too
 /// (`sql/pump/02-tables.sql`). Unlike a column, it also works with the tables of earlier versions.
@@ -38,7 +39,12 @@ pub(crate) fn later_unsent(conversation: ConversationHandle) -> Statement<'stati
     .bind_handle("@handle", conversation)
 }
 
-/// Counts the unsent messages of each of these dialogs. Rows: `handle`, `unsent`, `last_unsent`.
+/// One row: `last_unsent`, the last id in the table, or NULL.
+pub(crate) fn last_unsent() -> Statement<'static> {
+    Statement::look(format!("{READ_LAST_UNSENT}\nSELECT @last_unsent AS last_unsent;"))
+}
+
+/// Counts the unsent messages of each of these dialogs. `sql/count_unsent.sql` describes the rows.
 pub(crate) fn count_unsent(dialogs: &[ConversationHandle]) -> Statement<'static> {
     let handles = dialogs.iter().flat_map(|dialog| dialog.as_uuid().to_bytes_le());
     Statement::look(template!("sql/count_unsent.sql")).bind_binary("@handles", handles.collect())

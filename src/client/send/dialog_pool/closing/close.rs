@@ -5,11 +5,12 @@
 
 use std::time::Duration;
 
+use super::moved::MovedSearch;
 use super::undelivered::{SEE_PENDING, Undelivered};
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::error::{ErrorKind, Result};
-use crate::client::runtime::{HashMap, HashSet, Instant};
+use crate::client::runtime::{HashMap, Instant};
 use crate::client::send::dialog_pool::repair::Ends;
 use crate::client::send::dialog_pool::state::SetAside;
 use crate::client::send::dialog_pool::{
@@ -65,28 +66,17 @@ struct Closing<'a> {
     /// Dialogs that had nothing pending in some round. Any message pending on them later was sent after this call
     /// began.
     delivered: Vec<ConversationHandle>,
-    /// Dialogs that were still working when they had nothing pending, so that none of their messages is unsent.
-    confirmed: HashSet<ConversationHandle>,
+    moved: MovedSearch<'a>,
     /// Whether this round began a dialog, which the next one has to close.
     has_successors: bool,
-    /// Dialogs of slots that another process has ended, with the spec of each until its successor has been looked for.
-    ended_elsewhere: HashMap<ConversationHandle, Option<DialogSpec>>,
 }
 
 /// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
 pub(crate) async fn close(pool: &Pool, selection: Selection<'_>, goal: Goal) -> Result<()> {
-    let (is_alone, selected, delivered, confirmed, ended_elsewhere) = Default::default();
-    let closing = Closing {
-        pool,
-        selection,
-        goal,
-        is_alone,
-        selected,
-        delivered,
-        confirmed,
-        has_successors: false,
-        ended_elsewhere,
-    };
+    let (is_alone, selected, delivered) = Default::default();
+    let moved = MovedSearch::new(pool, selection.route());
+    let closing =
+        Closing { pool, selection, goal, is_alone, selected, delivered, moved, has_successors: false };
     within(pool.options.close_timeout, closing.run()).await
 }
 
@@ -101,13 +91,16 @@ impl Closing<'_> {
         loop {
             self.is_alone.clear();
             let in_slots = self.close_slots().await?;
-            self.adopt_successors().await?;
             let mut left = self.close_aside(in_slots).await?;
             self.count_separate(&mut left).await?;
+
             let has_successors = std::mem::take(&mut self.has_successors);
             let time_left = timeout.saturating_sub(started.elapsed());
-            if !(left.may_arrive() || has_successors) || time_left.is_zero() {
-                self.count_unsent().await?;
+            let is_over = |left: &Undelivered| !(left.may_arrive() || has_successors) || time_left.is_zero();
+            if is_over(&left) && !matches!(self.selection, Selection::Idle(_)) {
+                self.moved.run(&mut left).await?;
+            }
+            if is_over(&left) {
                 left.unsent = self.pool.state().unsent.take(self.selection.route().map(Route::number));
                 left.forgotten = self.unconfirmed_routes();
                 return left.into_result(timeout);
@@ -115,27 +108,6 @@ impl Closing<'_> {
             tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
             checks += 1;
         }
-    }
-
-    /// The process that has ended the dialog of a slot may have sent our pending messages again, on a new dialog of that
-    /// slot. They are not delivered before that one is.
-    async fn adopt_successors(&mut self) -> Result<()> {
-        let pool = self.pool;
-        let specs: Vec<DialogSpec> = self.ended_elsewhere.values_mut().filter_map(Option::take).collect();
-        let mut scanned = Vec::new();
-        for spec in specs {
-            let route = Route::of(&spec);
-            if !scanned.contains(&route.number()) {
-                pool.clean_up(&mut *pool.sessions.get().await?, &route, Ends::None).await;
-                scanned.push(route.number());
-            }
-
-            let state = &mut *pool.state();
-            if let Some(successor) = state.adopt_listed(&spec, Instant::now()) {
-                state.note_sent(&route, successor);
-            }
-        }
-        Ok(())
     }
 
     /// Adds the undelivered messages of the routes on which this pool has used separate dialogs.
@@ -149,38 +121,6 @@ impl Closing<'_> {
                 let status = self.pool.separate_status(&route).await?;
                 self.pool.state().unsent.add_of_route(route.number(), status.unsent);
                 left.add(status.delivery, false);
-            }
-        }
-        Ok(())
-    }
-
-    /// Counts the unsent messages of the shared dialogs that this pool has sent on. Call it after counting the pending
-    /// ones, because a message leaves the transmission queue only after its row is written.
-    async fn count_unsent(&self) -> Result<()> {
-        if matches!(self.selection, Selection::Idle(_)) {
-            return Ok(());
-        }
-        let only = self.selection.route();
-        let mut dialogs = Vec::from_iter(self.pool.state().unsent.dialogs(only.map(Route::number)));
-        dialogs.retain(|dialog| !self.confirmed.contains(dialog));
-        if dialogs.is_empty() {
-            return Ok(());
-        }
-        let is_known = |dialog: &ConversationHandle| self.pool.state().dialogs.knows(*dialog);
-        let finished: Vec<_> = dialogs.iter().copied().filter(|dialog| !is_known(dialog)).collect();
-        let found = delivery_status::count_unsent(&mut *self.pool.sessions.get().await?, &dialogs).await?;
-
-        let state = &mut *self.pool.state();
-        let counted_by_route = state.routes.first_unsent_by_number();
-        for rows in found {
-            let first = state.unsent.route_of(rows.dialog).and_then(|route| counted_by_route.get(&route));
-            if first.is_none_or(|first| rows.last_id <= *first) {
-                state.unsent.note_rows(rows.dialog, rows.count);
-            }
-        }
-        for dialog in finished {
-            if !state.dialogs.knows(dialog) {
-                state.unsent.forget(dialog);
             }
         }
         Ok(())
@@ -248,10 +188,7 @@ impl Closing<'_> {
         let may_end = standing == Standing::Spare && self.may_end(spec).await?;
         let mut session = self.pool.sessions.get().await?;
         let mut in_use = SlotInUse::new(self.pool, &mut session, slot, spec);
-        let was_ended = in_use.close(dialog, standing, may_end, self.goal).await?;
-        if was_ended && groups::is_of_slot(spec) && !matches!(self.selection, Selection::Idle(_)) {
-            self.ended_elsewhere.entry(dialog).or_insert_with(|| Some(spec.clone()));
-        }
+        in_use.close(dialog, standing, may_end, self.goal).await?;
         let remaining = in_use.dialog();
         if in_use.unsent > 0 {
             self.pool.state().unsent.add_repaired(Route::of(spec).number(), dialog, in_use.unsent);
@@ -327,7 +264,7 @@ impl Closing<'_> {
                 self.delivered.push(dialog);
             }
             if status.pending == Some(0) && status.state == Some(ConversationState::Conversing) {
-                self.confirmed.insert(dialog);
+                self.moved.note_delivered(dialog);
             }
             left.add(status, is_stuck);
         }
@@ -389,23 +326,27 @@ async fn without_delivered(
 
 impl SlotInUse<'_> {
     /// Retires, ends or repairs a dialog, as far as that is possible now. `may_end` is true only for an open dialog.
-    /// Returns whether our side had been ended before.
     async fn close(
         &mut self,
         dialog: ConversationHandle,
         standing: Standing,
         may_end: bool,
         goal: Goal,
-    ) -> Result<bool> {
+    ) -> Result<()> {
         if may_end && self.pool.end_of_stream.is_some() {
-            return self.retire(dialog).await.map(|()| false);
+            return self.retire(dialog).await;
         }
         if may_end {
             let status = delivery_status::undelivered(self.session, dialog).await?;
-            if self.end_if_delivered(dialog).await? {
-                return Ok(is_ended(self.pool, &status));
+            // A failed dialog is left to the repair, which knows what to do with its Error message.
+            if status.state != Some(ConversationState::Failed) && self.end_if_delivered(dialog).await? {
+                if status.pending == Some(0) && !is_ended(self.pool, &status) {
+                    self.pool.state().unsent.confirm_ended(dialog);
+                }
+                return Ok(());
             }
         }
+
         let status = delivery_status::undelivered(self.session, dialog).await?;
         if standing == Standing::Spare && status.state.is_none() && !self.pool.state().hides_dialogs {
             self.report_vanished(dialog).await?;
@@ -419,7 +360,7 @@ impl SlotInUse<'_> {
             && is_evidence
             && !self.pool.report_end(self.session, dialog, self.spec).await?
         {
-            return Ok(false);
+            return Ok(());
         }
         // Ending a retiring dialog is left to the reader of the queue, unless messages need a new dialog.
         let needs_repair = match standing {
@@ -430,7 +371,7 @@ impl SlotInUse<'_> {
         if needs_repair {
             self.replace(dialog).await?;
         }
-        Ok(is_ended(self.pool, &status))
+        Ok(())
     }
 
     /// Ends our side if nothing is unread, pending or uncommitted, and returns whether it did.

@@ -2,6 +2,7 @@
 
 mod close;
 mod forget;
+mod moved;
 mod presence;
 mod undelivered;
 

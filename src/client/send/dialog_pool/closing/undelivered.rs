@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::send::DeliveryStatus;
+use crate::client::send::dialog_pool::state::MovedMessages;
 
 /// How a login gets to see pending messages.
 pub(crate) const SEE_PENDING: &str = "create ssbroker.count_pending with sql/07-sending.sql and sql/18-roles.sql, and \
@@ -22,8 +23,7 @@ pub(crate) struct Undelivered {
     pub(crate) forgotten: u64,
     /// In the transmission queue on failed dialogs, with no table to keep them.
     stuck: u64,
-    /// Moved to `ssbroker.unsent`.
-    pub(crate) unsent: u64,
+    pub(crate) unsent: MovedMessages,
     /// The server's reason for one of the waiting messages.
     reason: String,
 }
@@ -46,15 +46,28 @@ impl Undelivered {
         self.waiting + self.hidden > 0
     }
 
+    /// Whether the dialogs that were added are known to have no pending messages.
+    pub(crate) fn has_none_pending(&self) -> bool {
+        self.waiting + self.hidden + self.unknown + self.stuck == 0
+    }
+
     /// An error with the counts, unless everything was delivered.
     pub(crate) fn into_result(self, timeout: Duration) -> Result<()> {
-        let Self { waiting, hidden, stuck, unsent, .. } = self;
+        let Self { waiting, hidden, stuck, .. } = self;
+        let MovedMessages { known: unsent, possible } = self.unsent;
         let reason = if self.reason.is_empty() { String::new() } else { format!(" ({})", self.reason) };
         let still_waiting = format!("are still in the transmission queue after {timeout:?}{reason}");
         let parts = [
             (waiting, format!("{waiting} messages {still_waiting}")),
             (hidden, format!("messages of {hidden} dialogs {still_waiting}")),
             (unsent, format!("{unsent} messages were moved to ssbroker.unsent; see `ssbroker unsent list`")),
+            (
+                possible,
+                format!(
+                    "{possible} messages were moved to ssbroker.unsent from other dialogs to the same destination, \
+                     on which another process may have resent this pool's messages; see `ssbroker unsent list`"
+                ),
+            ),
             (
                 stuck,
                 format!(
@@ -68,7 +81,8 @@ impl Undelivered {
         if parts.is_empty() {
             return unconfirmed(self.unknown, self.forgotten);
         }
-        let kind = if unsent + stuck > 0 { ErrorKind::MessageRefused } else { ErrorKind::Transient };
+        let kind =
+            if unsent + possible + stuck > 0 { ErrorKind::MessageRefused } else { ErrorKind::Transient };
         Err(Error::new(kind, format!("not every message was delivered: {}", parts.join("; "))))
     }
 }

@@ -61,6 +61,9 @@ impl Pool {
             scanned.get_or_init(async || leftovers = self.scan(&mut session, route, Ends::None).await).await;
             self.clean_up_found(&mut session, leftovers).await;
         } else {
+            if self.state().unsent.last_id.is_none() {
+                self.read_last_unsent(&mut *sessions.get().await?).await;
+            }
             let _ = self.state().routes.start(route, destination).set(());
         }
         if self.state().routes.len() > self.options.max_destinations {
@@ -139,6 +142,7 @@ impl Pool {
         let mut rows = listed?.into_rows();
         if let Some(row) = rows.pop() {
             self.note_rule(route, Rule::from_row(&row)?);
+            self.note_last_unsent(&row)?;
         }
         for row in rows {
             let dialog = row.get("conversation_handle")?;

@@ -247,6 +247,7 @@ fn committed(
     spec: &DialogSpec,
 ) {
     ended.count(dialog, &mut pool.state().dialogs);
+    pool.state().unsent.confirm_ended(dialog);
     let was_ours = pool.state().dialogs.peer_ended(dialog);
     if let Some(mut lease) = lease.filter(|lease| lease.dialog() == Some(dialog)) {
         ended.hand_over(pool, &mut lease);

@@ -106,7 +106,10 @@ impl SlotInUse<'_> {
         match replaced {
             Replaced::Alive => self.slot.trust(),
             Replaced::Gone => self.vacate(dialog, &EndedDialog::default()),
-            Replaced::Ended(ended) => self.vacate(dialog, &ended),
+            Replaced::Ended(ended) => {
+                self.pool.state().unsent.confirm_ended(dialog);
+                self.vacate(dialog, &ended);
+            }
             Replaced::Unread(_) if self.waits_for_reader && self.has_pending(dialog).await? => {
                 return Err(Error::unread_replies(dialog));
             }
@@ -228,10 +231,6 @@ impl SlotInUse<'_> {
         }
         for body in &waiting {
             self.pool.errors.keep_body(session, dialog, body).await?;
-        }
-        // This login may be unable to read the jobs and retries.
-        if is_error_taken && waiting.is_empty() {
-            self.pool.errors.keep_waiting(session, dialog).await?;
         }
         // The cause is logged with the result of the repair.
         for kind in &kinds {

@@ -9,6 +9,7 @@ mod unsent;
 pub use dialogs::PoolStats;
 pub(crate) use dialogs::{Dialogs, InSlot, MAX_RETIRING, SetAside, Standing};
 pub(super) use rate_limit::Rate;
+pub(super) use unsent::{MovedMessages, SendNumber};
 
 use super::{Lease, PoolOptions, Route, groups};
 use crate::client::runtime::Instant;
@@ -60,7 +61,7 @@ impl State {
 
     /// Records that the pool has sent on a shared dialog, so that `flush` looks for its unsent messages.
     pub(crate) fn note_sent(&mut self, route: &Route, dialog: ConversationHandle) {
-        if !self.unsent.knows(dialog) {
+        if !self.unsent.note_send(dialog) {
             self.unsent.add(route.number(), dialog);
             self.unsent.trim(self.dialogs.len(), |each| self.dialogs.knows(each));
         }

@@ -77,4 +77,6 @@ WHERE $(same_destination)
 -- The order in which find_or_begin.sql prefers them.
 ORDER BY lifetime DESC, conversation_handle;
 
-SELECT @rule_kind AS rule_kind;
+-- unsent/sql/read_last_unsent.sql
+$(read_last_unsent)
+SELECT @rule_kind AS rule_kind, @last_unsent AS last_unsent;

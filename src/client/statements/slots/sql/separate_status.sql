@@ -18,14 +18,17 @@ ELSE IF @sees_dialogs = 0
     SET @total = NULL;
 ELSE
 BEGIN
-    -- The only message of a dialog has arrived if the target has an endpoint.
+    -- The target's endpoint shows how many messages have arrived. A separate dialog has only one, and
+    -- @includes_shared adds the other dialogs.
     DECLARE unconfirmed CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT i.conversation_handle
         FROM sys.conversation_endpoints AS i WITH (NOLOCK)
-        WHERE i.is_initiator = 1 AND i.far_service = @to AND i.send_sequence = 1 AND i.state IN ('CO', 'ER')
+        WHERE i.is_initiator = 1 AND i.far_service = @to AND i.state IN ('CO', 'ER')
+            AND (i.send_sequence = 1 OR (i.send_sequence > 1 AND @includes_shared = 1))
             AND NOT EXISTS (
                 SELECT 1 FROM sys.conversation_endpoints AS t WITH (NOLOCK)
                 WHERE t.conversation_id = i.conversation_id AND t.is_initiator = 0
+                    AND (@includes_shared = 0 OR t.receive_sequence >= i.send_sequence)
             );
     OPEN unconfirmed;
     FETCH NEXT FROM unconfirmed INTO @handle;

@@ -1,24 +1,36 @@
--- Returns a row for each of these dialogs that has messages in ssbroker.unsent: handle, unsent, and last_unsent, the id
--- of the last one. A login that cannot count them gets no rows.
+-- Returns a row for each of these dialogs, with its handle and:
+--     is_open       whether this login sees that our side is not ended
+--     is_delivered  whether it is known to have failed with nothing pending
+--     unsent        its messages in ssbroker.unsent, or 0 if this login cannot count them
+--     last_unsent   the id of the last one, or 0
 --
 -- @handles: 16 bytes for each dialog.
 SET NOCOUNT ON;
-DECLARE @found TABLE (handle uniqueidentifier NOT NULL, unsent bigint NOT NULL, last_unsent bigint NOT NULL);
-DECLARE @at int = 1, @handle uniqueidentifier, @unsent bigint, @last bigint,
+DECLARE @found TABLE (
+    handle uniqueidentifier NOT NULL,
+    is_open bit NOT NULL,
+    is_delivered bit NOT NULL,
+    unsent bigint NOT NULL,
+    last_unsent bigint NOT NULL
+);
+DECLARE @at int = 1, @handle uniqueidentifier, @is_open bit, @is_delivered bit = 0, @unsent bigint = 0, @last bigint,
     @has_procedure int = HAS_PERMS_BY_NAME(N'ssbroker_internal.count_unsent', N'OBJECT', N'EXECUTE'),
     @reads_table int = HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'SELECT');
 
-WHILE @at < DATALENGTH(@handles) AND 1 IN (@has_procedure, @reads_table)
+WHILE @at < DATALENGTH(@handles)
 BEGIN
     SET @handle = CAST(SUBSTRING(@handles, @at, 16) AS uniqueidentifier);
+    SELECT @is_open = COUNT(*)
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle AND state NOT IN ('DO', 'CD');
+
     IF @has_procedure = 1
-        EXEC [ssbroker_internal].[count_unsent] @handle, @unsent OUTPUT, @last OUTPUT;
-    ELSE
+        EXEC [ssbroker_internal].[count_unsent] @handle, @unsent OUTPUT, @last OUTPUT, @is_delivered OUTPUT;
+    ELSE IF @reads_table = 1
         SELECT @unsent = COUNT_BIG(*), @last = MAX(id)
         FROM [ssbroker].[unsent] WITH (NOLOCK)
         WHERE conversation_handle = @handle;
-    IF @unsent > 0
-        INSERT INTO @found VALUES (@handle, @unsent, @last);
+    INSERT INTO @found VALUES (@handle, @is_open, @is_delivered, @unsent, ISNULL(@last, 0));
     SET @at += 16;
 END;
-SELECT handle, unsent, last_unsent FROM @found;
+SELECT handle, is_open, is_delivered, unsent, last_unsent FROM @found;

@@ -1,0 +1,161 @@
+//! Finds the messages that have left a pool's dialogs without being delivered.
+//!
+//! The session that ends a failed dialog moves its pending messages to `ssbroker.unsent`, or sends them again. Nothing
+//! links the new dialog to the old one. So if the pool loses sight of a dialog before its messages were seen to arrive,
+//! it checks the whole destination. With the pump, the session that ends a dialog records if they have arrived.
+
+use super::undelivered::Undelivered;
+use crate::client::connect::Session;
+use crate::client::error::Result;
+use crate::client::runtime::{HashMap, HashSet};
+use crate::client::send::delivery_status::{self, DeliveryStatus, UnsentRows};
+use crate::client::send::dialog_pool::state::SendNumber;
+use crate::client::send::dialog_pool::{Pool, Route};
+use crate::client::statements;
+use crate::client::values::{ConversationHandle, Row};
+
+/// The unconfirmed dialogs that the pool no longer uses or that are ended, by the number of their route.
+type OutOfSight = HashMap<i64, Vec<ConversationHandle>>;
+
+/// The search of one call of `flush` or `close`.
+pub(super) struct MovedSearch<'a> {
+    pool: &'a Pool,
+    only: Option<&'a Route>,
+    /// The last send before the call.
+    last_send: SendNumber,
+    /// Dialogs that were still working when they had nothing pending, so that none of their messages has moved.
+    delivered: HashSet<ConversationHandle>,
+}
+
+impl<'a> MovedSearch<'a> {
+    pub(super) fn new(pool: &'a Pool, only: Option<&'a Route>) -> Self {
+        let last_send = pool.state().unsent.last_send();
+        Self { pool, only, last_send, delivered: HashSet::default() }
+    }
+
+    pub(super) fn note_delivered(&mut self, dialog: ConversationHandle) {
+        self.delivered.insert(dialog);
+        self.pool.state().unsent.confirm(dialog, self.last_send);
+    }
+
+    /// Records the unsent messages in the pool, and adds to `left` those that may be pending on other dialogs.
+    ///
+    /// Call it after counting the pending messages of the pool's dialogs, because a message leaves the transmission
+    /// queue only after it has been moved.
+    pub(super) async fn run(&self, left: &mut Undelivered) -> Result<()> {
+        let pool = self.pool;
+        let mut dialogs = Vec::from_iter(pool.state().unsent.dialogs(self.only.map(Route::number)));
+        dialogs.retain(|dialog| !self.delivered.contains(dialog));
+        if !dialogs.is_empty() {
+            self.check_dialogs(&mut *pool.sessions.get().await?, &dialogs, left).await?;
+        }
+
+        // Later sends must not take these rows for theirs. The scan of the slots has read the id before any repair.
+        let has_sent = self.last_send != SendNumber::default();
+        if has_sent && (!pool.options.shares_slots() || pool.state().unsent.has_unreported()) {
+            pool.read_last_unsent(&mut *pool.sessions.get().await?).await;
+        }
+        Ok(())
+    }
+
+    async fn check_dialogs(
+        &self,
+        session: &mut Session,
+        dialogs: &[ConversationHandle],
+        left: &mut Undelivered,
+    ) -> Result<()> {
+        let pool = self.pool;
+        let finished: Vec<_> =
+            dialogs.iter().filter(|dialog| !pool.state().dialogs.knows(**dialog)).collect();
+        let has_none_pending = left.has_none_pending();
+        let found = delivery_status::count_unsent(session, dialogs).await?;
+        let mut out_of_sight = self.note_rows(&found, has_none_pending);
+
+        let routes = pool.state().routes.select(self.only);
+        for (route, ..) in routes {
+            let Some(dialogs) = out_of_sight.remove(&route.number()) else { continue };
+            let status = self.check_destination(session, &route, &dialogs).await?;
+            // Otherwise the call fails anyway, and would count its own dialogs twice.
+            if has_none_pending {
+                left.add(status, false);
+            }
+        }
+
+        // The remaining routes were checked when the pool forgot them.
+        let state = &mut *pool.state();
+        for dialog in out_of_sight.into_values().flatten() {
+            state.unsent.confirm(dialog, self.last_send);
+        }
+        for &dialog in finished {
+            if !state.dialogs.knows(dialog) && state.unsent.unconfirmed_after(dialog).is_none() {
+                state.unsent.forget(dialog);
+            }
+        }
+        Ok(())
+    }
+
+    /// Records the rows of each dialog. If nothing is pending, that confirms the dialogs that are still open.
+    fn note_rows(&self, found: &[UnsentRows], has_none_pending: bool) -> OutOfSight {
+        let state = &mut *self.pool.state();
+        let counted_by_route = state.routes.first_unsent_by_number();
+        let mut out_of_sight = OutOfSight::default();
+        for &UnsentRows { dialog, is_open, is_delivered, count, last_id } in found {
+            let Some(route) = state.unsent.route_of(dialog) else { continue };
+            if counted_by_route.get(&route).is_none_or(|first| last_id <= *first) {
+                state.unsent.note_rows(dialog, count);
+            }
+
+            let is_in_sight = state.dialogs.knows(dialog) && (is_open || state.hides_dialogs);
+            if is_delivered || (is_open && is_in_sight && has_none_pending) {
+                state.unsent.confirm(dialog, self.last_send);
+            } else if !is_in_sight && state.unsent.unconfirmed_after(dialog).is_some() {
+                out_of_sight.entry(route).or_default().push(dialog);
+            }
+        }
+        out_of_sight
+    }
+
+    /// Counts the messages of all processes on a route. If none is pending, that confirms `dialogs`.
+    async fn check_destination(
+        &self,
+        session: &mut Session,
+        route: &Route,
+        dialogs: &[ConversationHandle],
+    ) -> Result<DeliveryStatus> {
+        let pool = self.pool;
+        // A concurrent call may have confirmed all of them.
+        let ids = dialogs.iter().filter_map(|dialog| pool.state().unsent.unconfirmed_after(*dialog));
+        let after = ids.min().unwrap_or(i64::MAX);
+        let sees_dialogs = !pool.state().hides_dialogs;
+        let status =
+            delivery_status::of_destination(session, &route.spec(&pool.options), after, sees_dialogs).await?;
+
+        let unsent = &mut pool.state().unsent;
+        unsent.add_possible(route.number(), status.unsent, status.last_unsent);
+        if status.delivery.pending == Some(0) {
+            for &dialog in dialogs {
+                unsent.confirm(dialog, self.last_send);
+            }
+        }
+        Ok(status.delivery)
+    }
+}
+
+impl Pool {
+    /// Reads the last id of `ssbroker.unsent`. A failure is only logged, because it can only make `flush` report more.
+    pub(crate) async fn read_last_unsent(&self, session: &mut Session) {
+        let results = session.execute(&statements::last_unsent()).await;
+        let noted = results.and_then(|it| it.first_row().map_or(Ok(()), |row| self.note_last_unsent(row)));
+        if let Err(error) = noted {
+            tracing::debug!(%error, "the last id of ssbroker.unsent could not be read");
+        }
+    }
+
+    /// Records the column `last_unsent` of a row. For a login that cannot read it, the pool keeps what it knows.
+    pub(crate) fn note_last_unsent(&self, row: &Row) -> Result<()> {
+        let read: Option<i64> = row.get("last_unsent")?;
+        let last_id = &mut self.state().unsent.last_id;
+        *last_id = read.or(*last_id).or(Some(0));
+        Ok(())
+    }
+}
