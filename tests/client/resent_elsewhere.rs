@@ -40,7 +40,7 @@ impl Replicas {
         let options = match kind {
             Kind::Slots => options,
             Kind::SharedTable => options.shared("web"),
-            Kind::EndOfStream => options.try_end_of_stream(&*stage.objects.end_of_stream).unwrap(),
+            Kind::EndOfStream => options.try_end_of_stream(&stage.objects.end_of_stream).unwrap(),
         };
         let own = login.dialog_pool(options.clone()).unwrap();
         let other = stage.replica().await.dialog_pool(options).unwrap();

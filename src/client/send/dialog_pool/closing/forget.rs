@@ -3,6 +3,7 @@
 //! Their dialogs stay open, and the next send finds them as a new process would. A pool with an end-of-stream message
 //! could not find them again, so it retires them.
 
+use super::moved::MovedSearch;
 use crate::client::connect::Session;
 use crate::client::error::{ErrorKind, Result};
 use crate::client::send::delivery_status;
@@ -61,10 +62,16 @@ async fn check_delivery(pool: &Pool, session: &mut Session, unused: &[Unused]) -
         }
         dialogs.extend(each.dialogs(&pool.state().dialogs));
     }
-    match delivery_status::count_pending(session, &dialogs).await {
-        Err(error) if error.kind() == ErrorKind::PendingUnknown => Ok(false),
-        pending => Ok(pending? == 0),
+
+    let searches = Vec::from_iter(unused.iter().map(|each| MovedSearch::new(pool, Some(&each.route))));
+    let mut are_delivered = match delivery_status::count_pending(session, &dialogs).await {
+        Err(error) if error.kind() == ErrorKind::PendingUnknown => false,
+        pending => pending? == 0,
+    };
+    for search in searches {
+        are_delivered = are_delivered && search.finds_none_pending(session).await?;
     }
+    Ok(are_delivered)
 }
 
 impl Unused {

@@ -93,3 +93,18 @@ async fn flush_does_not_report_delivery_for_a_forgotten_destination_with_pending
     pool.sender("web", "t0").flush().await.unwrap();
     assert_eq!(nowhere.flush().await.unwrap_err().kind(), ErrorKind::Transient);
 }
+
+#[tokio::test]
+async fn flush_does_not_report_delivery_for_a_forgotten_destination_whose_messages_were_resent() {
+    let (emulator, broker) = database_with_tenants().await;
+    let pool = small(&broker, PoolOptions::default());
+    pool.sender("web", "nowhere").key(1).send("DEFAULT", "pending").await.unwrap();
+    let dialog = pool.inner.state().dialogs.alive()[0];
+    emulator.fail_conversation(dialog.as_uuid(), 8489, "expired");
+    let other = small(&broker, PoolOptions::default());
+    other.sender("web", "nowhere").key(1).send("DEFAULT", "repairs").await.unwrap();
+    assert_eq!(other.stats().resent, 1);
+
+    send_in_turn(&broker, &pool, 0..10).await;
+    assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::PendingUnknown);
+}

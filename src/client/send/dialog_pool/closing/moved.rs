@@ -17,7 +17,7 @@ use crate::client::values::{ConversationHandle, Row};
 /// The unconfirmed dialogs that the pool no longer uses or that are ended, by the number of their route.
 type OutOfSight = HashMap<i64, Vec<ConversationHandle>>;
 
-/// The search of one call of `flush` or `close`.
+/// The search of one call of `flush` or `close`, or for a route that the pool is about to forget.
 pub(super) struct MovedSearch<'a> {
     pool: &'a Pool,
     only: Option<&'a Route>,
@@ -44,8 +44,7 @@ impl<'a> MovedSearch<'a> {
     /// queue only after it has been moved.
     pub(super) async fn run(&self, left: &mut Undelivered) -> Result<()> {
         let pool = self.pool;
-        let mut dialogs = Vec::from_iter(pool.state().unsent.dialogs(self.only.map(Route::number)));
-        dialogs.retain(|dialog| !self.delivered.contains(dialog));
+        let dialogs = self.dialogs();
         if !dialogs.is_empty() {
             self.check_dialogs(&mut *pool.sessions.get().await?, &dialogs, left).await?;
         }
@@ -56,6 +55,19 @@ impl<'a> MovedSearch<'a> {
             pool.read_last_unsent(&mut *pool.sessions.get().await?).await;
         }
         Ok(())
+    }
+
+    /// Like [`run`](Self::run), for dialogs that have nothing pending. Returns whether that holds for other dialogs too.
+    pub(super) async fn finds_none_pending(&self, session: &mut Session) -> Result<bool> {
+        let mut left = Undelivered::default();
+        self.check_dialogs(session, &self.dialogs(), &mut left).await?;
+        Ok(left.has_none_pending())
+    }
+
+    fn dialogs(&self) -> Vec<ConversationHandle> {
+        let state = self.pool.state();
+        let used = state.unsent.dialogs(self.only.map(Route::number));
+        used.filter(|dialog| !self.delivered.contains(dialog)).collect()
     }
 
     async fn check_dialogs(
