@@ -65,6 +65,29 @@ async fn close_sends_the_pending_messages_of_a_failed_dialog_again() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn flush_and_close_wait_for_messages_that_another_process_has_sent_again() {
+    for closes in [false, true] {
+        let stage = Stage::start().await;
+        let pool = stage.pool(impatient());
+        stage.target_takes_messages(false).await;
+        stage.send_through(&pool, 3).await;
+        stage.fail_all(8489).await;
+        let replica = stage.replica().await.dialog_pool(impatient()).unwrap();
+        stage.repair_with_a_reader(&replica, Duration::from_millis(100)).await;
+        assert_eq!(replica.stats().resent, 3);
+
+        let sender = stage.objects.sender(&pool);
+        let error = if closes { pool.close().await } else { sender.flush().await }.unwrap_err();
+        assert!(error.to_string().contains("3 messages are still in the transmission queue"), "{error}");
+
+        stage.target_takes_messages(true).await;
+        tokio::time::sleep(Duration::from_secs(120)).await;
+        sender.flush().await.unwrap();
+        assert_eq!(stage.objects.waiting().await.len(), 3);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn close_and_retire_idle_keep_rejected_messages_and_return_their_count() {
     for idle in [false, true] {
         let stage = Stage::start().await;
