@@ -23,8 +23,14 @@ struct Unused {
 pub(crate) async fn forget_unused_routes(pool: &Pool, session: &mut Session) {
     let Ok(_only_caller) = pool.forgetting.try_lock() else { return };
     let unused = lease_surplus(&mut pool.state(), pool.options.max_destinations);
+    // The check comes first, because an end-of-stream message to another server is always pending for a moment.
+    let check_and_retire = async {
+        let are_delivered = check_delivery(pool, session, &unused).await?;
+        retire_dialogs(pool, session, &unused).await.map(|()| are_delivered)
+    };
+
     // The caller may be a handler that has locked one of their dialogs.
-    match tokio::time::timeout(LAST_CHECK_TIMEOUT, check_delivery(pool, session, &unused)).await {
+    match tokio::time::timeout(LAST_CHECK_TIMEOUT, check_and_retire).await {
         Ok(Ok(are_delivered)) => {
             let forget = |it: Unused| it.forget(&mut pool.state(), are_delivered);
             for hash in unused.into_iter().filter_map(forget).collect::<Vec<_>>() {
@@ -46,21 +52,15 @@ fn lease_surplus(state: &mut State, limit: usize) -> Vec<Unused> {
     surplus.filter_map(lease).collect()
 }
 
-/// Retires the dialogs that no process would find again. Returns whether nothing is pending on the others.
+/// Returns whether the messages to these routes are known to be delivered.
 async fn check_delivery(pool: &Pool, session: &mut Session, unused: &[Unused]) -> Result<bool> {
     let mut dialogs = Vec::new();
     for each in unused {
-        if pool.end_of_stream.is_some() && pool.options.shared.is_none() {
-            let spec = each.route.spec(&pool.options);
-            let known = each.dialogs(&pool.state().dialogs);
-            for dialog in known.into_iter().filter(|dialog| pool.state().dialogs.is_open(*dialog)) {
-                let mut slot = Slot::default();
-                let mut in_use = SlotInUse::new(pool, session, &mut slot, &spec);
-                in_use.retire(dialog).await?;
-                in_use.keep_as_spare();
-            }
-        }
-        dialogs.extend(each.dialogs(&pool.state().dialogs));
+        let state = pool.state();
+        dialogs.extend(each.dialogs(&state.dialogs));
+        // Without their route, the pool could not follow the messages of retiring dialogs either.
+        let used = state.unsent.dialogs(Some(each.route.number()));
+        dialogs.extend(used.filter(|dialog| state.dialogs.is(*dialog, Standing::Retiring)));
     }
 
     let searches = Vec::from_iter(unused.iter().map(|each| MovedSearch::new(pool, Some(&each.route))));
@@ -72,6 +72,24 @@ async fn check_delivery(pool: &Pool, session: &mut Session, unused: &[Unused]) -
         are_delivered = are_delivered && search.finds_none_pending(session).await?;
     }
     Ok(are_delivered)
+}
+
+/// Retires the open dialogs of these routes, if no process would find them again.
+async fn retire_dialogs(pool: &Pool, session: &mut Session, unused: &[Unused]) -> Result<()> {
+    if pool.end_of_stream.is_none() || pool.options.shared.is_some() {
+        return Ok(());
+    }
+    for each in unused {
+        let spec = each.route.spec(&pool.options);
+        let known = each.dialogs(&pool.state().dialogs);
+        for dialog in known.into_iter().filter(|dialog| pool.state().dialogs.is_open(*dialog)) {
+            let mut slot = Slot::default();
+            let mut in_use = SlotInUse::new(pool, session, &mut slot, &spec);
+            in_use.retire(dialog).await?;
+            in_use.keep_as_spare();
+        }
+    }
+    Ok(())
 }
 
 impl Unused {

@@ -108,3 +108,23 @@ async fn flush_does_not_report_delivery_for_a_forgotten_destination_whose_messag
     send_in_turn(&broker, &pool, 0..10).await;
     assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::PendingUnknown);
 }
+
+#[tokio::test]
+async fn flush_does_not_report_delivery_for_a_retired_dialog_that_fails_after_its_destination_is_forgotten() {
+    for is_retired_first in [false, true] {
+        let (emulator, broker) = database_with_tenants().await;
+        let options = PoolOptions::default().try_end_of_stream("DEFAULT").unwrap();
+        let pool = small(&broker, options.close_timeout(Duration::ZERO));
+        pool.sender("web", "nowhere").send("DEFAULT", "pending").await.unwrap();
+        let dialog = pool.inner.state().dialogs.alive()[0];
+        if is_retired_first {
+            pool.retire_idle(Duration::ZERO).await.unwrap_err();
+        }
+        send_in_turn(&broker, &pool, 0..10).await;
+
+        // For this pool, that looks the same as a repair by another process.
+        emulator.fail_conversation(dialog.as_uuid(), 8489, "expired");
+        broker.batch(&format!("END CONVERSATION '{dialog}';")).await.unwrap();
+        assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::PendingUnknown);
+    }
+}
