@@ -67,10 +67,7 @@ async fn a_used_up_dialog_is_retired_in_the_same_request_and_the_target_ends_fir
     for _ in 0..5 {
         objects.send_through(&pool, &objects.messages(5)).await.unwrap();
     }
-    assert!(
-        objects.broker.requests_sent() - before <= 7,
-        "only reading the message type and the last unsent id adds round trips"
-    );
+    assert!(objects.broker.requests_sent() - before <= 6, "only reading the message type adds a round trip");
     let stats = pool.stats();
     assert_eq!((stats.begun, stats.retired, stats.open), (3, 2, 1), "{stats:?}");
     pool.close().await.unwrap();

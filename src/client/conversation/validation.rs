@@ -7,7 +7,7 @@ use super::outcome::{SendAnswer, SendOutcome};
 use crate::client::connect::{Connection, Validations};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::precheck;
-use crate::client::values::{MessageTypeName, OutgoingMessage, Validation};
+use crate::client::values::{MessageTypeName, OutgoingMessage, Row, Validation};
 
 /// The messages of one call that the target would reject, by their positions.
 #[derive(Debug, Default)]
@@ -88,14 +88,18 @@ async fn read_validation(
     message_type: &MessageTypeName,
 ) -> Result<Validation> {
     let results = connection.run(&precheck::validation_of(message_type)).await?.into_results()?;
-    let code: Option<String> = results.first_row().map(|row| row.get("validation")).transpose()?;
-    let validation = match code.as_deref().map(str::trim) {
-        Some("E") => Validation::Empty,
-        Some("X") => Validation::WellFormedXml,
-        _ => Validation::None,
-    };
+    let validation = results.first_row().map_or(Ok(Validation::None), validation_in)?;
     connection.validations().insert(message_type, validation);
     Ok(validation)
+}
+
+/// The validation in a row of `sys.service_message_types`.
+pub(crate) fn validation_in(row: &Row) -> Result<Validation> {
+    Ok(match row.get::<String>("validation")?.trim() {
+        "E" => Validation::Empty,
+        "X" => Validation::WellFormedXml,
+        _ => Validation::None,
+    })
 }
 
 /// Why a target with this validation would reject the message.

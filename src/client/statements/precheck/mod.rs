@@ -2,6 +2,7 @@
 
 use super::sending::bind_dialog;
 use super::template::template;
+use super::unsent::READ_LAST_UNSENT;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ContractName, MessageTypeName, SqlValue};
 
@@ -35,6 +36,13 @@ pub(crate) fn validation_of(message_type: &MessageTypeName) -> Statement<'_> {
 /// The message types of a contract that have a validation. Rows: `name`.
 pub(crate) fn validated_types(contract: Option<&ContractName>) -> Statement<'_> {
     bind_contract(Statement::look(template!("sql/validated_types.sql")), contract)
+}
+
+/// What a pool without slots reads before its first send. Rows: `name` and `validation` of each message type of the
+/// contract. One last row has only `last_unsent`.
+pub(crate) fn before_first_send(contract: Option<&ContractName>) -> Statement<'_> {
+    let text = template!("sql/before_first_send.sql", read_last_unsent = READ_LAST_UNSENT);
+    bind_contract(Statement::look(text), contract)
 }
 
 fn bind_contract<'a>(statement: Statement<'a>, contract: Option<&'a ContractName>) -> Statement<'a> {

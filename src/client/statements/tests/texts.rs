@@ -77,6 +77,7 @@ pub(super) fn every_text() -> Vec<String> {
         precheck::local_target(&full),
         precheck::validation_of(&with_body.message_type),
         precheck::validated_types(None),
+        precheck::before_first_send(None),
         slots::lock_group_of(handle),
         slots::dialogs_to(&plain, [group; 2], group),
         slots::not_arrived(handle),

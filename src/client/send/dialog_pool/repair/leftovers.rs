@@ -6,11 +6,12 @@
 //! is used when its slot needs a dialog. Only `close` ends it, because the target may still reply on it.
 
 use crate::client::connect::{Session, SessionPool};
+use crate::client::conversation::validation::validation_in;
 use crate::client::error::Result;
 use crate::client::send::dialog_pool::{Pool, Route, Slot, SlotInUse, closing::forget_unused_routes, groups};
 use crate::client::statements::slots::rule::Rule;
-use crate::client::statements::{DialogSpec, slots};
-use crate::client::values::{ConversationHandle, ConversationState};
+use crate::client::statements::{DialogSpec, precheck, slots};
+use crate::client::values::{ConversationHandle, ConversationState, MessageTypeName};
 
 /// How many such dialogs one call cleans up. The next one continues.
 const MAX_CLEANED: usize = 100;
@@ -62,12 +63,30 @@ impl Pool {
             self.clean_up_found(&mut session, leftovers).await;
         } else {
             if self.state().unsent.last_id.is_none() {
-                self.read_last_unsent(&mut *sessions.get().await?).await;
+                // Sending works without this, and `flush` can then only report more.
+                if let Err(error) = self.prepare_first_send(&mut *sessions.get().await?, route).await {
+                    tracing::debug!(%error, "the message types and the last id of ssbroker.unsent could not be read");
+                }
             }
             let _ = self.state().routes.start(route, destination).set(());
         }
         if self.state().routes.len() > self.options.max_destinations {
             forget_unused_routes(self, &mut *sessions.get().await?).await;
+        }
+        Ok(())
+    }
+
+    /// Reads the last id of `ssbroker.unsent`, and the validations that the first send would otherwise ask for.
+    async fn prepare_first_send(&self, session: &mut Session, route: &Route) -> Result<()> {
+        let contract = route.spec(&self.options).contract;
+        let mut rows = session.execute(&precheck::before_first_send(contract.as_ref())).await?.into_rows();
+        if let Some(row) = rows.pop() {
+            self.note_last_unsent(&row)?;
+        }
+
+        for row in rows {
+            let message_type = MessageTypeName::new(row.get::<String>("name")?)?;
+            self.sessions.validations().insert(&message_type, validation_in(&row)?);
         }
         Ok(())
     }
