@@ -164,3 +164,21 @@ async fn a_dialog_whose_delivery_was_confirmed_is_not_followed() {
         replicas.own.flush().await.unwrap_or_else(|error| panic!("{kind:?}: {error}"));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn retire_idle_reports_the_moved_messages_of_the_dialogs_that_it_closes() {
+    for kind in [Kind::Slots, Kind::EndOfStream] {
+        for (number, expected) in
+            [(EXPIRED, ErrorKind::Transient), (WRONG_CONTRACT, ErrorKind::MessageRefused)]
+        {
+            let replicas = Replicas::start(kind).await;
+            replicas.send(&replicas.own, false).await;
+            replicas.fail_and_repair_elsewhere(number).await;
+
+            let case = format!("{kind:?}, error {number}");
+            replicas.own.retire_idle(Duration::from_secs(3600)).await.expect(&case);
+            let error = replicas.own.retire_idle(Duration::ZERO).await.expect_err(&case);
+            assert_eq!(error.kind(), expected, "{case}: {error}");
+        }
+    }
+}

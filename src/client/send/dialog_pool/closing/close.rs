@@ -91,14 +91,17 @@ impl Closing<'_> {
         loop {
             self.is_alone.clear();
             let in_slots = self.close_slots().await?;
-            let mut left = self.close_aside(in_slots).await?;
+            let mut left = self.close_aside(in_slots.clone()).await?;
             self.count_separate(&mut left).await?;
 
             let has_successors = std::mem::take(&mut self.has_successors);
             let time_left = timeout.saturating_sub(started.elapsed());
             let is_over = |left: &Undelivered| !(left.may_arrive() || has_successors) || time_left.is_zero();
-            if is_over(&left) && !matches!(self.selection, Selection::Idle(_)) {
-                self.moved.run(&mut left).await?;
+            if is_over(&left) {
+                match self.selection {
+                    Selection::Idle(_) => self.moved.run_for(&self.counted(&in_slots), &mut left).await?,
+                    Selection::All | Selection::Route(_) => self.moved.run(&mut left).await?,
+                }
             }
             if is_over(&left) {
                 left.unsent = self.pool.state().unsent.take(self.selection.route().map(Route::number));
@@ -108,6 +111,13 @@ impl Closing<'_> {
             tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
             checks += 1;
         }
+    }
+
+    /// The selected dialogs, except those that this round has skipped because another call is using their slots.
+    fn counted(&self, in_slots: &[ConversationHandle]) -> Vec<ConversationHandle> {
+        let dialogs = &self.pool.state().dialogs;
+        let is_skipped = |it| dialogs.is_open(it) && dialogs.aside(it).is_none() && !in_slots.contains(&it);
+        self.selected.iter().copied().filter(|dialog| !is_skipped(*dialog)).collect()
     }
 
     /// Adds the undelivered messages of the routes on which this pool has used separate dialogs.

@@ -17,7 +17,7 @@ use crate::client::values::{ConversationHandle, Row};
 /// The unconfirmed dialogs that the pool no longer uses or that are ended, by the number of their route.
 type OutOfSight = HashMap<i64, Vec<ConversationHandle>>;
 
-/// The search of one call of `flush` or `close`, or for a route that the pool is about to forget.
+/// The search of one call of `flush`, `close` or `retire_idle`, or for a route that the pool is about to forget.
 pub(super) struct MovedSearch<'a> {
     pool: &'a Pool,
     only: Option<&'a Route>,
@@ -55,6 +55,16 @@ impl<'a> MovedSearch<'a> {
             pool.read_last_unsent(&mut *pool.sessions.get().await?).await;
         }
         Ok(())
+    }
+
+    /// Like [`run`](Self::run), for a call that has counted the pending messages of only these dialogs.
+    pub(super) async fn run_for(&self, counted: &[ConversationHandle], left: &mut Undelivered) -> Result<()> {
+        let mut dialogs = self.dialogs();
+        dialogs.retain(|dialog| counted.contains(dialog));
+        if dialogs.is_empty() {
+            return Ok(());
+        }
+        self.check_dialogs(&mut *self.pool.sessions.get().await?, &dialogs, left).await
     }
 
     /// Like [`run`](Self::run), for dialogs that have nothing pending. Returns whether that holds for other dialogs too.
@@ -155,7 +165,7 @@ impl<'a> MovedSearch<'a> {
 
 impl Pool {
     /// Reads the last id of `ssbroker.unsent`. A failure is only logged, because it can only make `flush` report more.
-    pub(crate) async fn read_last_unsent(&self, session: &mut Session) {
+    async fn read_last_unsent(&self, session: &mut Session) {
         let results = session.execute(&statements::last_unsent()).await;
         let noted = results.and_then(|it| it.first_row().map_or(Ok(()), |row| self.note_last_unsent(row)));
         if let Err(error) = noted {
