@@ -132,3 +132,12 @@ async fn receive_exits_3_when_the_answer_to_its_commit_is_lost() {
     let ended = ended(start(&server, "receive dbo.OrderQueue --max 1")).await;
     assert!(ended.code == Some(3) && ended.out.contains("one"), "{ended:?}");
 }
+
+#[tokio::test]
+async fn request_prints_the_error_of_its_dialog_when_the_answer_to_its_commit_is_lost() {
+    let server = AtServer::start(SHOP).await;
+    // The first commit sends the request, whose contract the target does not accept.
+    let _cut = server.emulator().faults().plan(Trigger::commit().nth(2), Fault::CutAfter);
+    let ended = ended(start(&server, "request //shop/web //shop/orders one")).await;
+    assert!(ended.code == Some(3) && ended.err.contains("failed with error -8408"), "{ended:?}");
+}

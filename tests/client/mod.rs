@@ -60,6 +60,7 @@ mod telemetry;
 mod time_limits;
 mod topology;
 mod transactions;
+mod undelivered_requests;
 mod unsent;
 mod work;
 mod worker_faults;

@@ -108,7 +108,13 @@ pub(in crate::cli) async fn request(
         {
             print_error(asked.conversation, error);
         }
-        batch.commit().await?;
+        let committed = batch.commit().await;
+        // If only the answer was lost, the Error message is deleted, and an undelivered request may be too.
+        if let Some(error) = rule.error().filter(|_| committed.is_err() && ending != Ending::Unread) {
+            print_error(asked.conversation, error);
+        }
+        committed?;
+
         if ending != Ending::Unread {
             return Err(CliError::failed(match rule.error() {
                 Some(error) => format!("the request failed: {error}"),

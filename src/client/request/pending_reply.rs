@@ -14,7 +14,7 @@ use crate::client::conversation::guard::{self, EndRule};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::statements;
-use crate::client::values::ConversationHandle;
+use crate::client::values::{ConversationHandle, ErrorBody};
 
 /// How long a caller whose time has run out waits for the server to say whether the reply came first.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,6 +34,8 @@ pub struct PendingReply {
     deadline: Option<Instant>,
     /// Whether the reply may have come before the subscription.
     may_be_late: bool,
+    /// The error that the reader has announced before its commit.
+    failure: Option<ErrorBody>,
 }
 
 impl PendingReply {
@@ -45,7 +47,7 @@ impl PendingReply {
         started: Instant,
     ) -> Self {
         let deadline = started.checked_add(wait.timeout);
-        Self { subscription, conversation, wait, deadline, may_be_late: false }
+        Self { subscription, conversation, wait, deadline, may_be_late: false, failure: None }
     }
 
     pub(super) fn attached(subscription: Subscription, conversation: ConversationHandle, wait: Wait) -> Self {
@@ -90,7 +92,9 @@ impl PendingReply {
         let time_left =
             self.deadline.map_or(Duration::MAX, |it| it.saturating_duration_since(Instant::now()));
         let outcome = tokio::time::timeout(time_left.saturating_add(DECISION_TIMEOUT), self.outcome()).await;
-        let error = match outcome.unwrap_or_else(|_elapsed| Err(self.late())) {
+        let outcome = outcome.unwrap_or_else(|_elapsed| Err(self.late()));
+
+        let error = match outcome.or_else(|error| self.stop_waiting().ok_or(error)) {
             Ok(Outcome::Replied(arrived)) => return Ok(Reply::new(&shared, conversation, arrived)),
             Ok(Outcome::Failed(error)) => {
                 forget(&shared, conversation).await;
@@ -121,6 +125,7 @@ impl PendingReply {
             };
             match notice {
                 Notice::Outcome(_, outcome) => return Ok(outcome),
+                Notice::Failure(error) => self.failure = Some(error),
                 Notice::TimedOut => return self.give_up().await,
                 Notice::Unreadable(error) => return Err(error.during("waiting for a reply")),
                 Notice::ReaderStopped => self.subscription.shared.start(),
@@ -131,6 +136,19 @@ impl PendingReply {
                 }
             }
         }
+    }
+
+    /// Accepts no further notices, and returns the outcome if the earlier ones show it.
+    fn stop_waiting(&mut self) -> Option<Outcome> {
+        self.subscription.notices.close();
+        while let Ok(notice) = self.subscription.notices.try_recv() {
+            match notice {
+                Notice::Outcome(_, outcome) => return Some(outcome),
+                Notice::Failure(error) => self.failure = Some(error),
+                _ => {}
+            }
+        }
+        self.failure.take().map(Outcome::Failed)
     }
 
     /// The next notice from the reader, or `None` if the time has run out.

@@ -14,7 +14,7 @@ use tokio::sync::{Notify, mpsc};
 use super::outcome::{Outcome, Until};
 use crate::client::error::{Error, Result};
 use crate::client::runtime::{HashMap, HashSet};
-use crate::client::values::ConversationHandle;
+use crate::client::values::{ConversationHandle, ErrorBody};
 
 /// The maximum number of replies that are kept because their waiter was dropped during the commit.
 pub(crate) const MOST_KEPT: usize = 1_000;
@@ -43,6 +43,8 @@ pub(super) struct WaiterId(u64);
 pub(super) enum Notice {
     /// How the request on this conversation ended.
     Outcome(ConversationHandle, Outcome),
+    /// The request has failed for certain. The outcome follows after the commit, which may take too long.
+    Failure(ErrorBody),
     /// The reply may have arrived before the waiter attached, so the waiter must check for it itself.
     Look,
     /// The reader could not commit the reply after the waiter's time had run out.
@@ -183,6 +185,14 @@ impl Waiters {
             let waiter = state.waiters.get_mut(&id)?;
             waiter.phase = Phase::Claimed;
             Some((id, Until::clone(&waiter.until)))
+        })
+    }
+
+    /// Tells a claimed waiter before the commit that its request has failed. Returns whether it is still waiting.
+    pub(super) fn announce_failure(&self, id: WaiterId, error: &ErrorBody) -> bool {
+        self.with(|state| {
+            let waiter = state.waiters.get(&id).filter(|waiter| waiter.phase != Phase::Gone);
+            waiter.is_some_and(|waiter| waiter.notice.send(Notice::Failure(error.clone())).is_ok())
         })
     }
 
