@@ -143,10 +143,10 @@ const ROUTES: &[ViewColumn] = &[
     required("route_id", SqlType::Int),
     optional("principal_id", SqlType::Int),
     public_name("remote_service_name", SqlType::nvarchar(256)),
-    optional("broker_instance", SqlType::nvarchar(128)),
+    public_name("broker_instance", SqlType::nvarchar(128)),
     optional("lifetime", SqlType::DateTime),
-    optional("address", SqlType::nvarchar(256)),
-    optional("mirror_address", SqlType::nvarchar(256)),
+    public_name("address", SqlType::nvarchar(256)),
+    public_name("mirror_address", SqlType::nvarchar(256)),
 ];
 
 fn routes(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {

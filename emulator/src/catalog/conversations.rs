@@ -130,7 +130,7 @@ const ENDPOINTS: &[ViewColumn] = &[
     required("state", SqlType::Char(2)),
     optional("state_desc", SqlType::nvarchar(60)),
     public_name("far_service", SqlType::nvarchar(256)),
-    optional("far_broker_instance", SqlType::nvarchar(128)),
+    public_name("far_broker_instance", SqlType::nvarchar(128)),
     required("principal_id", SqlType::Int),
     required("far_principal_id", SqlType::Int),
     required("outbound_session_key_identifier", SqlType::UniqueIdentifier),
@@ -212,7 +212,7 @@ fn conversation_groups(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>>
 const TRANSMISSION: &[ViewColumn] = &[
     required("conversation_handle", SqlType::UniqueIdentifier),
     public_name("to_service_name", SqlType::nvarchar(256)),
-    optional("to_broker_instance", SqlType::nvarchar(128)),
+    public_name("to_broker_instance", SqlType::nvarchar(128)),
     public_name("from_service_name", SqlType::nvarchar(256)),
     public_name("service_contract_name", SqlType::nvarchar(256)),
     required("enqueue_time", SqlType::DateTime),

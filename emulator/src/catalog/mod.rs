@@ -260,7 +260,7 @@ const fn optional(name: &'static str, ty: SqlType) -> ViewColumn {
     ViewColumn { nullable: true, ..required(name, ty) }
 }
 
-/// A name that compares byte by byte: services, contracts, message types (U-45).
+/// A name that compares byte by byte: services, contracts, message types (U-45), broker instances and addresses.
 const fn public_name(name: &'static str, ty: SqlType) -> ViewColumn {
     ViewColumn { collation: Collation::Binary, ..optional(name, ty) }
 }

@@ -41,7 +41,7 @@ const NOTIFICATIONS: &[ViewColumn] = &[
     required("create_date", SqlType::DateTime),
     required("modify_date", SqlType::DateTime),
     public_name("service_name", SqlType::nvarchar(256)),
-    optional("broker_instance", SqlType::nvarchar(128)),
+    public_name("broker_instance", SqlType::nvarchar(128)),
     optional("principal_id", SqlType::Int),
     optional("creator_sid", SqlType::VarBinary(Length::Limited(85))),
 ];

@@ -175,6 +175,9 @@ fn opened(
 
 /// `FETCH ..`; `@@FETCH_STATUS` is -1 beyond the rows and -2 at a deleted one, and then nothing is assigned.
 async fn fetch(execution: &mut Execution<'_>, frame: &mut Frame, statement: &Fetch) -> Result<Done, Stop> {
+    // A FETCH that raises an error has failed too. Otherwise a loop on the status would never end.
+    execution.state.fetch_status = -1;
+
     let (name, global) = written(&statement.cursor);
     let to = direction(execution, frame, &statement.direction).await?;
     refresh(execution, frame, (name, global), to).await?;
