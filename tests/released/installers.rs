@@ -4,8 +4,8 @@ use ssbroker::client::{Broker, Table};
 
 use super::upgrades::{FIRST, UPGRADE, assert_same, catalog, restore};
 use super::{
-    jobs_and_servers, pump_and_watches, recorded_targets, schedules_and_history, separate_dialogs,
-    stored_rejections, subscribers_and_console, unread_errors,
+    jobs_and_servers, kept_errors, pump_and_watches, recorded_targets, schedules_and_history,
+    separate_dialogs, stored_rejections, subscribers_and_console, unread_errors,
 };
 use crate::pump::stage::{Stage, send};
 use crate::support::Log;
@@ -49,6 +49,7 @@ async fn every_release_ends_like_a_new_installation_and_has_lost_no_table() {
         recorded_targets::SCRIPTS[1],
         stored_rejections::SCRIPTS[1],
         unread_errors::SCRIPTS[1],
+        kept_errors::SCRIPTS[1],
     ];
     for script in releases {
         for installer in Installer::BOTH {

@@ -5,8 +5,8 @@
 //!
 //! `leases_and_snapshots` (2d4904c), `pump_and_watches` (b631b5d9), `subscribers_and_console` (002fba74),
 //! `jobs_and_servers` (0021b412), `schedules_and_history` (21f36eab), `separate_dialogs` (5ee63795), `recorded_targets`
-//! (d29c1d16), `stored_rejections` (ad0acdc6) and `unread_errors` (17e6fa89) add the same checks for later releases. They share
-//! the code in `release`. `upgrades` and `installers` start from the objects of each release.
+//! (d29c1d16), `stored_rejections` (ad0acdc6), `unread_errors` (17e6fa89) and `kept_errors` (b841e8c2) add the same checks for
+//! later releases. They share the code in `release`. `upgrades` and `installers` start from the objects of each release.
 
 #![allow(deprecated, reason = "released programs use the older forms")]
 
@@ -17,6 +17,7 @@ mod deciding;
 mod embedding;
 mod installers;
 mod jobs_and_servers;
+mod kept_errors;
 mod leases_and_snapshots;
 mod pump_and_watches;
 mod recorded_targets;

@@ -11,8 +11,8 @@ use tokio::time::{Instant, timeout};
 use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
 
 use super::{
-    jobs_and_servers, pump_and_watches, recorded_targets, schedules_and_history, separate_dialogs,
-    stored_rejections, subscribers_and_console, unread_errors,
+    jobs_and_servers, kept_errors, pump_and_watches, recorded_targets, schedules_and_history,
+    separate_dialogs, stored_rejections, subscribers_and_console, unread_errors,
 };
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
@@ -151,6 +151,12 @@ async fn an_upgrade_from_version_7_ends_with_the_objects_of_a_new_installation()
 #[ignore = "slow, portable"]
 async fn an_upgrade_from_version_8_ends_with_the_objects_of_a_new_installation() {
     assert_upgrade_equals_installation(&unread_errors::SCRIPTS).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
+async fn an_upgrade_from_version_9_ends_with_the_objects_of_a_new_installation() {
+    assert_upgrade_equals_installation(&kept_errors::SCRIPTS).await;
 }
 
 async fn assert_upgrade_equals_installation(scripts: &[&str]) {

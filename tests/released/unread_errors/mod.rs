@@ -11,9 +11,9 @@ const RELEASE: Release = Release("unread_errors");
 /// `dbo.Prices`.
 pub(super) const SCRIPTS: [&str; 5] = [
     include_str!("written/objects.sql"),
-    include_str!("../../../src/cli/verify/checks/version_8/tables.sql"),
-    include_str!("../../../src/cli/verify/checks/version_8/watch-orders.sql"),
-    include_str!("../../../src/cli/verify/checks/version_8/subscribe-search.sql"),
+    include_str!("written/sql/tables.sql"),
+    include_str!("written/sql/watch-orders.sql"),
+    super::stored_rejections::SCRIPTS[3],
     include_str!("written/sql/watch-prices.sql"),
 ];
 

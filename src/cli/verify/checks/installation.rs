@@ -19,10 +19,10 @@ const TEARDOWN: &str = include_str!("../../../../sql/99-teardown.sql");
 const VERSION_1: [&str; 2] =
     [include_str!("version_1/tables.sql"), include_str!("version_1/watch-orders.sql")];
 /// Those of the previous release. Its watch has only the subscriber `search`.
-const VERSION_8: [&str; 3] = [
-    include_str!("version_8/tables.sql"),
-    include_str!("version_8/watch-orders.sql"),
-    include_str!("version_8/subscribe-search.sql"),
+const VERSION_9: [&str; 3] = [
+    include_str!("version_9/tables.sql"),
+    include_str!("version_9/watch-orders.sql"),
+    include_str!("version_9/subscribe-search.sql"),
 ];
 
 const OBJECTS: &str =
@@ -64,7 +64,7 @@ pub(super) async fn upgrade_first(scratch: &Scratch) -> Outcome<String> {
 }
 
 pub(super) async fn upgrade_previous(scratch: &Scratch) -> Outcome<String> {
-    install(scratch, &VERSION_8).await?;
+    install(scratch, &VERSION_9).await?;
     scratch.enqueue(&["a job"]).await?;
     defer_as_jobs(scratch, 1).await?;
     let reminder = scratch.sender(&scratch.broker).schedule("reminder").after(Duration::from_secs(3_600));
@@ -74,7 +74,7 @@ pub(super) async fn upgrade_previous(scratch: &Scratch) -> Outcome<String> {
     scratch.command("schedule run reminder").await?;
     let worker = scratch.broker.worker(scratch.name("qb_#"), echo).jobs(1);
     beside(worker, scratch.expect_in_any_order("qa_#", &["a job", "a reminder"])).await?;
-    Ok("a job, a reminder and a subscriber's event of version 8 arrive after the upgrade".to_owned())
+    Ok("a job, a reminder and a subscriber's event of version 9 arrive after the upgrade".to_owned())
 }
 
 async fn install(scratch: &Scratch, scripts: &[&str]) -> Outcome {

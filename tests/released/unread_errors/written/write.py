@@ -10,7 +10,6 @@ from pump_and_watches.written.write import wait_until
 from recording import check_commands, server, sql, write_findings, write_options
 
 HERE = Path(__file__).resolve().parent
-VERSION_8 = HERE / "../../../../src/cli/verify/checks/version_8"
 
 if __name__ == "__main__":
     write_options(HERE)
@@ -22,5 +21,5 @@ if __name__ == "__main__":
     with server(scripts):
         check_commands(HERE)
 
-    for name in ("tables.sql", "watch-orders.sql", "subscribe-search.sql"):
-        (HERE / "sql" / name).replace(VERSION_8 / name)
+    # It equals that of the previous release.
+    (HERE / "sql/subscribe-search.sql").unlink()

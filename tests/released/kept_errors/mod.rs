@@ -1,0 +1,14 @@
+//! The programs and tables of commit b841e8c2 keep working. `written` holds the files that its program wrote.
+
+mod api;
+mod database;
+
+/// The objects, a trigger watch on `dbo.Orders` that has only the subscriber `search`, and a tracking watch on
+/// `dbo.Prices`.
+pub(super) const SCRIPTS: [&str; 5] = [
+    super::unread_errors::SCRIPTS[0],
+    include_str!("../../../src/cli/verify/checks/version_9/tables.sql"),
+    include_str!("../../../src/cli/verify/checks/version_9/watch-orders.sql"),
+    include_str!("../../../src/cli/verify/checks/version_9/subscribe-search.sql"),
+    include_str!("written/sql/watch-prices.sql"),
+];
