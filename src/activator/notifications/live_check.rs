@@ -432,7 +432,10 @@ impl Check<'_> {
                 text: format!(
                     "it is configured for server {wanted}, but the server's name is {actual}; {means}"
                 ),
-                cure: format!("set the server to {actual}, or omit it"),
+                cure: format!(
+                    "set the server to {actual}; to accept any server, remove `server` from a TOML file, or leave \
+                     the element ServerName of an EAService.config empty"
+                ),
             },
         );
     }

@@ -20,19 +20,34 @@ const SECRETS: [&str; 12] = [
 ];
 /// Shown in place of a secret.
 const MASK: &str = "***";
+/// The option with which sqlcmd, bcp and osql take a password.
+const SHORT_OPTIONS: [&str; 2] = ["-P", "/P"];
 
-/// Masks every value whose name suggests a secret: `--password x`, `/pwd:x`, `token=x`, connection strings, JSON, and
-/// the password in a URL.
+/// Masks every value whose name suggests a secret: `--password x`, `-P x`, `/pwd:x`, `token=x`, connection strings,
+/// JSON, and the password in a URL.
 pub(super) fn masked(arguments: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut is_value = false;
     let mut mask = |argument: String| {
         if std::mem::take(&mut is_value) {
             return MASK.to_owned();
         }
-        is_value = is_option(&argument) && is_secret(&argument);
-        without_password(&without_values(&argument))
+        is_value = SHORT_OPTIONS.contains(&&*argument) || (is_option(&argument) && is_secret(&argument));
+        without_password(&without_values(&without_short_option(&argument)))
     };
     arguments.into_iter().map(&mut mask).collect()
+}
+
+/// Masks all that follows a word's `-P`, as in `-Psecret` or in a whole command line for `sh -c`.
+fn without_short_option(argument: &str) -> String {
+    let is_option_at = |at: usize| {
+        let word = argument[at..].split_whitespace().next().unwrap_or_default();
+        argument[..at].chars().next_back().is_none_or(char::is_whitespace) && is_option(word)
+    };
+    let options = SHORT_OPTIONS.iter().flat_map(|option| argument.match_indices(option));
+    match options.filter(|(at, _)| is_option_at(*at)).map(|(at, option)| at + option.len()).min() {
+        Some(end) if end < argument.len() => format!("{}{MASK}", &argument[..end]),
+        _ => argument.to_owned(),
+    }
 }
 
 /// `-x`, `--x` and `/x`; not a path with folders.
@@ -133,6 +148,14 @@ mod tests {
         assert_eq!(masked(["--token".to_owned()]), ["--token"]);
         let file = ["/run/secrets/token", "run"].map(str::to_owned);
         assert_eq!(masked(file.clone()), file, "a path is no option");
+    }
+
+    #[test]
+    fn the_password_of_sqlcmd_is_not_shown() {
+        let arguments = ["-U", "app", "-P", "x", "/P", "y", "-Pz", "-p", "80", "/Programs/a", "a-Pb"];
+        let shown = ["-U", "app", "-P", "***", "/P", "***", "-P***", "-p", "80", "/Programs/a", "a-Pb"];
+        assert_eq!(masked(arguments.map(str::to_owned)), shown);
+        assert_eq!(one("sqlcmd -U app -P 'a b' -Q go"), "sqlcmd -U app -P***");
     }
 
     #[test]
