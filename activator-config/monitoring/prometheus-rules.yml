@@ -59,7 +59,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.app }} has dead letters."
-          description: "`ssbroker dlq list --cause failed` shows why they failed. Fix the cause and run `ssbroker dlq requeue`, or `ssbroker dlq purge`."
+          description: "`ssbroker dlq list --cause failed` shows why they failed. Fix the cause and run `ssbroker dlq requeue`, or `ssbroker dlq purge`. A program that runs RECEIVE itself needs `--from SERVICE`; `ssbroker jobs cancel ID` takes back a requeue without it."
 
       # DeadLetters stays active while old letters are kept, and would hide new ones.
       - alert: NewDeadLetters

@@ -39,6 +39,15 @@ pub(crate) struct Retries {
     pub(crate) due_for: Option<Duration>,
     /// The highest id of the retries that were counted.
     pub(crate) newest: Option<i64>,
+    due: DueRows,
+}
+
+/// The rows that a consumer of one queue could take now.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct DueRows {
+    pub(crate) count: u64,
+    /// When the last retry or requeued dead letter became due, in milliseconds on the server's clock.
+    pub(crate) latest: Option<i64>,
 }
 
 /// The jobs of the queues of one database.
@@ -136,6 +145,13 @@ impl StoredMessages {
             || self.jobs(queue).is_some_and(|jobs| jobs.due > 0)
     }
 
+    /// The retries, requeued dead letters and jobs that are due, without the jobs of a paused queue.
+    pub(crate) fn due(&self, queue: &QueueName) -> DueRows {
+        let retries = self.retries(queue).unwrap_or_default().due;
+        let jobs = self.jobs(queue).filter(|jobs| jobs.paused_seconds.is_none());
+        DueRows { count: retries.count + jobs.map_or(0, |jobs| jobs.due.unsigned_abs()), ..retries }
+    }
+
     fn add(&mut self, row: &Row) -> Result<()> {
         let queue = optional::<String>(row, "queue")?.unwrap_or_default().to_lowercase();
         if let Some(source) = optional::<String>(row, "source")? {
@@ -148,6 +164,8 @@ impl StoredMessages {
             retries.count += count.unsigned_abs();
             retries.due_for = retries.due_for.max(due_for);
             retries.newest = retries.newest.max(row.get::<Option<i64>>("newest")?);
+            retries.due.count += row.get::<i64>("due_rows")?.unsigned_abs();
+            retries.due.latest = retries.due.latest.max(row.get::<Option<i64>>("latest_due")?);
         } else if optional::<i32>(row, "is_consumer")?.is_some() {
             self.is_consumer = true;
         } else {

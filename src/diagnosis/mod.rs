@@ -35,6 +35,7 @@ mod notifications;
 mod outbox;
 mod pump;
 mod queues;
+pub(crate) mod recipes;
 mod rejections;
 mod routes;
 mod routing;

@@ -5,7 +5,7 @@ use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
 use super::jobs::explains_backlog;
 use super::sessions::is_stalled;
-use super::{fix, unread_errors, watch_queues};
+use super::{fix, recipes, unread_errors, watch_queues};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{Monitor, QUEUED_MESSAGES, Queue};
 
@@ -16,14 +16,7 @@ const BACKLOG: i64 = 100;
 
 /// The fix that enables a queue, preceded by advice on how to keep it from being disabled again.
 pub(super) fn enable(facts: &Facts<'_>, queue: &Queue) -> String {
-    fix::after_note(
-        &format!(
-            "If a message keeps failing (ssbroker peek {}), first fix its reader or have the reader dead-letter it. \
-             Ending its conversation deletes the other unread messages too.",
-            typed(queue)
-        ),
-        &facts.alter_queue(queue, "STATUS = ON"),
-    )
+    fix::after_note(&recipes::poison_message(&typed(queue)), &facts.alter_queue(queue, "STATUS = ON"))
 }
 
 pub(super) fn off(facts: &Facts<'_>, found: &mut Sightings) {
@@ -89,7 +82,10 @@ pub(super) fn poison_suspected(facts: &Facts<'_>, found: &mut Sightings) {
             format!("monitor RECEIVES_OCCURRING, {} ready", counted(facts.contents(queue).ready, "message")),
             fix::command(
                 &format!("ssbroker peek {}", typed(queue)),
-                "Check whether the readers keep rolling back the first message.",
+                &format!(
+                    "Check whether the readers keep rolling back. {}",
+                    recipes::poison_message(&typed(queue))
+                ),
             ),
         );
     }

@@ -3,6 +3,7 @@
 use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
 use super::jobs::{Progress, progress};
+use super::recipes::REQUEUE_FOR_PLAIN_READERS;
 use super::{fix, watch_queues};
 use crate::client::engine::{WITHOUT_ORDER, describe_pause};
 use crate::client::{WATCH_SCHEMA, counted, quote};
@@ -21,7 +22,10 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
         let is_of_watch = it.queue.to_lowercase().starts_with(&quote(WATCH_SCHEMA));
         let advice = match is_of_watch {
             true => watch_queues::requeue_advice(facts, &it.queue),
-            false => format!("{REQUEUE} ssbroker dlq requeue --all --queue {}", shell_word(&it.queue)),
+            false => format!(
+                "{REQUEUE} `ssbroker dlq requeue --all --queue {}`. {REQUEUE_FOR_PLAIN_READERS}",
+                shell_word(&it.queue)
+            ),
         };
         found.add(
             facts.queue_by_name(&it.queue),
@@ -43,7 +47,10 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
             facts.database(),
             format!("the dead-letter queue holds {}", counted(count, "failed message")),
             "the row count of ssbroker.dead_letters",
-            fix::command("ssbroker dlq list", &format!("{REQUEUE} ssbroker dlq requeue NUMBER")),
+            fix::command(
+                "ssbroker dlq list",
+                &format!("{REQUEUE} `ssbroker dlq requeue NUMBER`. {REQUEUE_FOR_PLAIN_READERS}"),
+            ),
         );
     }
 }
@@ -68,7 +75,10 @@ pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
             "rows of ssbroker.retries whose due time has passed",
             fix::command(
                 &format!("ssbroker retries --queue {}", shell_word(&it.queue)),
-                "This lists them. Start the queue's worker or feed-mode handler with its retry schedule.",
+                &format!(
+                    "This lists them. Start the queue's worker or feed-mode handler with its retry schedule, or \
+                     launch it with `ssbroker activator kick APP`. {REQUEUE_FOR_PLAIN_READERS}"
+                ),
             ),
         );
     }

@@ -107,11 +107,11 @@ async fn a_requeued_dead_letter_launches_a_feed_without_the_retry_table() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_retry_launches_only_a_feed_of_its_own_queue_and_only_when_it_is_due() {
+async fn a_retry_launches_only_a_handler_of_its_own_queue_and_only_when_it_is_due() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders", "Later", "Launched"]).await);
     run_script(&site.owner, RETRIES).await;
     add_retry(&site, "Later", 1).await;
-    add_retry(&site, "Launched", -1).await;
+    add_retry(&site, "Launched", 1).await;
     add_retry(&site, "Orders", -1).await;
     // The last application is polled last, so its launch shows that the others were ignored.
     let apps = feed("Later") + &shell("Launched", "exit 0", "") + &feed("Orders");
@@ -122,6 +122,25 @@ async fn a_retry_launches_only_a_feed_of_its_own_queue_and_only_when_it_is_due()
     assert_eq!((status.apps[0].launches, status.apps[1].launches), (0, 0));
     let lacks_reader = |record: &Record| matches!(record, Record::Reconciled { .. });
     assert!(!daemon.records().iter().any(lacks_reader), "a due retry is no sign of a lost notification");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn requeued_letters_launch_a_program_once_and_stall_if_it_leaves_them() {
+    let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
+    run_script(&site.owner, DEAD_LETTERS).await;
+    let apps = shell("Orders", "exit 0", "") + "[alerts]\nstalled_after = \"1s\"\n";
+    let daemon = site.daemon(state.path(), &apps);
+
+    for launches in 1..=2 {
+        add_dead_letter(&site, "Orders", "requeued").await;
+        until(state.path(), "Orders", |app| (app.launches >= launches && app.running == 0).then_some(()))
+            .await;
+
+        let cure = warning(state.path(), "Orders", "delivery-stalled").await.cure;
+        assert!(cure.contains("activator kick") && cure.contains("--from"), "{cure}");
+        assert_eq!(warnings(state.path()).await, ["delivery-stalled"]);
+        assert_eq!(pids(&daemon.records()).len() as u64, launches);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -107,7 +107,9 @@ async fn dead_letters_are_listed_by_filter_shown_given_back_and_removed() {
     let preview = server.run(&["dlq", "requeue", "--all"]).await;
     assert_eq!(preview.err.trim(), "would requeue 2; add --yes to confirm");
     let requeued = server.run(&["dlq", "requeue", "1"]).await;
-    assert_eq!((requeued.code, requeued.err.trim()), (Some(0), "dead letter 1 requeued"));
+    let (advice, outcome) = requeued.err.trim().split_once('\n').unwrap();
+    assert_eq!((requeued.code, outcome), (Some(0), "dead letter 1 requeued"));
+    assert!(advice.contains("--from SERVICE") && advice.contains("jobs cancel"), "{advice}");
     let retries = server.run(&["retries", "--json"]).await;
     assert_eq!(serde_json::from_str::<Value>(retries.out.trim()).unwrap()["type"], "//shop/new");
     let purged = server.run(&["dlq", "purge", "--older-than=0s", "--yes"]).await;

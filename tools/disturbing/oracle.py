@@ -196,7 +196,7 @@ class Oracle:
                 world.sql(statements[0], seconds=0)
         elif pid := re.search(r"`kill (\d+)`", cure):
             kill({int(pid[1])} & world.living_readers())
-        elif command := re.search(r"`(?:ssbroker )?activator ((?:kick|resume|reload)[^`]*)`", cure):
+        elif command := re.search(r"`(?:ssbroker )?activator ((?:kick|resume|reload)(?! APP)[^`]*)`", cure):
             one.ask(*command[1].split())
         else:
             return

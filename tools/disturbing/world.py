@@ -33,7 +33,7 @@ max = {most}
 work_dir = "{folder}"
 stop_grace = "3s"
 hang = {{ after = "12s", end = {ends_hangs} }}
-backoff = {{ first = "500ms", max = "4s", reset_after = "20s" }}"""
+backoff = {{ first = "500ms", max = "4s" }}"""
 GLOBAL = """
 [state]
 dir = "state"

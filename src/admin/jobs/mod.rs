@@ -74,7 +74,7 @@ impl Admin<'_> {
         }
     }
 
-    /// The tables of retries, requeued letters and jobs that exist. It fails if this login can read neither retries nor jobs.
+    /// The tables of retries, requeued letters and jobs that exist. It fails if this login can read none of them.
     pub(crate) async fn unfinished_tables(self) -> Result<JobTables> {
         let mut tables = JobTables::default();
         // Only a query can tell a table that is missing from one that is hidden.
@@ -82,7 +82,7 @@ impl Admin<'_> {
             tables.add(self.job(table, 0).await.map(|_| table))?;
         }
         match self.job_table().await {
-            Err(error) if !tables.readable.contains(&JobTable::Retries) => return Err(error),
+            Err(error) if tables.readable.is_empty() => return Err(error),
             table => tables.add(table)?,
         }
         Ok(tables)

@@ -25,7 +25,8 @@ impl SummaryPart {
 /// - `queue`, `count` and `seconds`: the dead letters of a queue.
 /// - `queue`, `due_milliseconds`, `retries` and `newest`: its retries, or its requeued dead letters. The time is that
 ///   since the first became due, and is negative before. Rows in flight are locked and left out. `newest` is the highest
-///   id of a retry, and NULL for dead letters, which keep their id when they are requeued.
+///   id of a retry, and NULL for dead letters, which keep their id when they are requeued. The row also has
+///   `due_rows`, and in `latest_due` the time at which the last of those became due.
 /// - `is_consumer`: the retries or jobs cover only the queues from which this login may receive.
 /// - Those of [`counts_if_permitted`](jobs::overview::counts_if_permitted).
 pub(crate) fn summary(database: &str, parts: &[SummaryPart]) -> Statement<'static> {
@@ -75,7 +76,10 @@ fn report_consumer(database: &str, table: &str) -> String {
 fn count_retries(table: &str, due: &str, newest: &str, filter: &str) -> String {
     format!(
         "SELECT queue_name AS queue, DATEDIFF_BIG(millisecond, MIN({due}), SYSUTCDATETIME()) AS due_milliseconds, \
-         COUNT_BIG(*) AS retries, {newest} AS newest FROM {table} WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK){filter} \
+         COUNT_BIG(*) AS retries, {newest} AS newest, \
+         COUNT_BIG(CASE WHEN {due} <= SYSUTCDATETIME() THEN 1 END) AS due_rows, \
+         DATEDIFF_BIG(millisecond, '20000101', MAX(CASE WHEN {due} <= SYSUTCDATETIME() THEN {due} END)) AS latest_due \
+         FROM {table} WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK){filter} \
          GROUP BY queue_name;"
     )
 }

@@ -6,6 +6,7 @@ use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, progress, short_name, terminal};
 use crate::client::{ConversationHandle, DeadLetters, QueueName, counted};
+use crate::diagnosis::recipes;
 use crate::printable::shell_word;
 
 pub(super) const ADD_EXAMPLES: &str = "Examples:
@@ -13,10 +14,11 @@ pub(super) const ADD_EXAMPLES: &str = "Examples:
   ssbroker dlq add dbo.OrderQueue --failing
 
 `ssbroker doctor` and `ssbroker activator status` name such messages. A message must be the first
-one of its conversation that is waiting. `dlq requeue` brings it back.
+one of its conversation that is waiting. `dlq requeue` brings it back, and needs --from for a
+program that runs RECEIVE itself. Stop such programs before you move their message.
 
-Leave the consumers running. With --failing --yes, the command also moves the messages that fail
-next, until none has failed for five seconds. During an outage it would move good messages.";
+Leave ssbroker's consumers running. With --failing --yes, the command also moves the messages that
+fail next, until none has failed for five seconds. During an outage it would move good messages.";
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct AddArguments {
@@ -52,13 +54,19 @@ pub(super) async fn add(arguments: &AddArguments, environment: &Environment) -> 
     let (letters, queue) = (broker.dead_letters(), &arguments.queue);
     short_name::reject(&broker, queue).await?;
     match arguments.conversation.zip(arguments.sequence) {
-        Some((conversation, sequence)) => match letters.add(queue, conversation, sequence).await? {
-            true => Ok(ExitStatus::Done),
-            false => Err(CliError::failed(format!(
-                "message {sequence} is not the first waiting message of conversation {conversation} in queue {queue}; \
-                 `ssbroker peek {}` shows which one is",
+        Some((conversation, sequence)) => match letters.add(queue, conversation, sequence).await {
+            Ok(true) => Ok(ExitStatus::Done),
+            Ok(false) => Err(CliError::failed(format!(
+                "message {sequence} is not the first waiting message of conversation {conversation} in queue {queue}, \
+                 or a reader holds it; `ssbroker peek {}` shows which one is the first",
                 shell_word(queue)
             ))),
+            Err(error) => {
+                if error.queue_is_disabled() {
+                    terminal::remark(recipes::poison_message(&shell_word(queue)));
+                }
+                Err(error.into())
+            }
         },
         None if arguments.yes => move_failing(&letters, queue, arguments.max).await,
         None => list_failing(&letters, queue, arguments.max).await,
@@ -82,7 +90,12 @@ async fn list_failing(letters: &DeadLetters, queue: &QueueName, max: u32) -> Res
     let nothing = format!("no failed message holds up a conversation of queue {queue}");
     inspect::show(false, &rows, heading, Clone::clone, &nothing)?;
     failing.note_more("failed messages", "--max");
-    if !rows.is_empty() {
+    if rows.is_empty() {
+        terminal::remark(format_args!(
+            "A program that runs RECEIVE itself records no failures. {}",
+            recipes::poison_message(&shell_word(queue))
+        ));
+    } else {
         let count = counted(rows.len(), "message");
         terminal::remark(format_args!("would move {count} and those that fail next; add --yes to confirm"));
     }

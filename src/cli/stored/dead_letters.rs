@@ -18,6 +18,7 @@ use crate::cli::selector::{LISTED, SelectorArguments, ShortNames, given_ids};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal, watch};
 use crate::client::{Broker, DeadLetter, DeadLetterCause, Error, ErrorKind, counted};
+use crate::diagnosis::recipes::REQUEUE_FOR_PLAIN_READERS;
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
@@ -53,7 +54,8 @@ worker, long worker, feed-mode handler or `ssbroker receive` on its queue. This 
 dead-letter table. Without ssbroker.retries the message stays in `dlq list`, with the cause
 `requeued`, until a consumer takes it.
 
-With --from it is sent again on a new dialog of that service.";
+With --from it is sent again on a new dialog of that service. A program that runs RECEIVE itself
+needs that. `ssbroker jobs cancel ID` takes back a requeue without --from.";
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ListArguments {
@@ -262,6 +264,10 @@ async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Res
         (None, Some(_)) => Change::Rows(&broker, RowChange::RequeueUntilMissing),
         (None, None) => Change::Rows(&broker, RowChange::Requeue),
     };
+    if arguments.from.is_none() && !selected.is_empty() {
+        terminal::remark(REQUEUE_FOR_PLAIN_READERS);
+    }
+
     if selector.ids.is_some() {
         return requeue_named(&broker, &arguments.ids, &selected, change).await;
     }

@@ -125,7 +125,8 @@ impl DeadLetters {
     ///
     /// Any worker, long worker, feed or `ssbroker receive` on that queue takes it within five seconds. Until then
     /// it waits in `ssbroker.retries` or, without that table, here with the cause
-    /// [`Requeued`](DeadLetterCause::Requeued).
+    /// [`Requeued`](DeadLetterCause::Requeued). A program that runs RECEIVE itself, or uses a [`Receiver`], never
+    /// sees it there, and needs [`resurrect`](Self::resurrect).
     ///
     /// # Errors
     /// As [`list`](Self::list); [`ErrorKind::CommitUnknown`] when the response was lost. Dropping the future

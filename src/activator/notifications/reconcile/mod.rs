@@ -21,6 +21,7 @@
 
 mod availability;
 mod depths;
+mod due_rows;
 pub(crate) mod findings;
 mod hanging;
 mod held;

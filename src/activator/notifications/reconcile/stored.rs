@@ -1,6 +1,6 @@
 //! Polls the dead letters, the retries and the jobs, about which the server sends no notification.
 //!
-//! It reports the dead letters of every application's queue, and launches a feed-mode handler, or wakes the readers
+//! It reports the dead letters of every application's queue, and launches a handler, or wakes the readers
 //! of an HTTP endpoint, for a retry, a job or a requeued dead letter that is due.
 //! It also passes the limits of a job queue to the supervisor, and records that idle feeds are ready for jobs. One
 //! request serves all queues of a database. If it fails, each table is counted alone, so that a locked one hides only itself.
@@ -20,7 +20,7 @@ use crate::client::{self, Broker, Error, QueueName};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::{Duration, Instant};
 
-/// Time between two polls. It also limits how often a handler is launched for a row that it does not take.
+/// Time between two polls. It also limits how often a feed is launched for a row that it does not take.
 const POLL: Duration = Duration::from_secs(5);
 /// Time between two polls while feeds wait for the end of a pause, or for a rate to allow more of them.
 const WHILE_HELD_BACK: Duration = Duration::from_secs(1);
@@ -195,9 +195,12 @@ impl StoredPoll {
                 parts.board.wake_readers(&app.name);
             }
             let is_resumed = self.follow_limit(parts, app, stored.jobs(name)).await;
-            let is_wanted = app.kind.feed().is_some()
-                && (stored.has_due(name) || is_resumed)
-                && queue.is_idle(&parts.board);
+            let has_work = if app.kind.feed().is_some() {
+                stored.has_due(name) || is_resumed
+            } else {
+                queue.new_rows.need_launch(stored.due(name), parts.board.handlers(&app.name).launches)
+            };
+            let is_wanted = has_work && queue.is_idle(&parts.board);
             if let Some(target) = queue.target.clone().filter(|_| is_wanted) {
                 // No receipt is needed, because the next poll shows whether a row is left.
                 parts.events.report(FeedEvent::Due { listener: parts.index, target }, Receipt::none()).await;

@@ -17,7 +17,8 @@ use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
 use crate::admin::disabled_queues::{EventRow, EventStage};
 use crate::client::{self, Broker, Error, QueueState, Visible};
-use crate::printable::shell_command;
+use crate::diagnosis::recipes;
+use crate::printable::{shell_command, shell_word};
 use std::time::{Duration, Instant, SystemTime};
 use uuid::Uuid;
 
@@ -288,10 +289,10 @@ fn recently(parts: &Parts, target: &Target, settings: Reenable) -> Option<Found>
             settings.at_most,
             rfc3339(last)
         ),
-        cure: "if a stop was the cause, let the handler finish its message when it is asked to exit; otherwise fix \
-               the handler, or have it move the poison message to the dead-letter table, as feed mode \
-               (`kind = \"feed\"`) does; ending the conversation would delete its other unread messages"
-            .to_owned(),
+        cure: format!(
+            "if a stop was the cause, let the handler finish its message when it is asked to exit. {}",
+            poison_recipe(target)
+        ),
     })
 }
 
@@ -303,11 +304,16 @@ fn gave_up(target: &Target, settings: Reenable) -> Found {
              the cause is a message that is rolled back repeatedly, or stops that interrupt busy handlers",
             settings.at_most
         ),
-        cure: "unless stops were the cause, fix the handler, or have it move the poison message to the \
-               dead-letter table; then enable the queue yourself; ending the conversation would delete its \
-               other unread messages"
-            .to_owned(),
+        cure: format!("if stops were the cause, enable the queue yourself. {}", poison_recipe(target)),
     }
+}
+
+fn poison_recipe(target: &Target) -> String {
+    recipes::poison_message(&shell_word(format!(
+        "{}.{}",
+        bracketed(&target.schema),
+        bracketed(&target.queue)
+    )))
 }
 
 fn untold(target: &Target) -> Found {

@@ -1,6 +1,7 @@
 //! One application's queue on one server: its location, what the login can see of it, and whether it lacks a handler.
 
 use super::availability::Availability;
+use super::due_rows::NewRows;
 use super::findings;
 use super::hanging::{self, Backlog, Unread};
 use super::held::{Held, count_locked, handlers_are_idle};
@@ -49,6 +50,7 @@ pub(super) struct Watched {
     pub(super) missing_handler: MissingHandler,
     pub(super) scaling: Scaling,
     pub(super) stall: StallCheck,
+    pub(super) new_rows: NewRows,
     /// The names to give a handler; `None` while the queue is not known to be on this server.
     pub(super) target: Option<Target>,
     /// Its `object_id`, if the login can see its depth.
@@ -88,6 +90,7 @@ impl Watched {
             availability: Availability::default(),
             scaling: Scaling::default(),
             stall: StallCheck::default(),
+            new_rows: NewRows::default(),
             missing_handler: MissingHandler::new(launches, has_taken_over),
             target: None,
             counted_as: None,

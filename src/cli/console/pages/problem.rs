@@ -38,7 +38,7 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
 }
 
 /// Text between backticks is set as code.
-fn sentence(text: Option<&str>) -> Markup {
+pub(super) fn sentence(text: Option<&str>) -> Markup {
     html! {
         @if let Some(text) = text {
             p.advice {

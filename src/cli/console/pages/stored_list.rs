@@ -9,12 +9,14 @@ use super::parts::{
     self, SAMPLE, and_more, empty, hidden_fields, loaded, moment, number, paged, properties, reason,
     search_form, table, tick,
 };
+use super::problem::sentence;
 use super::{frame, missing, queue};
 use crate::cli::console::ids::{Ids, MAX_IDS};
 use crate::cli::console::stored::{Cause, Filter, Found, Group, Previews, Store, Stored, groups};
 use crate::cli::console::visit::Visit;
 use crate::cli::exit::CliError;
 use crate::client::{Error, counted};
+use crate::diagnosis::recipes::REQUEUE_FOR_PLAIN_READERS;
 
 /// The groups on one page.
 const GROUPS: usize = 10;
@@ -188,8 +190,8 @@ pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Resp
         ),
         _ => return missing(&visit, store.path(), "No such page"),
     };
-    let counted_now =
-        visit.read(count(&visit, store, action == "requeue" && store == Store::DeadLetters)).await;
+    let is_requeue = action == "requeue" && store == Store::DeadLetters;
+    let counted_now = visit.read(count(&visit, store, is_requeue)).await;
     let question = parts::confirming(&counted_now, |Counted { found, previews, without_queue, .. }| {
         let request = format!("{verb} {}", counted(number(found.messages.len()), store.noun()));
         let ids: Ids = found.messages.iter().map(|message| message.id).collect();
@@ -199,6 +201,7 @@ pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Resp
                 @if found.continues_before.is_some() { " These are the newest " (number(MAX_IDS)) ", and the others need another round." }
                 @if *without_queue > 0 { " It leaves out " (counted(number(without_queue), store.noun())) " whose queue does not exist." }
             }
+            (sentence(is_requeue.then_some(REQUEUE_FOR_PLAIN_READERS)))
             (sample(&visit, store, &found.messages, previews))
             (hidden_fields(&[("id", ids.to_string())]))
         };

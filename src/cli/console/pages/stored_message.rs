@@ -5,11 +5,13 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
 use super::parts::{attachment, error_card, id_or_dash, loaded, message_body, moment, properties};
+use super::problem::sentence;
 use super::{frame, missing, queue};
 use crate::cli::console::body;
 use crate::cli::console::stored::{Store, Stored, job_ids};
 use crate::cli::console::visit::Visit;
 use crate::client::Body;
+use crate::diagnosis::recipes::REQUEUE_FOR_PLAIN_READERS;
 
 /// How many characters of the body are shown.
 const BODY_LIMIT: usize = 50_000;
@@ -62,6 +64,7 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
                 p.notice { "This message is requeued, and waits for a consumer among the " a href=(visit.to("/retries")) { "retries" } "." }
             }
             (details(visit, store, message, &job_id))
+            (sentence((store == Store::DeadLetters).then_some(REQUEUE_FOR_PLAIN_READERS)))
             h2 { "Body" }
             div.card { (message_body(&content, BODY_LIMIT, &address(visit, store, "body", id))) }
         }))

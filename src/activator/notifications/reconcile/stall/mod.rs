@@ -11,9 +11,11 @@ use super::watched::Watched;
 use super::{Parts, concerns_only};
 use crate::activator::config::{Application, write_duration};
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::text::commands;
 use crate::admin::activator_checks::Census;
 use crate::admin::stored_messages::Retries;
 use crate::client::{self, Broker, QueueLocation};
+use crate::diagnosis::recipes::REQUEUE_FOR_PLAIN_READERS;
 use departures::Departures;
 use rule::{Observation, Stall};
 use std::time::{Duration, Instant};
@@ -109,12 +111,23 @@ impl Watched {
             has_locked: check.census.has_locked,
         };
         let is_stalled = check.stall.see(&self.app, after, &seen, Instant::now());
-        is_stalled.then(|| warning(&self.app, after, due_for.is_some() && due_for == check.pending_for))
+        let is_pending = due_for.is_some() && due_for == check.pending_for;
+        let has_due_rows = job.or(check.retries.due_for).is_some();
+        is_stalled.then(|| warning(&self.app, after, is_pending, has_due_rows))
     }
 }
 
-fn warning(app: &Application, after: Duration, is_pending: bool) -> Found {
+fn warning(app: &Application, after: Duration, is_pending: bool, has_due_rows: bool) -> Found {
     let place = if is_pending { "; it has not reached the queue yet" } else { "" };
+    let for_rows = match has_due_rows && app.kind.feed().is_none() {
+        true => format!(
+            ". A job, a retry or a requeued dead letter waits in a table, and `{}` launches the program for it \
+             again. {REQUEUE_FOR_PLAIN_READERS}",
+            commands::kick(&app.name)
+        ),
+        false => String::new(),
+    };
+
     Found {
         id: "delivery-stalled",
         text: format!(
@@ -125,7 +138,7 @@ fn warning(app: &Application, after: Duration, is_pending: bool) -> Found {
         ),
         cure: format!(
             "fix the application's other warnings; without any, run `ssbroker doctor` in database {} and see the \
-             activator's log; if one message can take this long, raise the handler's `timeout` or `hang.after`",
+             activator's log; if one message can take this long, raise the handler's `timeout` or `hang.after`{for_rows}",
             app.on.database
         ),
     }

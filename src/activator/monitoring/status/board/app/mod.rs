@@ -16,6 +16,7 @@ use crate::activator::supervisor::AppCount;
 use crate::activator::text::moments::rfc3339;
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::{counted, quote};
+use crate::diagnosis::recipes::REQUEUE_FOR_PLAIN_READERS;
 use crate::printable::{shell_option, shell_word};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -354,12 +355,17 @@ impl AppBoard {
             true => "; after a purge the watch is stale, and the warning watch-stale names the repair",
             false => "",
         };
+        let for_readers = match self.app.kind.feed() {
+            Some(_) => String::new(),
+            None => format!(". {REQUEUE_FOR_PLAIN_READERS}"),
+        };
+
         Found {
             id: DEAD_LETTERS,
             text: format!("queue {on} has {count} {letters} in ssbroker.dead_letters"),
             cure: format!(
                 "see why with `ssbroker dlq list --cause failed {queue}` in database {}, then run `ssbroker dlq requeue \
-                 --all {queue}` or `ssbroker dlq purge --cause failed {queue}`{after_purge}",
+                 --all {queue}` or `ssbroker dlq purge --cause failed {queue}`{after_purge}{for_readers}",
                 on.database
             ),
         }
