@@ -82,6 +82,11 @@ impl Transaction {
         self.state.is_committed_by_user()
     }
 
+    /// The error with which a user's statement has itself cost the connection, and with it the transaction.
+    pub(crate) fn broken_by_user(&self) -> Option<Error> {
+        self.state.broken_by_user().cloned()
+    }
+
     /// Cancels the user's statements that are running or waiting. The caller must undo their work.
     pub(crate) fn cancel_statements(&self) {
         self.state.cancel_statements();

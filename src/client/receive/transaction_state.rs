@@ -3,7 +3,7 @@
 //! Some errors end the transaction on the server. Any later statement would then commit by itself, so it is not sent.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use futures_util::future::BoxFuture;
 use tokio_util::sync::CancellationToken;
@@ -17,6 +17,7 @@ pub(super) struct TransactionState {
     is_over: AtomicBool,
     has_timed_out: AtomicBool,
     is_committed_by_user: AtomicBool,
+    broken_by_user: OnceLock<Error>,
     cancellation: Mutex<CancellationToken>,
 }
 
@@ -34,6 +35,10 @@ impl TransactionState {
     /// Whether it has ended because a user's statement has committed it.
     pub(super) fn is_committed_by_user(&self) -> bool {
         self.is_committed_by_user.load(Ordering::Acquire)
+    }
+
+    pub(super) fn broken_by_user(&self) -> Option<&Error> {
+        self.broken_by_user.get()
     }
 
     /// The token that cancels the statements which are requested now.
@@ -66,6 +71,9 @@ impl TransactionState {
             session.set_cancellation(None);
             if session.take_committed_by_user() {
                 self.is_committed_by_user.store(true, Ordering::Release);
+            }
+            if let Some(error) = session.take_broken_by_user() {
+                self.broken_by_user.get_or_init(|| error);
             }
             if session.has_timed_out() {
                 self.has_timed_out.store(true, Ordering::Release);

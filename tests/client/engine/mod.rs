@@ -3,6 +3,7 @@
 
 mod batches;
 mod endings;
+mod fatal_statements;
 mod health;
 mod idle_exit;
 mod isolation;

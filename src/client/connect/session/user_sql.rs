@@ -17,13 +17,24 @@ use super::handshake::packets::{packets, read_message};
 use super::response_watch::ResponseWatch;
 use super::stream::Stream;
 use super::{Response, Session, driver_errors, driver_requests, within};
-use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::error::{Error, ErrorKind, Result, ServerError, server_codes};
 use crate::client::statements::isolation::{self, IsolationLevel};
 use crate::client::statements::{self, Statement};
 use crate::client::values::Results;
 
 /// How long the server may take to cancel a request.
 pub(crate) const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The database's log is not available. A failover can raise this with severity 21 (assumed).
+const LOG_UNAVAILABLE: u32 = 9001;
+/// The errors with which a server ends a session whatever its statement is.
+const ENDED_BY_SERVER: [u32; 5] = [
+    server_codes::SESSION_KILLED,
+    server_codes::SHUTDOWN_IN_PROGRESS,
+    server_codes::SERVER_SHUTDOWN,
+    server_codes::SERVICE_ERROR_PROCESSING,
+    LOG_UNAVAILABLE,
+];
 
 /// Whether the caller reads the row counts of a response. Only the driver collects them.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -128,6 +139,11 @@ impl Session {
         std::mem::take(&mut self.was_committed_by_user)
     }
 
+    /// The error with which a user's statement has itself made the connection unusable.
+    pub(crate) fn take_broken_by_user(&mut self) -> Option<Error> {
+        self.broken_by_user.take()
+    }
+
     /// With a token, the server is asked to cancel a user's statement if that token is cancelled or the statement times
     /// out. The transaction then stays open with a part of the statement's work, which the caller must undo.
     pub(crate) fn set_cancellation(&mut self, cancellation: Option<CancellationToken>) {
@@ -191,7 +207,9 @@ impl Session {
                 matches!(outcome.as_ref().map_err(Error::kind), Err(ErrorKind::Timeout | ErrorKind::Closed));
             if !is_running || cancellation.is_none() {
                 drop(request);
-                return self.finish(outcome);
+                let outcome = self.finish(outcome);
+                self.broken_by_user = fatal_error_of_statement(&outcome).cloned();
+                return outcome;
             }
             let Ok(Ok(response)) =
                 tokio::time::timeout(CANCEL_TIMEOUT, cancel(self.stream.clone(), request)).await
@@ -203,6 +221,22 @@ impl Session {
             self.has_timed_out = outcome.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout);
             Ok(Response { error: outcome.err(), ..response })
         })
+    }
+}
+
+/// The error of a request, if it costs the connection and the same statement would cause it again. A closed socket,
+/// KILL, a shutdown and a failover say nothing about the statement.
+fn fatal_error_of_statement(outcome: &Result<Response>) -> Option<&Error> {
+    match outcome {
+        Err(error) => matches!(error.kind(), ErrorKind::Protocol | ErrorKind::Value).then_some(error),
+        Ok(response) => response.error.as_ref().filter(|error| {
+            let is_of_statement = |server: &ServerError| {
+                // The driver keeps only the first error, and RAISERROR can report the end of the session first.
+                (server.ends_connection() || server.number == server_codes::SESSION_TERMINATED)
+                    && !ENDED_BY_SERVER.contains(&server.number)
+            };
+            !error.is_failover() && error.server().is_some_and(is_of_statement)
+        }),
     }
 }
 

@@ -12,8 +12,13 @@ use crate::client::statements;
 
 impl BatchRun<'_> {
     /// Abandons the transaction after an error. If a handler's failure has ended it, that failure is counted on
-    /// another connection. A lost connection is not the message's fault, unless a statement took too long.
+    /// another connection. A lost connection is not the message's fault, unless its statement took too long or
+    /// broke the connection.
     pub(super) async fn abandon(&mut self, batch: Batch, error: Error) -> Result<()> {
+        if let Some(cause) = batch.transaction().broken_by_user() {
+            return Box::pin(self.blame_statement(batch, cause)).await;
+        }
+
         let is_lost = error.is_connection_lost() || error.kind() == ErrorKind::Closed;
         let is_rolled_back = batch.has_timed_out() || (batch.is_over() && !is_lost);
         if is_lost && !is_rolled_back {
@@ -33,6 +38,25 @@ impl BatchRun<'_> {
             return self.handle_alone(held, &error).await;
         }
         self.record_elsewhere().await.and(Err(error))
+    }
+
+    /// Counts a statement that has broken its own connection like a deadlock, because it would do so for ever.
+    async fn blame_statement(&mut self, batch: Batch, cause: Error) -> Result<()> {
+        let (first, last) = self.effects.last_to_run().into_inner();
+        self.not_committed();
+        if first != last {
+            let _ = batch.give_back().await;
+            return self.handle_alone(last + 1, &cause).await;
+        }
+
+        if self.undecided.as_ref().is_none_or(|(position, _)| *position != first) {
+            self.note_failure(first, cause.into());
+        }
+        if let Some((_, attempt)) = &mut self.undecided {
+            attempt.is_transient = true;
+        }
+        let (given_back, counted) = tokio::join!(biased; batch.give_back(), self.count_rollback());
+        given_back.and(counted)
     }
 
     /// Handles a failed commit. If the handlers left the transaction unusable and the batch had only one message, the
@@ -70,6 +94,12 @@ impl BatchRun<'_> {
     /// It is unknown which of these messages caused the failure, so none is counted and each is handled alone next.
     pub(super) async fn handle_alone(&mut self, count: usize, error: &Error) -> Result<()> {
         tracing::warn!(queue = &*self.engine.queue, %error, "the work of the handlers cannot be committed");
+        self.suspect_of_rollback(count);
+        self.record_elsewhere().await
+    }
+
+    /// Records a rollback that one of the first `count` messages has caused.
+    pub(super) fn suspect_of_rollback(&self, count: usize) {
         if let Some(first) = self.messages.first().filter(|_| self.can_disable_queue()) {
             let rollbacks = &mut self.engine.state().rollbacks;
             rollbacks.add(first.key(), Instant::now());
@@ -77,7 +107,6 @@ impl BatchRun<'_> {
             rollbacks.urgent.get_or_insert(first.conversation);
         }
         self.suspect(0..count);
-        self.record_elsewhere().await
     }
 
     async fn count_rollback(&mut self) -> Result<()> {

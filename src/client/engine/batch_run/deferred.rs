@@ -41,6 +41,8 @@ impl BatchRun<'_> {
         if error.kind() == ErrorKind::CommitUnknown {
             if batch.has_timed_out() {
                 self.suspect(0..self.held);
+            } else if batch.transaction().broken_by_user().is_some() {
+                self.suspect_of_rollback(self.held);
             }
             batch.note_early_commit(Err(error));
         } else {

@@ -272,9 +272,14 @@ impl BatchRun<'_> {
                 }
                 Err(exhausted) => Err(exhausted),
             };
+            let result = match result {
+                Ok(()) if self.effects.has_unfinished() => Box::pin(self.wait_for_statements(batch)).await,
+                result => result,
+            };
             failed = match result {
                 Ok(()) if batch.is_over() => Some(FailedAttempt::hidden_rollback()),
-                result => result.err(),
+                Ok(()) => scope.transaction.broken_by_user().map(FailedAttempt::from),
+                Err(attempt) => Some(attempt),
             };
             // An action of this handler may have sent what earlier ones had deferred.
             rejected = self.effects.take_rejected();
@@ -303,6 +308,14 @@ impl BatchRun<'_> {
             Some(attempt) => self.fail(batch, self.handled, attempt).await,
             None => Ok(()),
         }
+    }
+
+    /// Waits for the statements that a handler has started and left running, because they can still end the transaction.
+    async fn wait_for_statements(&mut self, batch: &mut Batch) -> Result<(), FailedAttempt> {
+        let shutdown = self.consumer.deferred_statements().unwrap_or_default();
+        // If the transaction is lost, a later step reports that.
+        let finished = shutdown.run_until_cancelled(batch.check_transaction()).await.map(drop);
+        finished.ok_or_else(|| FailedAttempt::new(FailureKind::NotNow, "a shutdown cancelled the statement"))
     }
 
     /// Updates the counts after a handler's first statement has shortened the batch. Returns false if all its messages

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::super::effects::{FailedStatement, NotApplied};
-use super::super::failure::{Decision, Disposal, HandlerError, Verdict};
+use super::super::failure::{Decision, Disposal, HandlerError, PoisonAction, Verdict};
 use super::super::stats::count;
 use super::BatchRun;
 use super::admit::is_from_queue;
@@ -310,7 +310,16 @@ impl BatchRun<'_> {
                 engine.state().outage.restart_patience(Instant::now());
                 count(&engine.counters.ended);
                 telemetry::put_aside(queue, PutAside::ConversationEnded, 1);
-                tracing::error!(queue, %conversation, attempts, reason, "a conversation was ended because of a message");
+                let advice = match engine.settings.retries.action {
+                    PoisonAction::Park => {
+                        format!("; to keep such messages, create the dead-letter table with {CREATE_TABLES}")
+                    }
+                    PoisonAction::EndConversation => String::new(),
+                };
+                tracing::error!(
+                    queue, %conversation, attempts, reason,
+                    "a conversation was ended because of a message, and that message was discarded{advice}"
+                );
             }
         }
     }

@@ -81,6 +81,8 @@ struct Recorded {
     unrecorded: Option<usize>,
     /// The last position whose handler has used the transaction.
     last_writer: Option<usize>,
+    /// How many actions have begun without their handler having seen the result.
+    unfinished: usize,
     ends_with_error: bool,
     forwarded: Forwarded,
     isolation: Isolation,
@@ -146,13 +148,22 @@ impl Effects {
         let action = Arc::new(action);
         let (index, deferred) = {
             let mut recorded = lock(&self.0);
+            recorded.unfinished += 1;
             (recorded.record(position, &action), recorded.deferred_so_far())
         };
         let result = self.run(transaction, position, deferred, action).await;
+
+        let mut recorded = lock(&self.0);
+        recorded.unfinished -= 1;
         if let Some(index) = index {
-            lock(&self.0).done[index].result = Some(fingerprint(&result));
+            recorded.done[index].result = Some(fingerprint(&result));
         }
         result
+    }
+
+    /// Whether an action may still be running, because a handler has not waited for it.
+    pub(super) fn has_unfinished(&self) -> bool {
+        lock(&self.0).unfinished > 0
     }
 
     /// Performs an action of a job. It is never repeated, and the deferred replies wait for the commit.
