@@ -125,6 +125,30 @@ async fn a_launched_program_without_the_pump_gets_a_warning_of_lost_messages() {
 }
 
 #[tokio::test]
+async fn a_launched_program_gets_the_dead_letter_table_unless_it_is_minimal_or_lacks_db_owner() {
+    const TABLE: &str = "sys.tables WHERE name = N'dead_letters'";
+    let project = Project::new().await;
+    let deployer =
+        "CREATE USER shop FOR LOGIN shop; ALTER ROLE db_ddladmin ADD MEMBER shop; GRANT CONTROL TO shop;";
+    project.server.batch(&format!("CREATE QUEUE Orders; {deployer}")).await;
+    let init = |options: &str| format!("init orders --force --queue Orders --kind launch {options} -- sh");
+
+    project.run(&init(""), 0).await;
+    let ended = project.run_as("shop", "setup run setup.sql", 0).await;
+    assert!((ended.out + &ended.err).contains("Warning: the dead-letter table and the roles are skipped"));
+    assert_eq!((project.count("sys.event_notifications").await, project.count(TABLE).await), (2, 0));
+
+    project.run(&init("--minimal"), 0).await;
+    project.run("setup run setup.sql", 0).await;
+    assert_eq!(project.count(TABLE).await, 0);
+
+    project.run(&init("--login ea"), 0).await;
+    project.run("setup run setup.sql", 0).await;
+    project.run_as("ea", "dlq list", 0).await;
+    assert_eq!(project.count("sys.service_queues WHERE name = N'pump_queue'").await, 0);
+}
+
+#[tokio::test]
 async fn create_and_init_work_in_either_order() {
     for is_created_first in [true, false] {
         let project = Project::new().await;

@@ -22,7 +22,7 @@ pub(super) enum Objects {
     OrderedTables,
     /// `--minimal` for a handler that receives by itself.
     None,
-    /// `--queue` for a handler that receives by itself.
+    /// `--queue` for a handler that receives by itself: the dead-letter table, which launching itself does not need.
     ForLaunches,
     /// `--queue` for the other handlers: no pump, but the table that keeps undeliverable replies.
     ForReceiving {
@@ -49,7 +49,8 @@ impl Objects {
             Self::ForReceiving { runs_jobs: false } => {
                 Part::script_of([Part::DeadLetters, Part::Sending, Part::Retries, Part::Roles])
             }
-            Self::None | Self::ForLaunches => return String::new(),
+            Self::ForLaunches => Part::script_of([Part::DeadLetters, Part::Roles]),
+            Self::None => return String::new(),
         })
     }
 

@@ -239,6 +239,7 @@ impl Plan<'_> {
             require_owner => self.needs_owner().then_some(REQUIRE_OWNER),
             client_owner => format!("{}_client_owner", self.name),
             enables_broker => self.enables_broker,
+            has_optional_tables => self.objects == Objects::ForLaunches,
             is_watch => watch.is_some(),
             is_existing => self.existing_queue.is_some(),
             login => self.login,

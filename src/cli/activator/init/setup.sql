@@ -71,7 +71,9 @@ IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker
     PRINT N'Service Broker is disabled, so no message arrives until you run the script of `ssbroker setup print enable`.';
 {% endif %}
 GO
+{% if not has_optional_tables %}
 -- (tables)
+{% endif %}
 {% if subscription %}
 -- Each event of a watch's queue reaches only one consumer, so a second application needs a subscription.
 {{ find_others("1 = 1") }}
@@ -311,6 +313,23 @@ IF @owners <> N''
         N'service and affects dialog security, so prefer the script of `ssbroker setup print grants`, which handles both. It runs:', @owners);
 {% endif %}
 GO
+{% endif %}
+{% if has_optional_tables %}
+-- The dead-letter table and the roles come last, because launching works without them.
+IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
+BEGIN
+    PRINT CONCAT(N'Warning: the dead-letter table and the roles are skipped, because they need a member of db_owner. Without that table, ',
+        N'a Rust worker can discard a failing message, and you cannot move a poison message out of the queue. ',
+        N'Have such a member run this script again.');
+    SET NOEXEC ON;
+END;
+GO
+-- (tables)
+{% if login %}
+IF DATABASE_PRINCIPAL_ID(N'ssbroker_consumer') IS NOT NULL AND USER_ID({{ login|text }}) IS NOT NULL
+    ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
+GO
+{% endif %}
 {% endif %}
 SET NOEXEC OFF;
 GO
