@@ -124,6 +124,7 @@ async function runJob(text) {
 }
 const app = fastify();
 app.get('/echo', echo);
+app.addHook('onClose', async () => console.log(await setTimeout(200, 'has closed')));
 ROUTE
 console.log('listening on 127.0.0.1:PORT');
 """
@@ -220,3 +221,4 @@ def test_a_running_job_finishes_at_a_stop(desk: Desk, framework: str) -> None:
     desk.expect("ssbroker jobs list --state finished", "slow")
     application.process.wait(DEADLINE_SECONDS)
     assert application.text().count("handling slow") == 1
+    assert framework != "Fastify" or "has closed" in application.text()

@@ -42,8 +42,8 @@ export function requestListener(
   options?: ReceiverOptions,
 ): (request: object, response: object) => Promise<void>;
 
-/** On SIGTERM, this server of node:http answers its open requests, and then the process exits. */
-export function finishOnSigterm(server: { close(): unknown }): void;
+/** On SIGTERM, this server of node:http answers its open requests. Then `cleanUp` is awaited, and the process exits. */
+export function finishOnSigterm(server: { close(): unknown }, cleanUp?: () => unknown): void;
 
 /** Serves `requestListener` on this machine. The program's arguments are its URL and the file of its secret. */
 export function runReceiver(handle: (id: string, text: string) => unknown, options?: ReceiverOptions): Promise<void>;

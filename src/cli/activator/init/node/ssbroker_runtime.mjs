@@ -203,17 +203,29 @@ function isSigned(headers, body, key) {
   return isRecent && signatures.split(' ').some((signature) => matches(Buffer.from(signature)));
 }
 
-// On SIGTERM, the server stops listening and answers its open requests, and then the process exits.
-export function finishOnSigterm(server) {
+// On SIGTERM, the server stops listening and answers its open requests. Then `cleanUp` is awaited, and the process exits.
+export function finishOnSigterm(server, cleanUp = () => {}) {
   const open = new Set();
   let isStopping = false;
+  let isExiting = false;
+
+  // An open connection pool or timer would keep the process alive.
+  async function exit() {
+    isExiting = true;
+    try {
+      await cleanUp();
+      process.exit(0);
+    } catch (error) {
+      console.error(error);
+      process.exit(1);
+    }
+  }
 
   function proceed() {
-    if (!isStopping) return;
+    if (!isStopping || isExiting) return;
     // Otherwise the activator would send its next job on the same connection.
     for (const response of open) if (!response.headersSent) response.setHeader('connection', 'close');
-    // An open connection pool or timer would keep the process alive.
-    if (open.size === 0) process.exit(0);
+    if (open.size === 0) exit();
   }
 
   server.prependListener('request', (request, response) => {
