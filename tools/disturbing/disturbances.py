@@ -19,7 +19,7 @@ from .world import World
 
 Disturbance = Callable[[World], AbstractContextManager[None]]
 DROP_ORDERS = """BEGIN TRANSACTION; DROP SERVICE orders; DROP QUEUE dbo.Orders;
-    DELETE dbo.Sent WHERE id NOT IN (SELECT id FROM dbo.Done); COMMIT"""
+    DELETE dbo.Sent WHERE id NOT IN (SELECT number FROM dbo.Invoices); COMMIT"""
 DROP_EVENTS = "BEGIN TRANSACTION; DROP SERVICE [//shop/notifications]; DROP QUEUE dbo.shop_notifications; COMMIT"
 EVENTS_OFF = "ALTER QUEUE dbo.shop_notifications WITH STATUS = OFF"
 DROP_NOTIFICATION = "DROP EVENT NOTIFICATION shop_activation ON QUEUE dbo.Orders"

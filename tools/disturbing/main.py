@@ -10,7 +10,7 @@ A seed picks a set-up and disturbances that overlap and then end; it fixes the p
    During a long standstill, some alert is open.
 4. No warning or alert appears without a cause, and none outlasts the next full poll once all is well.
 5. An operator is needed only without `reenable` or `hang.end`, after `reenable.at_most`, after the notification service
-   was dropped with its events, or for a hung reader that `hang.end` must spare.
+   was dropped with its events, for a hung reader that `hang.end` must spare, or for the dead letters of --worker.
 
 `activator status` makes the activator poll, which can hide a fault, so only "watched" seeds call it before they must.
 An EAService.config has no key for the state folder, so it runs as `activator convert` writes it. Linux only.
@@ -76,6 +76,9 @@ def run_here(seed: int, options: argparse.Namespace) -> str:
     """Runs one seed in this process, and returns its line of the report."""
     plan = choose(seed)
     plan = replace(plan, steps=tuple(step for step in plan.steps if not re.fullmatch(options.without, step.name)))
+    if options.worker:
+        # The worker exits when it is idle, and needs the connection string, which a legacy handler does not get.
+        plan = replace(plan, kind="launch", worker=os.path.abspath(options.worker))
 
     with tempfile.TemporaryDirectory(prefix="disturb-", ignore_cleanup_errors=True) as folder:
         world = World(plan, os.path.abspath(options.program), Path(folder).resolve())
@@ -94,6 +97,7 @@ def main() -> int:
     parser.add_argument("--seeds", default="1-40", help="such as 1-40 or 3,7,7")
     parser.add_argument("--jobs", type=int, default=4, help="how many seeds run at once; each mostly sleeps")
     parser.add_argument("--program", default=os.environ.get("SSBROKER", BUILT_PROGRAM), help="the ssbroker to test")
+    parser.add_argument("--worker", help="the built sample activated_worker, to launch its handler as the reader")
     parser.add_argument(
         "--without", default="", help="leave out the disturbances that match, to reduce a seed; .* for all"
     )
@@ -105,6 +109,8 @@ def main() -> int:
     options = parser.parse_args()
     if not os.access(options.program, os.X_OK):
         parser.error(f"{options.program} is not a program; run `cargo build --workspace`, or use --program")
+    if options.worker and not os.access(options.worker, os.X_OK):
+        parser.error(f"{options.worker} is not a program; run `cargo build --workspace --examples`")
     if options.here is not None:
         print(run_here(options.here, options))
         return 0

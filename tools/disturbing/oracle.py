@@ -14,9 +14,10 @@ from .verdicts import FALSE, HELPLESS, LOST, OPERATOR, OVERSTEPPED, RECOVERED, S
 from .world import STALLED_AFTER, Activator, World
 
 PATIENCE, FULL_POLL = 45, 60
-COUNTS = """DECLARE @done int = (SELECT COUNT(*) FROM dbo.Done WITH (NOLOCK));
+COUNTS = """DECLARE @done int = (SELECT COUNT(*) FROM dbo.Invoices WITH (NOLOCK));
     DECLARE @sent int = (SELECT COUNT(*) FROM dbo.Sent WITH (NOLOCK)); PRINT @sent - @done; PRINT @done"""
 STORED = """IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WHERE to_service_name = 'orders')
+    AND NOT EXISTS (SELECT 1 FROM ssbroker.dead_letters WITH (NOLOCK))
     AND NOT EXISTS (SELECT 1 FROM dbo.Orders WITH (NOLOCK)) PRINT 'none'"""
 STATEMENTS = r"(?s)(/\*|USE \[|IF EXISTS|ALTER [A-Z]|CREATE [A-Z]|DROP [A-Z]|GRANT [A-Z]|KILL \d).*;"
 # The manual excuses a standstill while the application is switched off, and restarts its clock with the activator.
@@ -82,9 +83,9 @@ class Oracle:
         world = self.world
         lacks_reenable = "disabled" in world.facts and not re.search(r"(?m)^reenable\b", world.activators[0].text)
         lacks_hang_end = bool(world.readers("hung")) and not world.plan.ends_hangs
-        has_reached_at_most = "reenable-given-up" in self.followed
+        has_given_up = bool(self.followed & {"reenable-given-up", "dead-letters"})
         has_destroyed_event = "events-dropped" in world.facts
-        return lacks_reenable or lacks_hang_end or has_reached_at_most or has_destroyed_event or self.is_hang_spared
+        return lacks_reenable or lacks_hang_end or has_given_up or has_destroyed_event or self.is_hang_spared
 
     def warnings(self) -> list[tuple[Activator, dict[str, str]]]:
         return [(one, warning) for one in self.world.activators for warning in one.warnings()]
@@ -194,6 +195,8 @@ class Oracle:
         if statements := re.search(STATEMENTS, ENABLE + ";" if re.search("enable .* yourself", cure) else cure):
             with suppress(*SQL_ERRORS):
                 world.sql(statements[0], seconds=0)
+        elif warning["id"] == "dead-letters":
+            world.cli("dlq", "requeue", "--all", "--yes")
         elif pid := re.search(r"`kill (\d+)`", cure):
             kill({int(pid[1])} & world.living_readers())
         elif command := re.search(r"`(?:ssbroker )?activator ((?:kick|resume|reload)(?! APP)[^`]*)`", cure):

@@ -27,9 +27,11 @@ class Plan:
     ends_hangs: bool
     is_watched: bool  # whether `activator status` is called every second
     steps: tuple[Step, ...]
+    worker: str | None = None  # the sample activated_worker, if that is the good release of the reader
 
     def __str__(self) -> str:
         flags = {
+            "worker": self.worker is not None,
             "pair": self.is_pair,
             "polite": self.is_polite,
             "hang.end": self.ends_hangs,

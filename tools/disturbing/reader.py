@@ -11,8 +11,9 @@ from contextlib import suppress
 
 from .tds import Connection
 
-RECEIVE = """SET NOCOUNT ON; BEGIN TRANSACTION; DECLARE @b varbinary(4);
-    WAITFOR (RECEIVE TOP (1) @b = message_body FROM dbo.Orders), TIMEOUT {}; PRINT ISNULL(CAST(@b AS int), 0)"""
+RECEIVE = """SET NOCOUNT ON; BEGIN TRANSACTION; DECLARE @b varbinary(20);
+    WAITFOR (RECEIVE TOP (1) @b = message_body FROM dbo.Orders), TIMEOUT {};
+    PRINT ISNULL(CAST(@b AS varchar(20)), '0')"""
 
 
 def note(event: str) -> None:
@@ -26,7 +27,9 @@ def takes_slot(most: int) -> bool:
         fcntl.flock(turn, fcntl.LOCK_EX)
         for slot in range(most):
             with suppress(BlockingIOError):
-                fcntl.flock(os.open(f"slots/{slot}", os.O_CREAT), fcntl.LOCK_EX | fcntl.LOCK_NB)
+                file = os.open(f"slots/{slot}", os.O_CREAT)
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                os.set_inheritable(file, True)
                 return True
     return False
 
@@ -37,6 +40,12 @@ def takes_order(name: str) -> bool:
         os.remove(name)
         return True
     return False
+
+
+def become_worker(program: str, most: int) -> None:
+    """Replaces this process with the handler of the sample, which keeps the slot but notes no further steps."""
+    note("started" if takes_slot(most) else "over")
+    os.execv(program, [program])
 
 
 def main(release: str, most: int, port: int, user: str, wait: int, work: float, is_polite: bool, stays: bool) -> None:
@@ -60,7 +69,7 @@ def main(release: str, most: int, port: int, user: str, wait: int, work: float, 
             time.sleep(600)
         if number and not takes_order("lose"):
             time.sleep(work)
-            server.sql(f"INSERT dbo.Done VALUES ({number}); COMMIT")
+            server.sql(f"INSERT dbo.Invoices VALUES ({number}); COMMIT")
         else:
             server.sql("COMMIT")
         if not number and not stays:

@@ -21,9 +21,9 @@ TOOLS = Path(__file__).resolve().parent.parent
 STALLED_AFTER = 20
 SHOP = f"""CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo.Replies;
     CREATE QUEUE dbo.Orders; CREATE SERVICE orders ON QUEUE dbo.Orders ([DEFAULT]);
-    CREATE TABLE dbo.Sent (id int); CREATE TABLE dbo.Done (id int);
+    CREATE TABLE dbo.Sent (id int); CREATE TABLE dbo.Invoices (number int);
     CREATE LOGIN ea WITH PASSWORD = '{PASSWORD}';"""
-GRANTS = "GRANT INSERT ON dbo.Done TO ea; GRANT SELECT, INSERT, UPDATE ON ssbroker.leases TO ea"
+GRANTS = "GRANT INSERT ON dbo.Invoices TO ea; GRANT SELECT, INSERT, UPDATE ON ssbroker.leases TO ea"
 
 # What is added to the configuration that `init` or `convert` has written: the plan, and shorter timers.
 APP = """[[app]]
@@ -186,10 +186,11 @@ class World:
             plan.is_polite,
             plan.kind == "resident",
         )
+        call = f"become_worker{plan.worker, plan.most}" if plan.worker and release == "good" else f"main{arguments}"
         lines = [
             f"#!{sys.executable if release != 'missing' else self.folder / 'no-python'} -BS",
             f"import sys; sys.path.append({str(TOOLS)!r})",
-            f"from disturbing import reader; reader.main{arguments}",
+            f"from disturbing import reader; reader.{call}",
         ]
         write(self.folder / "reader", "\n".join(lines))
 
@@ -226,7 +227,7 @@ class World:
         first, self.sent = self.sent + 1, self.sent + count
         sends = "".join(
             f"{dialog * (n == first or self.plan.traffic != 'stream')} INSERT dbo.Sent VALUES ({n});"
-            f"SEND ON CONVERSATION @h (CAST({n} AS varbinary(4)));"
+            f"SEND ON CONVERSATION @h (CAST('{n}' AS varbinary(20)));"
             for n in range(first, first + count)
         )
         batch = f"DECLARE @h uniqueidentifier; BEGIN TRAN; IF OBJECT_ID('dbo.Orders') > 0 BEGIN {sends} END COMMIT"
