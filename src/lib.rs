@@ -174,4 +174,6 @@ mod pages {
     struct FailureHandling;
     #[doc = include_str!("../docs/library/testing.md")]
     struct Testing;
+    #[doc = include_str!("../docs/activator/launching.md")]
+    struct Launching;
 }

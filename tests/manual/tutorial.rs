@@ -113,11 +113,6 @@ fn the_demo_of_the_readme_grows_from_min_to_max() {
 
 #[test]
 fn the_readme_launches_a_program_for_an_existing_queue() {
-    const APPLICATION: &str = "mkdir shop; cd shop; touch log
-        echo 'CREATE QUEUE OrderQueue; CREATE SERVICE orders ON QUEUE OrderQueue ([DEFAULT])' | ssbroker setup run -
-        ssbroker send orders orders teapot
-        printf '#!/bin/sh\\necho reader started\\nexec ssbroker receive dbo.OrderQueue --wait 1m\\n' > order-reader
-        chmod +x order-reader\n";
     let [_build, _demo, init, run, _jobs, _docker] = shell_blocks("README.md");
     let readme = Page::read("README.md");
     let [_dependencies, app] = readme.code("toml")[..] else { panic!("the README has other blocks") };
@@ -125,12 +120,12 @@ fn the_readme_launches_a_program_for_an_existing_queue() {
     run_script(
         &[
             start_emulator(),
-            format!("{APPLICATION}{init}"),
+            format!("mkdir shop; cd shop; touch log\n{init}"),
             "sed '/^..app..$/,$d' activator.toml > beginning\n".to_owned(),
             format!("cat beginning - > activator.toml <<'END'\n{app}END\n"),
             format!("{} > log 2>&1 &\n", run.trim_end()),
             until_logged("teapot", 1),
-            until_logged("reader started", 2),
+            until_logged("launched .*order-reader", 2),
         ]
         .concat(),
     );

@@ -12,7 +12,7 @@ use std::sync::OnceLock;
 use crate::support::{Backend, OwnDatabase};
 
 /// Builds all samples once, in the profile of the tests, and returns their folder.
-fn programs() -> &'static Path {
+pub(crate) fn programs() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(|| {
         let mut cargo = Command::new(env!("CARGO"));
@@ -42,6 +42,22 @@ fn output_of(sample: &str) -> Vec<String> {
         (String::from_utf8(output.stdout).unwrap(), String::from_utf8_lossy(&output.stderr).into_owned());
     assert!(output.status.success(), "{sample} failed: {complained}\n{said}");
     said.lines().map(str::to_owned).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn activated_worker_grows_to_max_keeps_a_bad_message_and_returns_an_error() {
+    let said = output_of("activated_worker");
+    for expected in [
+        "launched a worker: 1 of at most 3",
+        "launched a worker: 3 of at most 3",
+        "the sender got error 400: invoice numbers begin at 1",
+        "stored 60 invoices",
+        "a worker ended: exit code 0",
+        "kept as a dead letter: the body is not an invoice number",
+    ] {
+        assert!(said.iter().any(|line| line == expected), "{expected} in {said:#?}");
+    }
 }
 
 #[test]

@@ -31,6 +31,13 @@ fn the_page_for_node_works_as_printed() {
 
 #[test]
 #[ignore = "slow"]
+fn an_operator_gets_launched_programs_through_a_bad_day() {
+    crate::samples::programs();
+    run_pytest("test_launched.py", "launched", "python");
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_recipes_work_with_the_production_logins() {
     run_pytest("test_recipes.py", "recipes", "python");
 }
