@@ -200,7 +200,7 @@ class Oracle:
         elif pid := re.search(r"`kill (\d+)`", cure):
             kill({int(pid[1])} & world.living_readers())
         elif command := re.search(r"`(?:ssbroker )?activator ((?:kick|resume|reload)(?! APP)[^`]*)`", cure):
-            one.ask(*command[1].split())
+            one.ask(*command[1].split(" --state ")[0].split())
         else:
             return
         self.followed.add(warning["id"])
