@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::soaks::stage::{Stage, target_queue};
 use super::work::child_test;
-use crate::support::{Embedded, Link, builder, until};
+use crate::support::{Embedded, Link, Log, builder, until};
 
 /// A test fixture behind a link that can be cut, and a `Broker` that connects through the link.
 async fn behind_a_link() -> (Stage<Embedded>, Link, Broker) {
@@ -221,4 +221,25 @@ async fn a_broker_that_was_switched_off_meanwhile_is_told_and_used_again_when_it
     assert_eq!(error.kind(), ErrorKind::BrokerDisabled, "{error:?}");
     stage.broker.batch("ALTER DATABASE away SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE").await.unwrap();
     assert!(receiver.next_within(Duration::from_millis(100)).await.unwrap().is_none());
+}
+
+#[tokio::test(start_paused = true)]
+async fn receivers_that_start_on_a_disabled_broker_warn_once() {
+    const WARNING: &str = "Service Broker is disabled in database";
+    let (server, log) = (Embedded::start().await, Log::capture());
+    for (database, warnings) in [("msdb", 0), ("master", 1)] {
+        let broker = Broker::connect(&server.emulator.connection_string(database)).await.unwrap();
+        broker.batch("CREATE QUEUE dbo.Orders").await.unwrap();
+
+        let mut receiver = broker.receive("dbo.Orders").open().await.unwrap();
+        assert!(receiver.next_within(Duration::from_secs(120)).await.unwrap().is_none());
+        assert_eq!(log.lines_with(WARNING).len(), warnings, "{database}");
+
+        let worker = broker.worker("dbo.Orders", ssbroker::client::workers::UnknownType::Ignore).readers(4);
+        worker.run_until(tokio::time::sleep(Duration::from_secs(10))).await.unwrap();
+        assert_eq!(log.lines_with(WARNING).len(), warnings, "{database}");
+    }
+
+    let line = log.lines_with(WARNING).concat();
+    assert!(["WARN", "database master", "ssbroker doctor"].iter().all(|it| line.contains(it)), "{line}");
 }

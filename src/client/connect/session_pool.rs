@@ -4,6 +4,7 @@
 //! back. One that has run a user's SQL is reset. After a failover all older sessions are discarded.
 //! The pool is independent of what the sessions are used for.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
@@ -78,6 +79,7 @@ impl SessionPool {
             report: broadcast::Sender::new(1),
             last_error: Arc::default(),
             found_closed: Arc::default(),
+            is_broker_disabled: Arc::default(),
             disruptions: Disruptions::default(),
             validations: Validations::default(),
             known_conversations: KnownConversations::default(),
@@ -247,6 +249,11 @@ impl SessionPool {
         self.0.manager.gate.has_found_read_only()
     }
 
+    /// Records whether Service Broker is disabled, and returns the previous record.
+    pub(crate) fn replace_broker_disabled(&self, is_disabled: bool) -> bool {
+        self.0.manager.is_broker_disabled.swap(is_disabled, Ordering::Relaxed)
+    }
+
     /// The options of all sessions.
     pub(crate) fn options(&self) -> &BrokerOptions {
         &self.0.manager.options
@@ -319,6 +326,8 @@ pub(crate) struct SessionManager {
     last_error: Arc<Mutex<Option<Error>>>,
     /// When a pooled connection was found closed, unless a later one was open.
     found_closed: Arc<Mutex<Option<Instant>>>,
+    /// Whether the latest receiver has started while Service Broker was disabled.
+    is_broker_disabled: Arc<AtomicBool>,
     disruptions: Disruptions,
     validations: Validations,
     known_conversations: KnownConversations,

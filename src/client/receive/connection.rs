@@ -54,6 +54,8 @@ impl ReceiverConnection {
     /// Opens the connection. One attempt.
     pub(super) async fn open(connector: Connector, queue: String) -> Result<Self> {
         let (session, instance) = connector.open().await?;
+        warn_if_disabled(&connector.sessions, &instance);
+
         let connectivity = watch::channel(Connectivity::Connected).0;
         Ok(Self { connector, queue, instance, session: Some(session), has_failed_over: false, connectivity })
     }
@@ -186,6 +188,19 @@ impl Connector {
         }
         session.set_request_timeout(Some(self.wait.saturating_add(ALLOWANCE)));
         Ok((session, instance))
+    }
+}
+
+/// A receiver may start on a disabled broker, to read the messages that its queue already has. The receivers of one
+/// `Broker` share the warning, because a worker has one for each reader.
+fn warn_if_disabled(sessions: &SessionPool, instance: &BrokerInstance) {
+    let has_warned = sessions.replace_broker_disabled(!instance.is_enabled);
+    if !instance.is_enabled && !has_warned {
+        tracing::warn!(
+            "Service Broker is disabled in database {}, so no new message can arrive; check that the connection string \
+             names the right database, and run `ssbroker doctor` for the fix",
+            instance.database
+        );
     }
 }
 
