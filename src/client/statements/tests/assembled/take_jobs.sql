@@ -290,7 +290,7 @@ BEGIN
         WHEN w.message_type_name NOT IN (N'http://schemas.microsoft.com/SQL/ServiceBroker/EndDialog', N'http://schemas.microsoft.com/SQL/ServiceBroker/Error', N'//ssbroker/EndOfStream') THEN 0
         WHEN EXISTS (
             SELECT 1
-                FROM [ssbroker].[work_items] AS other WITH (NOLOCK, FORCESEEK)
+                FROM [ssbroker].[work_items] AS other WITH (NOLOCK, INDEX ([ix_work_items_conversation]))
                 WHERE other.conversation_handle = w.conversation_handle
                 AND (other.id < w.id OR other.message_type_name NOT IN (N'http://schemas.microsoft.com/SQL/ServiceBroker/EndDialog', N'http://schemas.microsoft.com/SQL/ServiceBroker/Error', N'//ssbroker/EndOfStream'))
         ) THEN 1
