@@ -104,6 +104,13 @@ async fn discarding_the_messages_to_a_target_with_a_trailing_space_spares_the_ri
 }
 
 #[tokio::test]
+async fn a_local_route_in_lower_case_does_not_hide_an_unknown_target() {
+    let server = AtServer::start(OBJECTS).await;
+    server.batch("ALTER ROUTE AutoCreatedLocal WITH ADDRESS = 'local'").await;
+    expect(&server, "send web ordres x", 0, &["did you mean \"orders\"?"]).await;
+}
+
+#[tokio::test]
 async fn every_form_of_send_warns_of_a_disabled_queue() {
     let server = start().await;
     server.batch("ALTER QUEUE dbo.Inbox WITH STATUS = OFF").await;

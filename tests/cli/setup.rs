@@ -275,6 +275,22 @@ async fn a_topology_can_be_a_file() {
 }
 
 #[tokio::test]
+async fn a_route_stays_if_only_the_case_of_its_address_differs() {
+    let server = AtServer::start("SELECT 1;").await;
+    for (wanted, stored) in [
+        ("TCP://db2:4022", "TCP://db2:4022"),
+        ("tcp://DB2:4022", "TCP://db2:4022"),
+        ("tcp://DB3:4022", "tcp://DB3:4022"),
+    ] {
+        let script = print(&["routes", "--from", "web", "--to", "orders", "--to-address", wanted]).await;
+        run(&server, &script, &[]).await;
+        let routes =
+            server.batch("SELECT address FROM sys.routes WHERE remote_service_name = N'orders'").await;
+        assert_eq!(routes.deserialize::<String>().unwrap(), [stored]);
+    }
+}
+
+#[tokio::test]
 async fn a_backslash_in_double_quotes_of_a_topology_gets_a_hint() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let path = file.path().to_str().unwrap();

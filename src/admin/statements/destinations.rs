@@ -40,7 +40,7 @@ pub(crate) fn target(to: &str) -> Statement<'static> {
             (SELECT is_broker_enabled FROM sys.databases WITH (NOLOCK) WHERE name = DB_NAME()) AS is_broker_enabled,
             ISNULL(HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION'), 0) AS sees_all,
             COUNT(CASE WHEN remote_service_name = @to THEN 1 END) AS own_routes,
-            COUNT(CASE WHEN remote_service_name IS NULL AND address <> N'LOCAL' THEN 1 END) AS default_routes
+            COUNT(CASE WHEN remote_service_name IS NULL AND UPPER(address) <> N'LOCAL' THEN 1 END) AS default_routes
         FROM sys.routes WITH (NOLOCK);
         SELECT q.is_enqueue_enabled, c.name AS contract
         FROM {SERVICES}

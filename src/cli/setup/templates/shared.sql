@@ -148,7 +148,16 @@ FROM sys.certificates WHERE name = {{ certificate|text }};
 GO
 {% endmacro %}
 
-{% macro is_at(location) %}address = {{ location.address|text }} AND ISNULL(mirror_address, N'') = {{ (location.mirror or "")|text }} AND ISNULL(broker_instance, N'') = {{ (location.broker or "")|text }}{% endmacro %}
+{# These columns of sys.routes have a binary collation, but the case of an address or a broker's id means nothing. #}
+{% macro matches(column, value) -%}
+ISNULL({{ column|word }}, N'') COLLATE Latin1_General_CI_AS = {{ (value or "")|text }}
+{%- endmacro %}
+
+{% macro is_at(location) -%}
+{{ matches("address", location.address) }}
+            AND {{ matches("mirror_address", location.mirror) }}
+            AND {{ matches("broker_instance", location.broker) }}
+{%- endmacro %}
 
 {# An expression for the text of a variable as one word for a POSIX shell, in quotes unless it needs none. #}
 {% macro shell_word(variable) -%}
@@ -219,7 +228,8 @@ DECLARE @drop nvarchar(max) = N'', @report nvarchar(max) = N'';
 {% if has_senders %}
 DECLARE @service nvarchar(256) = {{ service|text }}, @has_new_address bit = 0;
 {% for location in locations %}
-IF NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @service AND address = {{ location.address|text }}) SET @has_new_address = 1;
+IF NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @service AND {{ matches("address", location.address) }})
+    SET @has_new_address = 1;
 {% endfor %}
 {% endif %}
 SET XACT_ABORT ON;
