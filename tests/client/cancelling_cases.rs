@@ -21,7 +21,8 @@ use crate::support::{Backend, Embedded, Link};
 /// Case C122. "A message consumed by a cancelled call must come again": it is held for the next call, which is stricter.
 #[tokio::test(start_paused = true)]
 async fn c122_dropped_receives_lose_no_message_and_leave_no_answer_to_the_next_call() {
-    let objects = Objects::create(crate::support::start().await).await;
+    // It counts the sessions of the whole server.
+    let objects = Objects::create(Arc::new(Embedded::start().await)).await;
     let mut receiver = waiting_receivers(&objects, 1).await.remove(0);
     let dialog = objects.begin_with(&[]).await;
     let mut random = Rng::with_seed(0xC122);
@@ -200,7 +201,8 @@ async fn c124_five_thousand_receives_given_up_at_once_settle_and_lose_nothing() 
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn c124_requests_given_up_at_once_are_gone_from_the_server_too() {
-    let objects = Objects::create(crate::support::start().await).await;
+    // It counts the sessions of the whole server.
+    let objects = Objects::create(Arc::new(Embedded::start().await)).await;
     let wait = format!("WAITFOR (RECEIVE * FROM [{}]), TIMEOUT 30000", objects.target_queue);
     let mut random = Rng::with_seed(0xC124);
     for round in 0..500 {

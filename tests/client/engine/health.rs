@@ -7,7 +7,7 @@ use ssbroker::diagnosis::{Focus, judge};
 use ssbroker::{Broker, Delivery, StopReason};
 use tokio::time::{Instant, sleep};
 
-use super::{DEAD_LETTERS, Log, NO_TABLES, emulated_shop, shop, store};
+use super::{DEAD_LETTERS, Log, NO_TABLES, emulated_shop, shop, store, virtual_shop};
 use crate::support::{Backend, Link, until};
 
 #[tokio::test(start_paused = true)]
@@ -45,7 +45,7 @@ async fn a_worker_that_is_still_starting_stops_at_once() {
 
 #[tokio::test(start_paused = true)]
 async fn a_disabled_queue_is_logged_each_time_and_shows_in_the_health() {
-    let (shop, log) = (shop(NO_TABLES).await, Log::capture());
+    let (shop, log) = (virtual_shop(NO_TABLES).await, Log::capture());
     let worker = shop.broker.worker(shop.queue(), async |_: Delivery| Ok(()));
     let (handle, running) = (worker.handle(), tokio::spawn(worker.readers(3).run_forever()));
     let set = async |status| {
@@ -88,7 +88,7 @@ async fn a_worker_warns_once_unless_its_queue_cannot_be_disabled() {
 
 #[tokio::test(start_paused = true)]
 async fn a_paused_worker_says_what_it_knows_and_can_still_receive_and_doctor_reports_it_once() {
-    let (log, shop) = (Log::capture(), shop(DEAD_LETTERS).await);
+    let (log, shop) = (Log::capture(), virtual_shop(DEAD_LETTERS).await);
     let alter = format!("ALTER QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.queue());
     shop.broker.batch(&alter).await.unwrap();
     let sender = shop.default_sender();
@@ -115,7 +115,7 @@ async fn a_paused_worker_says_what_it_knows_and_can_still_receive_and_doctor_rep
 
 #[tokio::test(start_paused = true)]
 async fn a_handler_that_has_run_for_ten_minutes_is_logged_once_and_shows_in_the_health() {
-    let (log, shop, minute) = (Log::capture(), shop(NO_TABLES).await, Duration::from_secs(60));
+    let (log, shop, minute) = (Log::capture(), virtual_shop(NO_TABLES).await, Duration::from_secs(60));
     let worker = shop.broker.worker(shop.queue(), move |_: Delivery| async move {
         sleep(25 * minute).await;
         Ok(())

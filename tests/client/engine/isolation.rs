@@ -9,7 +9,9 @@ use ssbroker::{Delivery, HandlerError};
 use tokio::time::sleep;
 
 use super::super::work::drain;
-use super::{DEAD_LETTERS, NO_TABLES, emulated_shop, numbers, requests_to, shop, store, text_of};
+use super::{
+    DEAD_LETTERS, NO_TABLES, emulated_shop, numbers, requests_to, shop, store, text_of, virtual_shop,
+};
 
 #[tokio::test(start_paused = true)]
 async fn a_handler_with_a_statement_costs_two_requests_alone_and_one_in_a_shared_transaction() {
@@ -70,7 +72,7 @@ async fn the_first_statement_in_the_middle_of_a_batch_returns_the_later_messages
 
 #[tokio::test(start_paused = true)]
 async fn with_several_readers_a_slow_handler_delays_no_other_group() {
-    let shop = shop(NO_TABLES).await;
+    let shop = virtual_shop(NO_TABLES).await;
     shop.one_dialog_each(300, "").await;
     let worker = shop.broker.worker(shop.queue(), async |delivery: Delivery| {
         if text_of(&delivery) == "200" {
@@ -117,7 +119,7 @@ async fn deadlock_victims_are_no_dead_letters_even_with_a_single_attempt() {
 
 #[tokio::test(start_paused = true)]
 async fn a_good_message_passes_a_long_run_of_failing_ones_within_seconds() {
-    let shop = shop(DEAD_LETTERS).await;
+    let shop = virtual_shop(DEAD_LETTERS).await;
     shop.one_dialog_each(100, "").await;
     let worker = shop.broker.worker(shop.queue(), async |delivery: Delivery| {
         if text_of(&delivery) == "good" { store(&delivery).await } else { Err("no such customer".into()) }

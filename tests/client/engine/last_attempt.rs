@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::super::objects::Objects;
-use super::{ALL_TABLES, DEAD_LETTERS, NO_TABLES, numbers, shop, store, text_of};
+use super::{ALL_TABLES, DEAD_LETTERS, NO_TABLES, numbers, store, text_of, virtual_shop};
 
 const SECOND: Duration = Duration::from_secs(1);
 const OUTAGE: Duration = Duration::from_secs(5);
@@ -42,11 +42,11 @@ async fn outlast(shop: &Objects, replicas: usize, policy: Option<PoisonPolicy>, 
 async fn an_outage_of_five_seconds_makes_no_dead_letter_with_any_number_of_replicas() {
     let two_attempts = PoisonPolicy::new(2, PoisonAction::Park);
     for replicas in [1, 5] {
-        outlast(&shop(NO_TABLES).await, replicas, None, ERROR).await;
+        outlast(&virtual_shop(NO_TABLES).await, replicas, None, ERROR).await;
         for policy in [None, Some(two_attempts), Some(PoisonPolicy::default().with_ledger())] {
-            outlast(&shop(DEAD_LETTERS).await, replicas, policy, ERROR).await;
+            outlast(&virtual_shop(DEAD_LETTERS).await, replicas, policy, ERROR).await;
 
-            let shop = shop(DEAD_LETTERS).await;
+            let shop = virtual_shop(DEAD_LETTERS).await;
             let alter = format!("ALTER QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.queue());
             shop.broker.batch(&alter).await.unwrap();
             outlast(&shop, replicas, policy, ROLLBACK).await;
@@ -71,7 +71,7 @@ impl LongHandler for DownUntil {
 
 #[tokio::test(start_paused = true)]
 async fn a_long_worker_and_jobs_with_few_attempts_outlast_it_too() {
-    let shop = shop(ALL_TABLES).await;
+    let shop = virtual_shop(ALL_TABLES).await;
     shop.begin_with(&["item"]).await;
     let long = shop.broker.long_worker(shop.queue(), DownUntil(Instant::now() + OUTAGE));
     long.run(sleep(8 * SECOND)).await.unwrap();
@@ -107,7 +107,7 @@ async fn seconds_behind(shop: &Objects, text: &str) -> u64 {
 
 #[tokio::test(start_paused = true)]
 async fn after_a_wait_that_did_not_help_no_message_waits_for_a_minute() {
-    let shop = shop(DEAD_LETTERS).await;
+    let shop = virtual_shop(DEAD_LETTERS).await;
     let mut waits = Vec::new();
     let sending = async {
         for (pause, text) in
@@ -123,7 +123,7 @@ async fn after_a_wait_that_did_not_help_no_message_waits_for_a_minute() {
 
 #[tokio::test(start_paused = true)]
 async fn a_delay_of_zero_turns_the_wait_off() {
-    let shop = shop(DEAD_LETTERS).await;
+    let shop = virtual_shop(DEAD_LETTERS).await;
     let policy = PoisonPolicy::default().with_retry_delay(Duration::ZERO);
     let sending = async { assert_eq!(seconds_behind(&shop, "bad").await, 0) };
     shop.broker.worker(shop.queue(), obey).poison(policy).run_until(sending).await.unwrap();
@@ -136,7 +136,7 @@ async fn successes_during_the_wait_count_for_at_most_four_failures_behind_it() {
     for (others, dead_letters) in
         [(vec!["good"; 30], 9), (vec!["good"; 3], 8), (vec!["good", "good", "bad"], 4)]
     {
-        let shop = shop(DEAD_LETTERS).await;
+        let shop = virtual_shop(DEAD_LETTERS).await;
         shop.begin_with(&["bad"; 20]).await;
         let sending = async {
             sleep(2 * SECOND).await;

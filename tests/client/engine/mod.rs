@@ -37,7 +37,12 @@ async fn shop(tables: &[Table]) -> Objects {
     shop_on(crate::support::start().await, tables).await
 }
 
-/// The same on the emulator, for tests that inject faults.
+/// The same on the emulator, for tests that measure time or let much of it pass.
+async fn virtual_shop(tables: &[Table]) -> Objects {
+    emulated_shop(tables).await.0
+}
+
+/// The same with the emulator's controls, for tests that inject faults.
 async fn emulated_shop(tables: &[Table]) -> (Objects, Arc<Embedded>) {
     let embedded = Arc::new(Embedded::start().await);
     (shop_on(embedded.clone(), tables).await, embedded)

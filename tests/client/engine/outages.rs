@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::super::objects::Objects;
 use super::super::work::drain;
-use super::{DEAD_LETTERS, NO_TABLES, numbers, shop, store, text_of};
+use super::{DEAD_LETTERS, NO_TABLES, numbers, shop, store, text_of, virtual_shop};
 
 const OUTAGE: Duration = Duration::from_secs(10);
 const WAITING: usize = 1_000;
@@ -115,7 +115,7 @@ async fn a_run_of_poison_messages_in_one_conversation_is_dead_lettered_when_the_
 
 #[tokio::test(start_paused = true)]
 async fn a_delay_of_minutes_between_attempts_does_not_end_the_pause_of_an_outage() {
-    let shop = shop(DEAD_LETTERS).await;
+    let shop = virtual_shop(DEAD_LETTERS).await;
     for text in numbers(0..12) {
         shop.begin_with(&[&text]).await;
     }
@@ -130,7 +130,7 @@ async fn a_delay_of_minutes_between_attempts_does_not_end_the_pause_of_an_outage
 
 #[tokio::test(start_paused = true)]
 async fn a_handler_from_before_an_outage_does_not_end_the_pause_by_succeeding_late() {
-    let shop = shop(DEAD_LETTERS).await;
+    let shop = virtual_shop(DEAD_LETTERS).await;
     shop.begin_with(&["slow"]).await;
     let over = Instant::now() + 4 * OUTAGE;
     let worker = shop.broker.worker(shop.queue(), move |delivery: Delivery| async move {
@@ -152,7 +152,7 @@ async fn a_handler_from_before_an_outage_does_not_end_the_pause_by_succeeding_la
 
 #[tokio::test(start_paused = true)]
 async fn scattered_bad_messages_do_not_pause_many_slow_handlers() {
-    let shop = shop(DEAD_LETTERS).await;
+    let shop = virtual_shop(DEAD_LETTERS).await;
     for number in 0..200 {
         shop.begin_with(&[if number % 10 == 5 { "bad" } else { "good" }]).await;
     }

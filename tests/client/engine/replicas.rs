@@ -9,7 +9,7 @@ use ssbroker::{Broker, Delivery};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::{DEAD_LETTERS, shop};
+use super::{DEAD_LETTERS, shop, virtual_shop};
 use crate::support::until;
 
 /// Sends one message to idle replicas whose handler runs `sql`. Returns how often they have tried it.
@@ -67,7 +67,7 @@ enum Failing {
 /// Sends one message to replicas that make three attempts five seconds apart, and whose handler fails for `outage`.
 /// Returns the attempts of its dead letter, if it became one, and when it left the queue.
 async fn fate_with_delay(replicas: usize, failing: Failing, outage: Duration) -> (Option<u32>, Duration) {
-    let (shop, mut workers) = (shop(DEAD_LETTERS).await, JoinSet::new());
+    let (shop, mut workers) = (virtual_shop(DEAD_LETTERS).await, JoinSet::new());
     let alter = format!("ALTER QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.queue());
     shop.broker.batch(&alter).await.unwrap();
     let policy = PoisonPolicy::default().with_retry_delay(Duration::from_secs(5));

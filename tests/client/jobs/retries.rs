@@ -123,7 +123,7 @@ async fn a_job_that_has_failed_for_a_day_still_gets_ten_attempts() {
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn twenty_attempts_outlast_an_outage() {
-    let shop = shop_on_any_server().await;
+    let shop = shop().await;
     shop.send_jobs("job", 100).await;
     let end = Instant::now() + seconds(30);
     let handler = move |delivery: Delivery| async move {

@@ -40,7 +40,7 @@ async fn an_ordered_worker_works_off_the_jobs_that_are_left() {
 
 #[tokio::test(start_paused = true)]
 async fn jobs_take_over_the_scheduled_retries_of_an_ordered_worker() {
-    let shop = Shop::on_any_server(&TABLES_WITHOUT_PUMP).await;
+    let shop = Shop::start(&TABLES_WITHOUT_PUMP).await;
     shop.send_jobs("job", 3).await;
     let policy =
         PoisonPolicy::default().with_retries(RetrySchedule::new(Backoff::new(seconds(60), seconds(60)), 5));

@@ -66,7 +66,7 @@ async fn a_sender_sees_and_changes_only_the_schedules_of_its_own_services() {
 #[ignore = "slow, portable"]
 async fn an_upgrade_and_ensure_tables_add_schedules_to_an_older_pump() {
     for by_command in [true, false] {
-        let stage = Stage::empty_on_any_server().await;
+        let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
         for script in SCRIPTS {
             run_script(&stage.broker, script).await;
         }

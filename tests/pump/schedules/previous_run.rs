@@ -74,7 +74,7 @@ async fn a_rejected_run_is_an_error_until_a_corrected_one_is_sent() {
 
 #[tokio::test(start_paused = true)]
 async fn an_error_of_the_target_is_recorded_and_a_plain_end_is_not() {
-    let stage = Stage::on_any_server().await;
+    let stage = Stage::start().await;
     stage.sql(&schedule("n", "go", LEAP_DAY)).await;
     for (ending, error) in [
         ("", None),
