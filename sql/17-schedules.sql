@@ -723,7 +723,7 @@ BEGIN
         COMMIT;
     END;
     EXEC [ssbroker].[wake_pump];
-    SELECT @outcome AS outcome, @reason AS reason;
+    SELECT CAST(@outcome AS nvarchar(10)) AS outcome, @reason AS reason;
 END;
 GO
 -- The text of a rejection can quote the body. So it needs RECEIVE on the sender's queue, where the error has arrived.
@@ -822,7 +822,8 @@ BEGIN
         IF ERROR_NUMBER() NOT IN (601, 1222) THROW;
         SELECT @place = 'unknown', @queue = NULL, @id = NULL, @reason = N'Another transaction is changing a queue or table that can hold it.';
     END CATCH;
-    SELECT @place AS place, @queue AS queue, @id AS id, NULLIF(@reason, N'') AS reason, @are_jobs_paused AS are_jobs_paused,
+    SELECT CAST(@place AS nvarchar(20)) AS place, @queue AS queue, @id AS id, NULLIF(@reason, N'') AS reason,
+        @are_jobs_paused AS are_jobs_paused,
         @is_target_known AS is_target_known;
 END;
 GO
@@ -862,7 +863,7 @@ BEGIN
     SELECT COUNT_BIG(*) AS total
     FROM [ssbroker_internal].[unnamed_messages]
     WHERE from_service_name IN (SELECT name FROM @services);
-    SELECT source, number, from_service_name, to_service_name, message_type_name, due,
+    SELECT CAST(source AS nvarchar(3)) AS source, number, from_service_name, to_service_name, message_type_name, due,
         IIF(from_service_name IN (SELECT name FROM @services WHERE may_read = 1), body_start, NULL) AS body_start
     FROM [ssbroker_internal].[unnamed_messages]
     WHERE from_service_name IN (SELECT name FROM @services)
@@ -897,7 +898,7 @@ BEGIN
         SET @count = @@ROWCOUNT;
         EXEC [ssbroker].[wake_pump];
     END;
-    SELECT CASE WHEN @count > 0 THEN 'changed' END AS outcome, CAST(NULL AS nvarchar(2048)) AS reason;
+    SELECT CASE WHEN @count > 0 THEN N'changed' END AS outcome, CAST(NULL AS nvarchar(2048)) AS reason;
 END;
 GO
 -- The active schedules that fail, keep being skipped, or have been due since @late.

@@ -11,6 +11,7 @@ use super::at_server::{AtServer, Ended, without_server};
 use super::jobs::add_jobs;
 use super::messages::SHOP;
 use super::stored::start_with_tables;
+use crate::support::ResultTypes;
 
 const SENDS: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; GRANT SEND ON SERVICE::[//shop/orders] TO u; \
                      GRANT REFERENCES ON CONTRACT::[//shop/order] TO u;";
@@ -148,6 +149,7 @@ async fn every_example_runs_with_the_rights_of_its_role() {
     crate::support::run_script(&server.owner, include_str!("../../sql/18-roles.sql")).await;
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("orders.jsonl"), r#"{"body": {"item": "teapot"}}"#).unwrap();
+    let types = ResultTypes::of(server.emulator().address()).await;
     for (command, rights) in COMMANDS.iter().copied() {
         let login = format!("{command}er");
         let rights = rights.concat().replace(" u;", &format!(" [{login}];"));
@@ -170,7 +172,7 @@ async fn every_example_runs_with_the_rights_of_its_role() {
                 conversation =
                     server.owner.execute(newest, &[]).await.unwrap().first_row().unwrap().get(0).unwrap();
             }
-            let mut shell = shell(&example, folder.path(), &connection);
+            let mut shell = shell(&example, folder.path(), &types.route(&connection));
             shell.env("CONVERSATION", conversation);
             let answering = async {
                 if command == "request" {
@@ -184,6 +186,7 @@ async fn every_example_runs_with_the_rights_of_its_role() {
             assert_eq!(ended.code, Some(expected), "{example}\n{ended:?}");
         }
     }
+    types.assert_only_unicode();
 }
 
 #[tokio::test]
@@ -191,7 +194,8 @@ async fn every_example_runs_with_the_rights_of_its_role() {
 async fn the_examples_for_administrators_run() {
     let server = AtServer::start(SHOP).await;
     server.batch(NOTIFICATIONS).await;
-    let (folder, connection) = (tempfile::tempdir().unwrap(), server.connection_of("sa", server.password()));
+    let (folder, types) = (tempfile::tempdir().unwrap(), ResultTypes::of(server.emulator().address()).await);
+    let connection = types.route(&server.connection_of("sa", server.password()));
     let configuration = format!(
         "[state]\ndir = 'state'\n[[notification]]\nname = '//shop/notifications'\nconnection = '{connection}'\n\
          [[app]]\nname = 'orders'\non = {{ database = 'Sales', schema = 'dbo', queue = 'OrderQueue' }}\n\
@@ -215,6 +219,7 @@ async fn the_examples_for_administrators_run() {
             }
         }
     }
+    types.assert_only_unicode();
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ mod link;
 mod log;
 mod named_server;
 pub(crate) mod rerun;
+mod result_types;
 mod servers;
 #[cfg(unix)]
 pub(crate) mod signals;
@@ -35,6 +36,7 @@ pub(crate) use any_server::AnyServer;
 pub(crate) use link::{Link, Loss, Transfer};
 pub(crate) use log::Log;
 pub(crate) use named_server::{NamedServer, OwnDatabase};
+pub(crate) use result_types::ResultTypes;
 pub(crate) use servers::linked_servers;
 pub(crate) use time::{in_real_time, is_paused};
 #[cfg(all(unix, feature = "cli"))]

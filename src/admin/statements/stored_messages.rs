@@ -57,8 +57,8 @@ fn dead_letters(database: &str) -> String {
     format!(
         "DECLARE @is_consumer int; IF {may_select} AND {may_execute} EXEC {database}.sys.sp_executesql \
          N'SET @is_member = IS_MEMBER(N''ssbroker_consumer'');', N'@is_member int OUTPUT', @is_consumer OUTPUT; \
-         IF {may_select} AND ISNULL(@is_consumer, 0) = 0 BEGIN SELECT 'table' AS source; {} END \
-         ELSE IF {may_execute} BEGIN SELECT 'procedure' AS source; EXEC {procedure}; END; IF {may_select} {}",
+         IF {may_select} AND ISNULL(@is_consumer, 0) = 0 BEGIN SELECT N'table' AS source; {} END \
+         ELSE IF {may_execute} BEGIN SELECT N'procedure' AS source; EXEC {procedure}; END; IF {may_select} {}",
         count_dead_letters(&table),
         count_retries(&table, "parked", "CAST(NULL AS bigint)", " WHERE cause = N'requeued'"),
     )

@@ -13,7 +13,7 @@ use crate::client::{Broker, Error, ErrorKind, SqlValue, explain_schedule_error};
 const CHANGE: &str = "EXEC [ssbroker_internal].[change_schedule] @P1, @P2, @P3;";
 const CHANGE_UNNAMED: &str = "EXEC [ssbroker_internal].[change_unnamed] @P1, @P2, @P3;";
 const REMOVE: &str = "SET LOCK_TIMEOUT 5000; DECLARE @found bit; EXEC [ssbroker].[unschedule] @P1, @P2, @found OUTPUT; \
-    SELECT CASE WHEN @found = 1 THEN 'changed' END AS outcome;";
+    SELECT CASE WHEN @found = 1 THEN N'changed' END AS outcome;";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cli) enum Action {

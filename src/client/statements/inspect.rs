@@ -220,7 +220,8 @@ pub(crate) fn conversations(
     let after = after.map_or(SqlValue::Null, |handle| SqlValue::Uuid(handle.as_uuid()));
     Statement::look(format!(
         "SELECT TOP ({limit}) e.conversation_handle AS conversation_handle, e.conversation_group_id AS \
-         conversation_group_id, e.state AS state, e.is_initiator AS is_initiator, s.name AS service, \
+         conversation_group_id, CAST(e.state AS nvarchar(2)) AS state, \
+         e.is_initiator AS is_initiator, s.name AS service, \
          e.far_service AS far_service FROM sys.conversation_endpoints AS e WITH (NOLOCK) LEFT JOIN \
          sys.services AS s WITH (NOLOCK) ON s.service_id = e.service_id LEFT JOIN sys.service_contracts AS c \
          WITH (NOLOCK) ON c.service_contract_id = e.service_contract_id WHERE e.is_system = 0 AND (c.name IS \

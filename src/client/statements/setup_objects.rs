@@ -19,7 +19,7 @@ pub(crate) const ENABLE_BROKER: &str = "ALTER DATABASE CURRENT SET ENABLE_BROKER
 /// types, queues, services, contracts of services, event notifications on queues, routes.
 pub(crate) const CATALOG: &str = "SELECT SCHEMA_NAME() AS default_schema, CASE WHEN N'a' = N'A' THEN 1 ELSE \
     0 END AS folds_case, is_broker_enabled FROM sys.databases WHERE database_id = DB_ID(); SELECT name, CASE \
-    WHEN xml_collection_id IS NULL THEN RTRIM(validation) ELSE 'XS' END AS validation FROM \
+    WHEN xml_collection_id IS NULL THEN CAST(RTRIM(validation) AS nvarchar(2)) ELSE N'XS' END AS validation FROM \
     sys.service_message_types; SELECT c.name AS contract_name, m.name AS message_type_name, \
     u.is_sent_by_initiator, u.is_sent_by_target FROM sys.service_contracts AS c JOIN \
     sys.service_contract_message_usages AS u ON u.service_contract_id = c.service_contract_id JOIN \

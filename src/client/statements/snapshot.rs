@@ -131,14 +131,14 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
     ),
     (
         "certificates",
-        "SELECT c.name AS name, c.principal_id AS owner, RTRIM(c.pvt_key_encryption_type) AS private_key, \
+        "SELECT c.name AS name, c.principal_id AS owner, CAST(c.pvt_key_encryption_type AS nvarchar(2)) AS private_key, \
          c.is_active_for_begin_dialog AS is_active, DATEDIFF(hour, GETUTCDATE(), c.expiry_date) AS \
          hours_left, DATEDIFF(hour, GETUTCDATE(), c.start_date) AS hours_to_start FROM sys.certificates AS c \
          WITH (NOLOCK);",
     ),
     (
         "principals",
-        "SELECT p.principal_id AS id, p.name AS name, RTRIM(p.type) AS kind FROM sys.database_principals AS p \
+        "SELECT p.principal_id AS id, p.name AS name, CAST(p.type AS nvarchar(1)) AS kind FROM sys.database_principals AS p \
          WITH (NOLOCK);",
     ),
     (
@@ -149,7 +149,7 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
     (
         "permissions",
         "SELECT p.class AS class, p.major_id AS [on], p.grantee_principal_id AS [to], p.permission_name AS \
-         name, RTRIM(p.state) AS state FROM sys.database_permissions AS p WITH (NOLOCK) WHERE \
+         name, CAST(p.state AS nvarchar(1)) AS state FROM sys.database_permissions AS p WITH (NOLOCK) WHERE \
          p.permission_name IN (N'SEND', N'RECEIVE', N'EXECUTE', N'CONTROL') AND p.class IN (0, 1, 3, 17) OR \
          p.permission_name = N'VIEW DEFINITION' AND p.class = 0 AND p.state = 'D';",
     ),
@@ -179,7 +179,7 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
     (
         "conversations",
         "SELECT c.service_id AS service, c.service_contract_id AS contract, CAST(c.is_initiator AS bit) AS \
-         is_initiator, RTRIM(c.state) AS state, c.far_service AS far_service, c.far_broker_instance AS far_broker, \
+         is_initiator, CAST(c.state AS nvarchar(2)) AS state, c.far_service AS far_service, c.far_broker_instance AS far_broker, \
          COUNT(*) AS count, CAST(MIN(CAST(c.conversation_handle AS nvarchar(36))) AS nvarchar(36)) AS \
          example, SUM(CASE WHEN c.send_sequence = 1 THEN 1 ELSE 0 END) AS sent_once, SUM(CASE WHEN \
          c.security_timestamp = '19000101' THEN 1 ELSE 0 END) AS kept_for_good, COUNT(*) - COUNT(DISTINCT CASE \
@@ -283,7 +283,7 @@ pub(crate) fn contents(id: i32, queue: &str, more: i64) -> String {
 /// to. Without a final semicolon.
 pub(crate) fn backlogs(queue: &str) -> String {
     format!(
-        "SELECT c.service_id AS service, CAST(c.is_initiator AS bit) AS is_initiator, RTRIM(c.state) AS state, \
+        "SELECT c.service_id AS service, CAST(c.is_initiator AS bit) AS is_initiator, CAST(c.state AS nvarchar(2)) AS state, \
          c.far_service AS far_service, COUNT(*) AS messages FROM (SELECT TOP ({QUEUED_MESSAGES}) \
          conversation_handle FROM {queue} WITH (NOLOCK) WHERE status = 1 AND {IS_USER_MESSAGE}) AS m JOIN \
          sys.conversation_endpoints AS c WITH (NOLOCK) ON c.conversation_handle = m.conversation_handle GROUP BY \
@@ -427,7 +427,7 @@ pub(crate) fn queue_sessions(database: &str) -> Statement<'_> {
 pub(crate) fn conversation(handle: ConversationHandle) -> Statement<'static> {
     Statement::look_in_english(
         "SELECT CAST(c.conversation_handle AS nvarchar(36)) AS handle, c.service_id AS service, \
-         CAST(c.is_initiator AS bit) AS is_initiator, RTRIM(c.state) AS state, c.far_service AS far_service, \
+         CAST(c.is_initiator AS bit) AS is_initiator, CAST(c.state AS nvarchar(2)) AS state, c.far_service AS far_service, \
          c.far_broker_instance AS far_broker, c.send_sequence AS sent, c.receive_sequence AS received, \
          DATEDIFF(minute, GETUTCDATE(), c.lifetime) AS minutes_left, \
          GET_TRANSMISSION_STATUS(c.conversation_handle) AS status FROM sys.conversation_endpoints AS c WITH \

@@ -20,7 +20,7 @@ use tokio::process::{Child, Command};
 use super::at_server::{AtServer, Ended, without_server};
 use super::messages::SHOP;
 use super::stored::start_with_tables;
-use crate::support::{Link, eventually, within};
+use crate::support::{Backend, Link, ResultTypes, eventually, within};
 
 const ORDER_QUEUE: &str = "/queue?name=%5Bdbo%5D.%5BOrderQueue%5D";
 const PAGES: [&str; 11] = [
@@ -238,6 +238,21 @@ async fn another_address_needs_a_token_file_whose_token_is_never_printed() {
         console.request("GET /", &[("Host", "console.example"), ("Origin", "")], "").await.status,
         200
     );
+}
+
+#[tokio::test]
+async fn the_pages_read_text_only_as_unicode() {
+    let server = AtServer::start(SHOP).await;
+    server.owner.install().await.unwrap().into_result().unwrap();
+    let types = ResultTypes::of(server.emulator().address()).await;
+    let mut command = without_server(&["console"]);
+    command.env("SSBROKER_CONNECTION", types.route(&server.backend.connection_string()));
+
+    let console = Console::run(command, "").await;
+    for path in PAGES {
+        assert_eq!(console.get(path).await.status, 200, "{path}");
+    }
+    types.assert_only_unicode();
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 {# Retires the pooled dialog @handle in one transaction, and sets @outcome and @resent. `routes` runs it for idle dialogs. `reroute`
    runs it with `resends`, and also sets @encrypts. `restored` runs it with `is_restored`. #}
-DECLARE @outcome varchar(10) = 'over', @resent bigint = 0, @lane int = NULL, @was_retired bit = NULL, @pending bigint = NULL,
+DECLARE @outcome nvarchar(10) = 'over', @resent bigint = 0, @lane int = NULL, @was_retired bit = NULL, @pending bigint = NULL,
     @lock int, @queue nvarchar(600) = NULL, @reply uniqueidentifier = NULL, @receive nvarchar(max);
 SET XACT_ABORT OFF;
 SET LOCK_TIMEOUT 2000;

@@ -18,7 +18,13 @@ pub(super) fn translate(error: DriverError) -> Error {
             ..ServerError::new(token.code(), token.message())
         }),
         DriverError::Io { kind, ref message } => lost(io::Error::new(kind, message.clone())),
-        DriverError::Encoding(_) | DriverError::Conversion(_) | DriverError::BulkInput(_) => {
+        // Parameters are sent as Unicode, so only a result can have a code page.
+        DriverError::Encoding(_) => {
+            let text =
+                "cannot read a column's text in its code page; cast the column to nvarchar in the query";
+            Error::new(ErrorKind::Value, text).with_cause(error)
+        }
+        DriverError::Conversion(_) | DriverError::BulkInput(_) => {
             Error::new(ErrorKind::Value, "cannot encode a value for the server").with_cause(error)
         }
         other => Error::new(ErrorKind::Protocol, "the server's response is not valid").with_cause(other),
@@ -46,6 +52,13 @@ pub(super) fn lost(cause: io::Error) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_unknown_code_page_is_an_error_in_reading_that_names_the_cast() {
+        let error = translate(DriverError::Encoding("unsupported encoding".into()));
+        assert_eq!(error.kind(), ErrorKind::Value);
+        assert!(error.to_string().contains("cast the column to nvarchar"), "{error}");
+    }
 
     #[test]
     fn a_broken_socket_is_a_lost_connection_and_while_connecting_a_failed_connection() {

@@ -29,8 +29,11 @@ pub(crate) fn local_target(spec: &DialogSpec) -> Statement<'_> {
 
 /// Returns one row (`validation`) if this login can see the message type.
 pub(crate) fn validation_of(message_type: &MessageTypeName) -> Statement<'_> {
-    Statement::look("SELECT validation FROM sys.service_message_types WITH (NOLOCK) WHERE name = @type;")
-        .bind("@type", "nvarchar(128)", Argument::Text(message_type.as_str()))
+    Statement::look(
+        "SELECT CAST(validation AS nvarchar(2)) AS validation \
+         FROM sys.service_message_types WITH (NOLOCK) WHERE name = @type;",
+    )
+    .bind("@type", "nvarchar(128)", Argument::Text(message_type.as_str()))
 }
 
 /// The message types of a contract that have a validation. Rows: `name`.

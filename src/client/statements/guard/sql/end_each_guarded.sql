@@ -4,7 +4,7 @@
 -- @count, @handles: the number of conversations, and their handles with 16 bytes each.
 -- The placeholders are those of end_guarded.sql.
 SET NOCOUNT ON;
-DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
+DECLARE @outcome nvarchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
     @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
 $(declare_shared)
 DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @are_all_ended bit = 1;

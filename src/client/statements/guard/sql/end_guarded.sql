@@ -13,7 +13,7 @@
 -- $(assumed_state): the state if this login cannot see the endpoint. DI after an EndDialog message, ER after an Error
 -- message, and otherwise CO.
 SET NOCOUNT ON;
-DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
+DECLARE @outcome nvarchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
     @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
 -- declare_shared.sql, or nothing without check_shared.sql
 $(declare_shared)

@@ -5,7 +5,7 @@ DECLARE @pending bigint;
 -- count_all_pending.sql, or guard/sql/count_pending.sql to leave out the system messages
 $(count_pending)
 SELECT
-    (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle) AS state,
+    (SELECT CAST(state AS nvarchar(2)) FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle) AS state,
     GET_TRANSMISSION_STATUS(@handle) AS transmission_status,
     @pending AS pending,
     HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') AS sees_all;

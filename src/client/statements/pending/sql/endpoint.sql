@@ -1,6 +1,7 @@
 -- The state of the conversation @handle, and where its dialog leads. The broker instance is NULL unless the dialog names
 -- one or an instance has acknowledged a message. The contract is NULL if the login has no permission on it.
-SELECT e.state, CAST(e.is_initiator AS int) AS is_initiator, s.name AS from_service, e.far_service AS to_service,
+SELECT CAST(e.state AS nvarchar(2)) AS state, CAST(e.is_initiator AS int) AS is_initiator,
+    s.name AS from_service, e.far_service AS to_service,
     e.far_broker_instance AS broker_instance, c.name AS contract
 FROM sys.conversation_endpoints AS e WITH (NOLOCK)
 JOIN sys.services AS s WITH (NOLOCK) ON s.service_id = e.service_id

@@ -1,5 +1,5 @@
 -- Returns the message types of the contract @contract that this login can see, and then one row with last_unsent.
-SELECT t.name, t.validation
+SELECT t.name, CAST(t.validation AS nvarchar(2)) AS validation
 FROM sys.service_contracts AS c WITH (NOLOCK)
 JOIN sys.service_contract_message_usages AS u WITH (NOLOCK) ON u.service_contract_id = c.service_contract_id
 JOIN sys.service_message_types AS t WITH (NOLOCK) ON t.message_type_id = u.message_type_id

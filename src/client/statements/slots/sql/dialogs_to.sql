@@ -14,7 +14,7 @@ DECLARE @dialogs TABLE (
     conversation_handle uniqueidentifier,
     conversation_group_id uniqueidentifier,
     conversation_id uniqueidentifier,
-    state char(2),
+    state nvarchar(2),
     lifetime datetime,
     far_service nvarchar(256),
     far_broker_instance nvarchar(128),

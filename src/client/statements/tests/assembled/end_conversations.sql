@@ -1,5 +1,5 @@
 SET NOCOUNT ON;
-DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
+DECLARE @outcome nvarchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
     @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
 DECLARE @owner nchar(8) = (
     SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8)
