@@ -1573,7 +1573,8 @@ BEGIN
         BEGIN CATCH
             -- A later sweep tries again. An activated procedure prints to the server's error log.
             IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
-                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE(),
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
         END CATCH;
     END;
 
@@ -1591,7 +1592,8 @@ BEGIN
     END TRY
     BEGIN CATCH
         IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
-            PRINT CONCAT(N'Cannot record the use of dialogs: ', ERROR_MESSAGE());
+            PRINT CONCAT(N'Cannot record the use of dialogs: ', ERROR_MESSAGE(),
+                N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
     END CATCH;
 
     -- The backoff ends when a dialog is gone, or in use again.
@@ -1768,7 +1770,8 @@ BEGIN
         END TRY
         BEGIN CATCH
             IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
-                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE(),
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
         END CATCH;
 
         SELECT @checked += 1, @kept += 1 - @is_closing;
@@ -1888,7 +1891,8 @@ BEGIN
         END TRY
         BEGIN CATCH
             IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
-                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE(),
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
         END CATCH;
 
         SELECT @checked += 1, @kept += 1 - @is_closed;
@@ -2343,6 +2347,9 @@ BEGIN
         BEGIN
             -- 51001 is raised above, and 51002 by plan_lane.
             SET @cause = CASE @error WHEN 51001 THEN N'disabled' WHEN 51002 THEN N'key' END;
+            IF @error < 50000
+                SET @reason = CONCAT(@reason,
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
             EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
         END;
     END CATCH;
@@ -2723,7 +2730,7 @@ BEGIN
         body varbinary(max) NULL
     );
     DECLARE @failed uniqueidentifier, @error nvarchar(max), @failure nvarchar(2400), @logged nvarchar(2400) = N'',
-        @timeout int = 0, @wait int = 0;
+        @logged_at_end nvarchar(2400) = N'', @timeout int = 0, @wait int = 0;
     DECLARE @is_woken bit, @is_busy bit, @is_done bit = 0, @is_timer_fresh bit = 0, @is_reading bit = 0,
         @is_polling bit = 0, @is_removing bit = 1, @has_old_errors bit = 1;
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3),
@@ -2786,7 +2793,8 @@ BEGIN
             -- lock timeout). Any other failure would repeat, and block the queue for good.
             IF ERROR_NUMBER() NOT IN (601, 1205, 1222)
             BEGIN
-                PRINT CONCAT(N'Cannot store the error of conversation ', @failed, N': ', ERROR_MESSAGE());
+                PRINT CONCAT(N'Cannot store the error of conversation ', @failed, N': ', ERROR_MESSAGE(),
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
                 IF XACT_STATE() = 1 COMMIT;
             END;
             IF XACT_STATE() <> 0 ROLLBACK;
@@ -2924,6 +2932,14 @@ BEGIN
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
             SELECT @timeout = 1000, @is_done = 0;
+            -- As above. With one variable for both blocks, two lasting errors would be logged in every round.
+            IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 51222)
+            BEGIN
+                SET @failure = CONCAT(N'Error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(),
+                    N': ', ERROR_MESSAGE());
+                IF @failure NOT IN (@logged, @logged_at_end) PRINT @failure;
+                SET @logged_at_end = @failure;
+            END;
         END CATCH;
     END;
 END;

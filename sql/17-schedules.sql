@@ -484,7 +484,8 @@ BEGIN
         -- The run is sent, so this must not look like its failure. The sweep closes the dialog later.
         -- 601: rows have moved during a scan. 1205: a deadlock. 1222: a lock timeout. 51222: the pump is paused.
         IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 51222)
-            PRINT CONCAT(N'Cannot follow the run on conversation ', @handle, N': ', ERROR_MESSAGE());
+            PRINT CONCAT(N'Cannot follow the run on conversation ', @handle, N': ', ERROR_MESSAGE(),
+                N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
     END CATCH;
 END;
 GO
@@ -585,6 +586,8 @@ BEGIN
         SELECT @outcome = 'failed', @reason = CASE WHEN ERROR_NUMBER() <> 1222 THEN LEFT(ERROR_MESSAGE(), 2048)
                 ELSE N'Another transaction has locked the schedule, its dialog, or a queue or table that it needs. Try again.' END,
             @is_transient = CASE WHEN ERROR_NUMBER() IN (601, 1205, 1222, 8426, 8429, 51222) THEN 1 ELSE 0 END;
+        IF @is_transient = 0 AND ERROR_NUMBER() < 50000
+            SET @reason = CONCAT(@reason, N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
         -- Five full rollbacks of a RECEIVE would disable the application's queue.
         BEGIN TRY
             IF XACT_STATE() = 1

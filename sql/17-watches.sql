@@ -1089,7 +1089,9 @@ BEGIN
             -- A smaller step is more likely to meet no locked row. A command that holds the watch's row resets these columns, and
             -- can have ended its change tracking.
             UPDATE [ssbroker_internal].[watches] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-            SET last_error = ERROR_MESSAGE(), failing_since = ISNULL(failing_since, @now),
+            SET last_error = LEFT(CONCAT(ERROR_MESSAGE(), CASE WHEN @error < 50000
+                    THEN CONCAT(N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')') END), 2048),
+                failing_since = ISNULL(failing_since, @now),
                 retry_at = DATEADD(millisecond, CASE WHEN @error IN (601, 1205, 1222) THEN 250 ELSE 2000 END, SYSUTCDATETIME()),
                 backfill_step = CASE WHEN @is_backfill = 1 THEN (backfill_step + 3) / 4 ELSE backfill_step END
             WHERE name = @name AND (@is_backfill = 1 AND backfill_step IS NOT NULL OR tracked_version IS NOT NULL);

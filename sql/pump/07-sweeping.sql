@@ -180,7 +180,8 @@ BEGIN
         BEGIN CATCH
             -- A later sweep tries again. An activated procedure prints to the server's error log.
             IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
-                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE(),
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
         END CATCH;
     END;
 
@@ -198,7 +199,8 @@ BEGIN
     END TRY
     BEGIN CATCH
         IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
-            PRINT CONCAT(N'Cannot record the use of dialogs: ', ERROR_MESSAGE());
+            PRINT CONCAT(N'Cannot record the use of dialogs: ', ERROR_MESSAGE(),
+                N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
     END CATCH;
 
     -- The backoff ends when a dialog is gone, or in use again.
@@ -375,7 +377,8 @@ BEGIN
         END TRY
         BEGIN CATCH
             IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
-                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE(),
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
         END CATCH;
 
         SELECT @checked += 1, @kept += 1 - @is_closing;

@@ -110,7 +110,8 @@ BEGIN
         END TRY
         BEGIN CATCH
             IF [ssbroker_internal].[is_expected_in_sweep](ERROR_NUMBER()) = 0
-                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+                PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE(),
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
         END CATCH;
 
         SELECT @checked += 1, @kept += 1 - @is_closed;

@@ -192,6 +192,9 @@ BEGIN
         BEGIN
             -- 51001 is raised above, and 51002 by plan_lane.
             SET @cause = CASE @error WHEN 51001 THEN N'disabled' WHEN 51002 THEN N'key' END;
+            IF @error < 50000
+                SET @reason = CONCAT(@reason,
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
             EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, @cause;
         END;
     END CATCH;

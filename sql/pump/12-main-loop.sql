@@ -40,7 +40,7 @@ BEGIN
         body varbinary(max) NULL
     );
     DECLARE @failed uniqueidentifier, @error nvarchar(max), @failure nvarchar(2400), @logged nvarchar(2400) = N'',
-        @timeout int = 0, @wait int = 0;
+        @logged_at_end nvarchar(2400) = N'', @timeout int = 0, @wait int = 0;
     DECLARE @is_woken bit, @is_busy bit, @is_done bit = 0, @is_timer_fresh bit = 0, @is_reading bit = 0,
         @is_polling bit = 0, @is_removing bit = 1, @has_old_errors bit = 1;
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3),
@@ -103,7 +103,8 @@ BEGIN
             -- lock timeout). Any other failure would repeat, and block the queue for good.
             IF ERROR_NUMBER() NOT IN (601, 1205, 1222)
             BEGIN
-                PRINT CONCAT(N'Cannot store the error of conversation ', @failed, N': ', ERROR_MESSAGE());
+                PRINT CONCAT(N'Cannot store the error of conversation ', @failed, N': ', ERROR_MESSAGE(),
+                    N' (error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')');
                 IF XACT_STATE() = 1 COMMIT;
             END;
             IF XACT_STATE() <> 0 ROLLBACK;
@@ -241,6 +242,14 @@ BEGIN
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
             SELECT @timeout = 1000, @is_done = 0;
+            -- As above. With one variable for both blocks, two lasting errors would be logged in every round.
+            IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 51222)
+            BEGIN
+                SET @failure = CONCAT(N'Error ', ERROR_NUMBER(), N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(),
+                    N': ', ERROR_MESSAGE());
+                IF @failure NOT IN (@logged, @logged_at_end) PRINT @failure;
+                SET @logged_at_end = @failure;
+            END;
         END CATCH;
     END;
 END;
