@@ -39,7 +39,7 @@ pub(crate) mod work;
 
 #[cfg(feature = "cli")]
 pub(crate) use connect::{BatchOutput, OutputListener};
-pub(crate) use connect::{Interface, Session, with_setting};
+pub(crate) use connect::{Interface, Session, observe_refusals, with_setting};
 pub(crate) use connect::{
     embed_value, expects_access_token, is_this_machine, may_contain_secret, windows_login_host_without_tls,
 };

@@ -32,12 +32,12 @@ pub(crate) use options::{
     embed_value, expects_access_token, may_contain_secret, windows_login_host_without_tls,
 };
 pub(crate) use pooled_session::PooledSession;
-pub(crate) use session::is_this_machine;
 pub(crate) use session::{
     Arrival, CANCEL_TIMEOUT, Connection, DeferredRun, Guest, RESET_AFTER_IDLE, Response, Session,
 };
 #[cfg(feature = "cli")]
 pub(crate) use session::{BatchOutput, OutputListener};
+pub(crate) use session::{is_this_machine, observe_refusals};
 pub(crate) use session_pool::SessionPool;
 pub use transport::{Connector, Transport};
 pub(crate) use validations::Validations;

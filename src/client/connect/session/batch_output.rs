@@ -76,7 +76,7 @@ impl OutputListener {
         let request = stream(&mut session.driver, text, &self.output).with_subscriber(self.dispatch.clone());
         let outcome = bounded(timeout, acknowledged(request)).await;
         self.output.replace_columns(None);
-        session.finish(outcome)?.into_results().map(drop)
+        session.finish(outcome, text)?.into_results().map(drop)
     }
 }
 

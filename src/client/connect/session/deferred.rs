@@ -3,7 +3,7 @@
 use tokio_util::sync::CancellationToken;
 
 use super::user_sql::RowCounts;
-use super::{Response, Session};
+use super::{Response, Session, refusals};
 use crate::client::error::{Error, ErrorKind};
 use crate::client::statements::{Statement, deferred};
 use crate::client::values::Results;
@@ -48,6 +48,10 @@ impl Session {
             response.unwrap_or_else(|error| Response { error: Some(error), ..Response::default() });
         let completed = take_completed(&mut response.results);
         let are_all_done = completed == Some(statements.len());
+        // The request catches the errors of the users' statements and says how many have run. Any other error is ours.
+        if are_all_done || completed.is_none() {
+            refusals::report(&mut response, request.text());
+        }
         let was_cancelled =
             matches!(response.error.as_ref().map(Error::kind), Some(ErrorKind::Timeout | ErrorKind::Closed));
         // After the last statement, an error of the server belongs to the commit.

@@ -21,6 +21,7 @@ mod kerberos;
 mod log_in;
 mod pipe;
 mod platform;
+mod refusals;
 mod reset;
 mod response_watch;
 mod socket;
@@ -58,6 +59,7 @@ pub(crate) use deferred::DeferredRun;
 pub(crate) use platform::{IS_WINDOWS, is_this_machine};
 #[cfg(feature = "entra")]
 pub(super) use platform::{kill_tree, spawn_tree};
+pub(crate) use refusals::observe_refusals;
 pub(crate) use reset::RESET_AFTER_IDLE;
 pub(crate) use user_sql::CANCEL_TIMEOUT;
 
@@ -345,7 +347,7 @@ impl Session {
             let timeout = self.start_with_driver().await?;
             let outcome =
                 bounded(timeout, driver_requests::batch(&mut self.driver, text, &self.arrival)).await;
-            self.finish(outcome)?.into_results()
+            self.finish(outcome, text)?.into_results()
         })
     }
 
@@ -357,7 +359,7 @@ impl Session {
         Box::pin(async move {
             let timeout = self.start_with_driver().await?;
             let outcome = bounded(timeout, driver_requests::execute(&mut self.driver, statement)).await;
-            match self.finish(outcome)?.into_results() {
+            match self.finish(outcome, statement.text())?.into_results() {
                 Err(error) if error.is_lock_timeout() && statement.has_lock_timeout() => {
                     Err(error.during(statements::BLOCKED_BY_LOCK))
                 }
@@ -411,12 +413,12 @@ impl Session {
         Box::pin(async move {
             self.use_isolation(IsolationLevel::default()).await?;
             let timeout = self.start()?;
-            let driver = &mut self.driver;
+            let (driver, text) = (&mut self.driver, request.text());
             let outcome = match &mut self.direct {
                 Some(direct) => bounded(timeout, direct.run(request, driver, &self.arrival)).await,
                 None => bounded(timeout, request.through(driver, &self.arrival)).await,
             };
-            self.finish(outcome)
+            self.finish(outcome, text)
         })
     }
 
@@ -453,8 +455,16 @@ impl Session {
         Ok(self.request_timeout.map(|limit| Timeout { limit, stream }))
     }
 
+    /// Ends a request with this text, and reports its errors.
+    fn finish(&mut self, mut outcome: Result<Response>, request: &str) -> Result<Response> {
+        if let Ok(response) = &mut outcome {
+            refusals::report(response, request);
+        }
+        self.settle(outcome)
+    }
+
     /// Decides what the end of a request means for the connection.
-    fn finish(&mut self, outcome: Result<Response>) -> Result<Response> {
+    fn settle(&mut self, outcome: Result<Response>) -> Result<Response> {
         self.state = State::Clean;
         let mut outcome = outcome.and_then(|response| self.reset.check(response));
         if let Ok(response) = &mut outcome

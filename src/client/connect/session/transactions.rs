@@ -32,7 +32,7 @@ impl Session {
     pub(super) async fn begin_at(&mut self, level: IsolationLevel) -> Result<()> {
         let timeout = self.start_at(level).await?;
         let outcome = bounded(timeout, driver_requests::acknowledged(self.driver.begin_transaction())).await;
-        self.finish(outcome)?.into_results().map(drop)
+        self.finish(outcome, "BEGIN TRANSACTION")?.into_results().map(drop)
     }
 
     /// Checks whether a transaction is open and not doomed. Returns false if the check fails.
@@ -60,7 +60,7 @@ impl Session {
     pub(crate) async fn commit(&mut self) -> Result<()> {
         let timeout = self.start_with_driver().await?;
         let outcome = bounded(timeout, driver_requests::acknowledged(self.driver.commit_transaction())).await;
-        let committed = self.finish(outcome).and_then(Response::into_results);
+        let committed = self.finish(outcome, "COMMIT").and_then(Response::into_results);
         committed.map_err(Error::into_commit_outcome)?;
         if self.in_transaction() {
             self.rollback_if_open().await?;
@@ -99,7 +99,7 @@ impl Session {
         self.hand_back().await?;
         let request = driver_requests::batch(&mut self.driver, level.statement(), &self.arrival);
         let outcome = bounded(timeout, request).await;
-        self.finish(outcome)?.into_results()?;
+        self.finish(outcome, level.statement())?.into_results()?;
         self.isolation = level;
         Ok(())
     }

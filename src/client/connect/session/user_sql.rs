@@ -207,16 +207,16 @@ impl Session {
                 matches!(outcome.as_ref().map_err(Error::kind), Err(ErrorKind::Timeout | ErrorKind::Closed));
             if !is_running || cancellation.is_none() {
                 drop(request);
-                let outcome = self.finish(outcome);
+                let outcome = self.settle(outcome);
                 self.broken_by_user = fatal_error_of_statement(&outcome).cloned();
                 return outcome;
             }
             let Ok(Ok(response)) =
                 tokio::time::timeout(CANCEL_TIMEOUT, cancel(self.stream.clone(), request)).await
             else {
-                return self.finish(outcome);
+                return self.settle(outcome);
             };
-            let response = self.finish(Ok(response))?;
+            let response = self.settle(Ok(response))?;
             self.was_refused = true;
             self.has_timed_out = outcome.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout);
             Ok(Response { error: outcome.err(), ..response })

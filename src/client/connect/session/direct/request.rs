@@ -31,7 +31,14 @@ pub(in super::super) enum Request<'r> {
     Statement(&'r Statement<'r>),
 }
 
-impl Request<'_> {
+impl<'r> Request<'r> {
+    pub(in super::super) fn text(&self) -> &'r str {
+        match *self {
+            Self::Batch(text) => text,
+            Self::Statement(statement) => statement.text(),
+        }
+    }
+
     /// Sends the request and reads the response through the driver.
     pub(in super::super) async fn through(self, driver: &mut Driver, arrival: &Arrival) -> Result<Response> {
         match self {

@@ -11,6 +11,8 @@ BEGIN CATCH
     -- 2627: another replica has just recorded them.
     IF ERROR_NUMBER() <> 2627
         SET @record_error = ERROR_MESSAGE();
+    SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
 END CATCH;
 
 SELECT

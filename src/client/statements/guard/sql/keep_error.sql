@@ -11,4 +11,6 @@ BEGIN CATCH
     IF XACT_STATE() <> 1
         THROW;
     SET @store_failure = ERROR_MESSAGE();
+    SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
 END CATCH;

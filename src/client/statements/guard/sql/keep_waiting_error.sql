@@ -14,5 +14,7 @@ BEGIN
     BEGIN CATCH
         IF XACT_STATE() <> 1
             THROW;
+        SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+            ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
     END CATCH;
 END;

@@ -28,6 +28,8 @@ END TRY
 BEGIN CATCH
     IF XACT_STATE() <> 1
         THROW;
+    SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
 END CATCH;
 
 IF @keeps = 1 AND HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'INSERT') = 1

@@ -21,5 +21,6 @@ BEGIN TRY
 END TRY
 BEGIN CATCH
     -- The take is committed, so no error may keep its jobs from running. Each then checks its own dialog.
-    SET @taken_count = 0;
+    SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
 END CATCH;

@@ -23,7 +23,8 @@ BEGIN TRY
     $(end)
 END TRY
 BEGIN CATCH
-    SELECT ERROR_NUMBER() AS failure, ERROR_MESSAGE() AS error_message;
+    SELECT ERROR_NUMBER() AS failure, ERROR_MESSAGE() AS error_message,
+        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
     -- No lock may wait for the client. sp_executesql demands that a transaction is open again at the end.
     IF @@TRANCOUNT > 0
         ROLLBACK TRANSACTION;

@@ -6,4 +6,6 @@ END TRY
 BEGIN CATCH
     IF XACT_STATE() <> 1 OR ERROR_NUMBER() = $(dialog_is_shared)
         THROW;
+    SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
 END CATCH;

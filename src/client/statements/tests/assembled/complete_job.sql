@@ -100,7 +100,8 @@ BEGIN TRY
         END;', N'@count int, @runs varbinary(max), @spans varbinary(max), @bodies varbinary(max), @own uniqueidentifier, @from nvarchar(256), @contract nvarchar(256)', @count = @sends_count, @runs = @sends_runs, @spans = @sends_spans, @bodies = @sends_bodies, @own = @sends_own, @from = @sends_from, @contract = @sends_contract;
     END TRY
     BEGIN CATCH
-        SELECT ERROR_NUMBER() AS failure, ERROR_MESSAGE() AS error_message;
+        SELECT ERROR_NUMBER() AS failure, ERROR_MESSAGE() AS error_message,
+            ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
         IF @@TRANCOUNT > 0
             ROLLBACK TRANSACTION;
         BEGIN TRANSACTION;

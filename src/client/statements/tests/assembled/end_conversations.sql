@@ -153,6 +153,8 @@ BEGIN
     BEGIN CATCH
         IF XACT_STATE() <> 1
             THROW;
+        SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+            ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
     END CATCH;
 END;
 DECLARE @is_none_shared bit = 0, @are_hidden bit = 0;
@@ -278,6 +280,8 @@ BEGIN
                     BEGIN CATCH
                         IF XACT_STATE() <> 1
                             THROW;
+                        SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+                            ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
                     END CATCH;
                 END;
                 IF @is_shared = 1
@@ -338,6 +342,8 @@ BEGIN
                     BEGIN CATCH
                         IF XACT_STATE() <> 1
                             THROW;
+                        SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+                            ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
                     END CATCH;
                 END;
                 END CONVERSATION @handle;

@@ -113,6 +113,8 @@ BEGIN
         BEGIN CATCH
             IF XACT_STATE() <> 1
                 THROW;
+            SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+                ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
         END CATCH;
     END;
     IF @is_shared = 1
@@ -178,6 +180,8 @@ BEGIN
                 BEGIN CATCH
                     IF XACT_STATE() <> 1
                         THROW;
+                    SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+                        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
                 END CATCH;
             END;
             SELECT TOP (1) @error_body = message_body
@@ -198,6 +202,8 @@ BEGIN
                     IF XACT_STATE() <> 1
                         THROW;
                     SET @store_failure = ERROR_MESSAGE();
+                    SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+                        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
                 END CATCH;
             END;
             END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;
