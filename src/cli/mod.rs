@@ -5,6 +5,7 @@
 mod activator;
 mod arguments;
 mod bench;
+mod compile_errors;
 #[cfg(feature = "console")]
 mod console;
 mod demo;
@@ -205,6 +206,7 @@ pub fn explain_usage(error: &clap::Error) -> ExitStatus {
 }
 
 fn run_and_report(arguments: Arguments, environment: &Environment, words: &Words) -> ExitStatus {
+    verify::record_if_started_by_verify(environment);
     execute(arguments.command, environment).unwrap_or_else(|error| {
         terminal::complain(&CliError::usage(words.hide_in(terminal::chain(&error))));
         error.status()

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use ssbroker::client::Broker;
+use ssbroker_emulator::{Fault, Trigger};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStderr, Command};
 
@@ -103,6 +104,24 @@ async fn notification_services_come_and_go_with_the_file_and_sighup_has_it_read_
     daemon.signal("HUP");
     daemon.says("the configuration was reloaded and is unchanged").await;
     daemon.stop().await;
+}
+
+#[tokio::test]
+async fn a_compile_error_is_logged_once_however_often_it_recurs() {
+    let embedded = Embedded::start().await;
+    let connection = embedded.connection_string();
+    create(&Broker::connect(&connection).await.unwrap(), "a").await;
+    let refused =
+        embedded.emulator.faults().plan(Trigger::request().containing("[qa]").always(), Fault::error(8622));
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("activator.toml");
+    std::fs::write(&file, text(folder.path(), &connection, &["a"])).unwrap();
+
+    let daemon = Daemon::start(&file, &[]);
+    crate::support::until("the activator has tried three times", || refused.struck() >= 3).await;
+    let log = daemon.stop().await;
+    let lines: Vec<&str> = log.lines().filter(|line| line.contains("cannot compile")).collect();
+    assert!(lines.len() == 1 && lines[0].contains("server error 8622"), "{log}");
 }
 
 /// Creates a queue with one message, and an event notification about it to the service `//a`.

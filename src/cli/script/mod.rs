@@ -15,11 +15,37 @@ pub(super) use waits::{WaitReport, connect, connect_after};
 use super::exit::CliError;
 use super::input::{InputArguments, TEXT_LIMIT};
 use super::terminal;
-use crate::client::{BatchOutput, Broker, Error, OutputListener};
+use crate::client::{BatchOutput, Broker, Error, OutputListener, ServerError};
+
+/// After a failed batch, a script may skip the later ones or have a transaction open.
+const RESUME: &str = "SET NOEXEC OFF; IF @@TRANCOUNT > 0 ROLLBACK;";
 
 /// Runs one of the program's own scripts, in which `$(NAME)` is ordinary text.
 pub(super) async fn run(broker: &Broker, name: &str, text: &str) -> Result<(), CliError> {
     run_in(&NoVariables(InputArguments::default()), broker, name, text, None, |_| {}).await
+}
+
+/// Like `run`, but continues after a batch that the server refuses. `refused` gets its error, text and position.
+pub(super) async fn run_past_errors(
+    broker: &Broker,
+    name: &str,
+    text: &str,
+    refused: fn(&ServerError, &str, String),
+) -> Result<(), CliError> {
+    let surroundings = NoVariables(InputArguments::default());
+    let batches = read(name, text, &surroundings).map_err(|error| CliError::usage(error.to_string()))?;
+    let mut session = broker.session().await?;
+    session.detach()?;
+
+    for batch in &batches {
+        let Err(error) = session.batch(&batch.text).await else { continue };
+        match error.server() {
+            Some(cause) if session.is_clean() => refused(cause, &batch.text, batch.place(0).to_string()),
+            _ => return Err(placed(batch, error)),
+        }
+        session.batch(RESUME).await?;
+    }
+    Ok(session.require_committed(Ok(())).await.map_err(|error| error.in_script(name))?)
 }
 
 /// Runs a user's script in which an unset `$(NAME)` is ordinary text, and prints its messages on stderr.

@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::journal::unrecorded;
 use super::problem::{MISSING_PERMISSION, Outcome, Problem};
 use crate::client::{Broker, Row, Session, SqlValue};
 
-/// How long a check waits for something that must happen.
-pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) const POLL: Duration = Duration::from_millis(50);
 
 /// The statements of a run.
@@ -39,16 +38,23 @@ pub(super) struct Connection {
     session: tokio::sync::Mutex<Session>,
     number: usize,
     transcript: Transcript,
+    /// How long the check waits for something that must happen.
+    pub(super) wait_limit: Duration,
 }
 
 impl Connection {
-    pub(super) async fn open(broker: &Broker, number: usize, transcript: Transcript) -> Outcome<Self> {
-        Ok(Self { session: broker.dedicated_session().await?.into(), number, transcript })
+    pub(super) async fn open(
+        broker: &Broker,
+        number: usize,
+        transcript: Transcript,
+        wait_limit: Duration,
+    ) -> Outcome<Self> {
+        Ok(Self { session: broker.dedicated_session().await?.into(), number, transcript, wait_limit })
     }
 
     /// Another session of the same check.
     pub(super) async fn sibling(&self, broker: &Broker) -> Outcome<Self> {
-        Self::open(broker, self.number, self.transcript.clone()).await
+        Self::open(broker, self.number, self.transcript.clone(), self.wait_limit).await
     }
 
     /// The text with the check's number in it.
@@ -66,14 +72,26 @@ impl Connection {
     /// Runs a batch. Returns its rows as text, with spaces between values and commas between rows.
     pub(super) async fn run(&self, sql: &str) -> Outcome<String> {
         let sql = self.statement(sql);
-        let results = self.session.lock().await.batch(&sql).await;
+        let results = unrecorded(self.session.lock().await.batch(&sql)).await;
         Ok(show(&results.map_err(|error| Problem::from(error).with_sql(&sql))?.into_rows()))
+    }
+
+    /// Like `run`, for a batch with a WAITFOR that has no timeout of its own.
+    pub(super) async fn run_waiting(&self, sql: &str) -> Outcome<String> {
+        self.wait("a message", self.run(sql)).await.map_err(|problem| problem.with_sql(&self.name(sql)))?
+    }
+
+    /// Waits for something that must happen.
+    pub(super) async fn wait<T>(&self, expected: &str, event: impl Future<Output = T>) -> Outcome<T> {
+        let timeout =
+            |_| Problem::timed_out(expected, format!("none within {} seconds", self.wait_limit.as_secs()));
+        tokio::time::timeout(self.wait_limit, event).await.map_err(timeout)
     }
 
     /// Runs a batch as the library runs an application's, so that the session then needs a reset.
     pub(super) async fn run_as_users_sql(&self, sql: &str) -> Outcome {
         let sql = self.statement(sql);
-        let results = self.session.lock().await.run_user_batch(&sql).await;
+        let results = unrecorded(self.session.lock().await.run_user_batch(&sql)).await;
         results.map(drop).map_err(|error| Problem::from(error).with_sql(&sql))
     }
 
@@ -92,36 +110,41 @@ impl Connection {
 
     pub(super) async fn expect(&self, sql: &str, expected: &str) -> Outcome {
         let seen = self.run(sql).await?;
-        if seen == expected { Ok(()) } else { Err(self.unexpected(sql, expected, &seen)) }
+        if seen == expected {
+            return Ok(());
+        }
+        Err(Problem::failed(or_no_row(expected), or_no_row(&seen)).with_sql(&self.name(sql)))
     }
 
     /// Repeats a query until it returns the expected rows.
     pub(super) async fn wait_for(&self, sql: &str, expected: &str) -> Outcome {
-        let seen = self.poll(sql, |seen| seen == expected).await?;
-        if seen == expected { Ok(()) } else { Err(self.unexpected(sql, expected, &seen)) }
+        self.poll(sql, expected, |seen| seen == expected).await.map(drop)
     }
 
     /// Repeats a query until it returns a row.
     pub(super) async fn wait_for_row(&self, sql: &str) -> Outcome<String> {
-        let seen = self.poll(sql, |seen| !seen.is_empty()).await?;
-        if seen.is_empty() { Err(self.unexpected(sql, "a row", "")) } else { Ok(seen) }
+        self.poll(sql, "a row", |seen| !seen.is_empty()).await
     }
 
-    async fn poll(&self, sql: &str, is_reached: impl Fn(&str) -> bool) -> Outcome<String> {
-        let deadline = Instant::now() + WAIT_TIMEOUT;
+    async fn poll(&self, sql: &str, expected: &str, is_reached: impl Fn(&str) -> bool) -> Outcome<String> {
+        let deadline = Instant::now() + self.wait_limit;
         loop {
             let seen = self.run(sql).await?;
-            if is_reached(&seen) || Instant::now() >= deadline {
+            if is_reached(&seen) {
                 return Ok(seen);
+            }
+            if Instant::now() >= deadline {
+                return Err(
+                    Problem::timed_out(or_no_row(expected), or_no_row(&seen)).with_sql(&self.name(sql))
+                );
             }
             tokio::time::sleep(POLL).await;
         }
     }
+}
 
-    fn unexpected(&self, sql: &str, expected: &str, seen: &str) -> Problem {
-        let or_none = |rows: &str| if rows.is_empty() { "no row".to_owned() } else { rows.to_owned() };
-        Problem::failed(or_none(expected), or_none(seen)).with_sql(&self.name(sql))
-    }
+fn or_no_row(rows: &str) -> &str {
+    if rows.is_empty() { "no row" } else { rows }
 }
 
 pub(super) fn show(rows: &[Row]) -> String {

@@ -4,9 +4,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::connection::{Connection, Transcript, show};
+use super::journal::{Journal, unrecorded};
 use super::problem::{Outcome, Problem};
 use super::report::{EMULATOR, Server};
 use super::scratch::{SERVICES, Scratch};
+use super::wait_limit::WaitLimit;
 use crate::cli::environment::Environment;
 use crate::cli::exit::CliError;
 use crate::cli::server::{self, ConnectionString, ServerArguments};
@@ -14,7 +16,7 @@ use crate::cli::setup::quoted_text;
 use crate::cli::terminal;
 use crate::client::{Broker, Error, Table, quote};
 
-const PREFIX: &str = "ssbroker_verify_";
+pub(super) const PREFIX: &str = "ssbroker_verify_";
 const LEFTOVERS: &str =
     "SELECT name FROM sys.databases WHERE name LIKE N'ssbroker[_]verify[_]%' ORDER BY name;";
 const SERVER: &str = "SELECT CAST(SERVERPROPERTY('ProductVersion') AS nvarchar(128)),
@@ -64,8 +66,8 @@ impl Setup {
 struct Current {
     name: String,
     setup: &'static Setup,
-    /// `None` while it is being prepared.
-    prepared: Option<Outcome>,
+    /// Whether it is prepared, and no check has stopped half-way in it.
+    is_reusable: bool,
     is_kept: bool,
 }
 
@@ -82,6 +84,8 @@ pub(super) struct Databases {
     left: Vec<(String, Option<Error>)>,
     steps: usize,
     transcript: Transcript,
+    pub(super) journal: Journal,
+    pub(super) wait_limit: WaitLimit,
 }
 
 impl Databases {
@@ -94,6 +98,7 @@ impl Databases {
         let connection_string = server.to_connection_string(environment)?;
         let options =
             connection_string.options()?.with_command_timeout(None).with_connect_retries(CONNECT_RETRIES);
+        let journal = Journal::start();
         let home = server::connect(options).await?;
         let has_single_user = home.batch(IS_MANAGED_INSTANCE).await?.first_row().is_none();
         for row in home.batch(LEFTOVERS).await?.into_rows() {
@@ -114,6 +119,8 @@ impl Databases {
             left: Vec::new(),
             steps: 0,
             transcript,
+            journal,
+            wait_limit: WaitLimit::Full,
         })
     }
 
@@ -138,9 +145,9 @@ impl Databases {
     /// Gives the next check its database and its services. The outer error ends the whole run.
     pub(super) async fn scratch(&mut self, setup: &'static Setup) -> Result<Outcome<Scratch>, CliError> {
         self.steps += 1;
-        let reusable = self.current.as_ref().filter(|it| it.setup.can_reuse(setup));
-        let (name, prepared) = match reusable.and_then(|it| Some((it.name.clone(), it.prepared.clone()?))) {
-            Some(reused) => reused,
+        let reusable = self.current.as_ref().filter(|it| it.is_reusable && it.setup.can_reuse(setup));
+        let (name, prepared) = match reusable {
+            Some(current) => (current.name.clone(), Ok(())),
             None => self.create(setup).await?,
         };
         let connection_string = self.connection_string.with_database(&name)?;
@@ -159,7 +166,7 @@ impl Databases {
         let connection_string = self.connection_string.with_database(&name)?;
         // Record the database first, so that it is also dropped if CREATE DATABASE is interrupted.
         let is_kept = self.keeps && self.steps == 1;
-        self.current = Some(Current { name: name.clone(), setup, prepared: None, is_kept });
+        self.current = Some(Current { name: name.clone(), setup, is_reusable: false, is_kept });
         let create = format!("CREATE DATABASE {} {};", quote(&name), setup.create);
         let prepared = match self.at_home(&create).await {
             Err(error) if error.server_number() == Some(PERMISSION_DENIED) => {
@@ -170,14 +177,17 @@ impl Databases {
                 self.current = None;
                 return Ok((name, Err(Problem::Absent(format!("the server rejects {}", setup.create)))));
             }
-            Err(error) if error.is_unreachable() => return Err(error.into()),
+            // The database may exist all the same.
+            Err(error) if error.is_unreachable() || error.server().is_none() => {
+                Err(Problem::from(error).with_sql(&create))
+            }
             Err(error) => {
                 self.current = None;
                 return Ok((name, Err(Problem::from(error).with_sql(&create))));
             }
             Ok(()) => self.prepare(&name, &connection_string, setup).await,
         };
-        self.current.iter_mut().for_each(|current| current.prepared = Some(prepared.clone()));
+        self.current.iter_mut().for_each(|current| current.is_reusable = prepared.is_ok());
         Ok((name, prepared))
     }
 
@@ -200,11 +210,14 @@ impl Databases {
 
     async fn open(&self, name: &str, connection_string: &ConnectionString) -> Outcome<Scratch> {
         let broker = Broker::with_options(connection_string.options()?.with_command_timeout(None)).await?;
-        let connection = Connection::open(&broker, self.steps, self.transcript.clone()).await?;
+        let connection =
+            Connection::open(&broker, self.steps, self.transcript.clone(), self.wait_limit.duration())
+                .await?;
         Ok(Scratch {
             database: name.to_owned(),
             connection_string: connection_string.expose().to_owned(),
             program: self.program.clone(),
+            journal: self.journal.path(),
             broker,
             connection,
         })
@@ -212,7 +225,7 @@ impl Databases {
 
     async fn at_home(&self, sql: &str) -> Result<(), Error> {
         self.transcript.add(sql);
-        self.home.batch(sql).await.map(drop)
+        unrecorded(self.home.batch(sql)).await.map(drop)
     }
 
     async fn missing_permission(&self) -> CliError {
@@ -221,6 +234,16 @@ impl Databases {
             "this login may not create a database. Ask an administrator to run: USE [master]; GRANT CREATE ANY DATABASE TO {};",
             quote(login.as_deref().unwrap_or("LOGIN"))
         ))
+    }
+
+    /// The database of the last check.
+    pub(super) fn current_name(&self) -> Option<&str> {
+        self.current.as_ref().map(|current| current.name.as_str())
+    }
+
+    /// Gives the next check a new database, because the remains of a failed check could fail it too.
+    pub(super) fn stop_sharing(&mut self) {
+        self.current.iter_mut().for_each(|current| current.is_reusable = false);
     }
 
     /// With `--keep`, the database of the last check stays.

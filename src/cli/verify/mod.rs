@@ -1,25 +1,29 @@
 //! `verify`: runs the product against the user's own server, in scratch databases.
 //!
-//! `checks` and `questions` define what is run, and `databases` creates and drops the databases. `scratch` and
-//! `connection` are a check's tools, `sentinel` detects a lost server, and `report` presents the result and the
-//! verdicts. `not_tried` lists the rest of the product. `feed_handler` is the program that one check's activator starts.
+//! `checks` and `questions` define what is run, `examination` runs them, and `databases` creates and drops the databases.
+//! `scratch` and `connection` are a check's tools, and `sentinel` detects a lost server. `journal` collects the errors of
+//! ssbroker's own statements, including those that `installing` and `pump_errors` find. `report` presents the result and the
+//! verdicts, and `not_tried` lists the rest of the product. `feed_handler` is the program that one check's activator starts.
 
 mod checks;
 mod connection;
 mod databases;
+mod examination;
 mod feed_handler;
+mod installing;
+mod journal;
 mod not_tried;
 mod problem;
+mod pump_errors;
 mod questions;
+mod refusal;
 mod report;
 mod scratch;
 mod sentinel;
+mod wait_limit;
 
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
-use std::time::Duration;
-
-use indicatif::ProgressBar;
 
 use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
@@ -28,20 +32,17 @@ use super::stop::StopSignals;
 use super::{progress, terminal};
 use crate::activator::platform::ReloadSignals;
 use checks::Check;
-use databases::{Databases, Setup};
-use problem::{MISSING_PERMISSION, Outcome, Problem};
+use databases::Databases;
+use examination::{Progress, examine};
+use problem::Outcome;
 use questions::Question;
-use report::Report;
 use scratch::Scratch;
-use sentinel::Sentinel;
 
-/// A check or a question that takes longer than this has failed.
-const STEP_TIMEOUT: Duration = Duration::from_secs(300);
+pub(super) use installing::install;
+pub(super) use journal::record_if_started_by_verify;
+
 /// With `--only`, this name selects the questions.
 const ANSWERS: &str = "answers";
-
-const FATAL_ERROR_NOTE: &str = "note: with a sysadmin login, one question raises an error of severity 20 on purpose, \
-     which the server writes to its error log";
 
 /// A check or a question. It returns what it has seen.
 type Step = for<'a> fn(&'a Scratch) -> Pin<Box<dyn Future<Output = Outcome<String>> + 'a>>;
@@ -94,10 +95,11 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         () = interruption(&mut signals, &mut hangups) => return Err(CliError::interrupted()),
     };
     let bar = progress::bar((checks.len() + questions.len()) as u64);
+    let progress = Progress { bar: &bar, is_quiet: arguments.json, file: arguments.save.as_deref() };
     let outcome = tokio::select! {
         biased;
         () = interruption(&mut signals, &mut hangups) => Err(CliError::interrupted()),
-        outcome = examine(&mut databases, &checks, &questions, &bar, arguments.json) => outcome,
+        outcome = examine(&mut databases, &checks, &questions, &progress) => outcome,
     };
     bar.finish_and_clear();
     // A lost terminal can send several SIGHUPs, so only another signal stops the cleanup.
@@ -147,72 +149,6 @@ fn select(only: &[String]) -> Result<(Vec<Check>, Vec<Question>), CliError> {
     checks.retain(|check| only.is_empty() || only.iter().any(|prefix| selects(prefix, check)));
     let has_questions = only.is_empty() || only.iter().any(|prefix| prefix == ANSWERS);
     Ok((checks, if has_questions { questions::all() } else { Vec::new() }))
-}
-
-async fn examine(
-    databases: &mut Databases,
-    checks: &[Check],
-    questions: &[Question],
-    bar: &ProgressBar,
-    is_quiet: bool,
-) -> Result<Report, CliError> {
-    let show = |line: String| {
-        bar.suspend(|| if is_quiet { terminal::remark(&line) } else { terminal::say(&line) });
-    };
-    let mut report = Report::new(databases.server().await?, &checks::all(), &questions::all());
-    show(report.heading());
-    if !questions.is_empty() {
-        show(FATAL_ERROR_NOTE.to_owned());
-    }
-    let sentinel = Sentinel::open(databases.home()).await?;
-    let steps = async {
-        for check in checks {
-            let outcome = run_step(databases, check.setup, check.run).await?;
-            match &outcome {
-                Ok(_) => {}
-                Err(Problem::Disconnected(cause)) => return Err(sentinel::lost(cause.as_str())),
-                Err(_) => sentinel.check().await?,
-            }
-            if matches!(outcome, Err(Problem::Failed(_))) {
-                databases.keep_if_asked();
-            }
-            report.add_check(check, outcome).into_iter().for_each(show);
-            bar.inc(1);
-        }
-        if !questions.is_empty() {
-            show(format!("asking {} questions; --save and --json give all answers", questions.len()));
-        }
-        for question in questions {
-            let outcome = run_step(databases, question.setup, question.ask).await?;
-            sentinel.check().await?;
-            let outcome = outcome.map_err(|it| it.skip_on(&MISSING_PERMISSION, "a permission is missing"));
-            report.add_answer(question, outcome).into_iter().for_each(show);
-            bar.inc(1);
-        }
-        Ok(())
-    };
-    tokio::select! {
-        outcome = steps => outcome?,
-        lost = sentinel.watch() => return Err(lost),
-    }
-    Ok(report)
-}
-
-/// The outer error ends the whole run.
-async fn run_step(
-    databases: &mut Databases,
-    setup: &'static Setup,
-    step: Step,
-) -> Result<Outcome<String>, CliError> {
-    let run = async {
-        Ok(match databases.scratch(setup).await? {
-            Ok(scratch) => step(&scratch).await,
-            Err(problem) => Err(problem),
-        })
-    };
-    let too_slow =
-        || Problem::failed(format!("an end within {} seconds", STEP_TIMEOUT.as_secs()), "it went on");
-    tokio::time::timeout(STEP_TIMEOUT, run).await.unwrap_or_else(|_| Ok(Err(too_slow())))
 }
 
 /// Checks that a file is writable, without changing it or leaving a new file behind.

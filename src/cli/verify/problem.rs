@@ -2,9 +2,10 @@
 
 use std::fmt::{Debug, Display};
 
+use super::refusal::Refusal;
 use crate::cli::exit::CliError;
 use crate::cli::terminal::chain;
-use crate::client::Error;
+use crate::client::{Error, ErrorKind};
 
 /// The emulator or Azure lacks a feature. Any other error fails a check, unless the check expects it.
 const MISSING_FEATURE: u32 = 40510;
@@ -20,8 +21,8 @@ pub(super) enum Problem {
     Skipped(String),
     /// The server does not have the check's subject, so nothing on it can depend on that.
     Absent(String),
-    /// The connection broke without an error of the server, which says nothing about the product.
-    Disconnected(String),
+    /// The check is skipped, because a shortened wait has timed out.
+    CutShort(String),
 }
 
 #[derive(Clone, Debug)]
@@ -30,18 +31,31 @@ pub(super) struct Failure {
     pub(super) seen: String,
     /// The statement or the command, unless the library has written it.
     pub(super) sql: Option<String>,
-    /// The number of the server's error.
-    pub(super) number: Option<u32>,
+    /// The server's error.
+    pub(super) error: Option<Box<Refusal>>,
+    /// Whether the check has waited in vain.
+    pub(super) is_timeout: bool,
+}
+
+impl Failure {
+    fn new(expected: impl Display, seen: impl Display) -> Self {
+        Self {
+            expected: expected.to_string(),
+            seen: seen.to_string(),
+            sql: None,
+            error: None,
+            is_timeout: false,
+        }
+    }
 }
 
 impl Problem {
     pub(super) fn failed(expected: impl Display, seen: impl Display) -> Self {
-        Self::Failed(Failure {
-            expected: expected.to_string(),
-            seen: seen.to_string(),
-            sql: None,
-            number: None,
-        })
+        Self::Failed(Failure::new(expected, seen))
+    }
+
+    pub(super) fn timed_out(expected: impl Display, seen: impl Display) -> Self {
+        Self::Failed(Failure { is_timeout: true, ..Failure::new(expected, seen) })
     }
 
     /// An error that is known only by its text, as from a script or a command.
@@ -62,7 +76,7 @@ impl Problem {
     /// Makes a failure with one of these errors a skip, because the server or the login lacks something.
     pub(super) fn skip_on(self, numbers: &[u32], reason: &str) -> Self {
         match &self {
-            Self::Failed(it) if it.number.is_some_and(|number| numbers.contains(&number)) => {
+            Self::Failed(it) if self.number().is_some_and(|number| numbers.contains(&number)) => {
                 Self::Skipped(format!("{reason}: {}", it.seen))
             }
             _ => self,
@@ -70,9 +84,13 @@ impl Problem {
     }
 
     pub(super) fn number(&self) -> Option<u32> {
+        self.error()?.number
+    }
+
+    pub(super) fn error(&self) -> Option<&Refusal> {
         match self {
-            Self::Failed(failure) => failure.number,
-            Self::Skipped(_) | Self::Absent(_) | Self::Disconnected(_) => None,
+            Self::Failed(failure) => failure.error.as_deref(),
+            Self::Skipped(_) | Self::Absent(_) | Self::CutShort(_) => None,
         }
     }
 }
@@ -83,12 +101,11 @@ impl From<Error> for Problem {
             Some(it) if it.number == MISSING_FEATURE => {
                 Self::Skipped(format!("a feature is missing: {} (error {})", it.message, it.number))
             }
-            None if error.is_connection_lost() => Self::Disconnected(chain(&error)),
-            _ => Self::Failed(Failure {
-                expected: "no error".to_owned(),
-                seen: chain(&error),
-                sql: None,
-                number: error.server_number(),
+            cause => Self::Failed(Failure {
+                error: cause.map(|cause| Box::new(Refusal::new(cause, ""))),
+                is_timeout: cause.is_none()
+                    && matches!(error.kind(), ErrorKind::Timeout | ErrorKind::ReplyTimeout),
+                ..Failure::new("no error", chain(&error))
             }),
         }
     }

@@ -3,10 +3,12 @@
 use std::ops::Deref;
 use std::path::PathBuf;
 use std::process::{Output, Stdio};
+use std::time::Duration;
 
-use super::connection::{Connection, WAIT_TIMEOUT};
+use super::connection::Connection;
+use super::installing::install;
+use super::journal::JOURNAL;
 use super::problem::{Outcome, Problem, same};
-use crate::cli::script;
 use crate::cli::server::CONNECTION;
 use crate::client::{Batch, Body, Broker, BrokerOptions, MessageKind, Receiver, Sender};
 
@@ -39,6 +41,8 @@ pub(super) struct Scratch {
     /// It can contain a password.
     pub(super) connection_string: String,
     pub(super) program: PathBuf,
+    /// The file in which other processes record their errors.
+    pub(super) journal: Outcome<PathBuf>,
     pub(super) broker: Broker,
     pub(super) connection: Connection,
 }
@@ -74,8 +78,23 @@ impl Scratch {
         .await
     }
 
+    /// Runs a script to its end. The batches that the server refuses fail the verdict on installing.
     pub(super) async fn script(&self, name: &str, text: &str) -> Outcome {
-        Ok(script::run(&self.broker, name, text).await?)
+        Ok(install(&self.broker, name, text).await?)
+    }
+
+    /// The product's installers stop at their first error. After such a failure, this runs the whole script to find the
+    /// other errors.
+    pub(super) async fn complete_if_failed<T>(
+        &self,
+        installed: &Outcome<T>,
+        name: &str,
+        text: &str,
+    ) -> Outcome {
+        match installed {
+            Err(Problem::Failed(_)) => self.script(name, text).await,
+            _ => Ok(()),
+        }
     }
 
     pub(super) fn sender(&self, broker: &Broker) -> Sender {
@@ -96,7 +115,10 @@ impl Scratch {
     pub(super) async fn command_with(&self, arguments: &[&str]) -> Outcome<String> {
         let output = self.output_of(arguments).await?;
         if !output.status.success() {
-            let problem = Problem::from_text(String::from_utf8_lossy(&output.stderr).trim());
+            let mut problem = Problem::from_text(String::from_utf8_lossy(&output.stderr).trim());
+            if let Problem::Failed(failure) = &mut problem {
+                failure.seen = both_streams(&output);
+            }
             return Err(problem.with_sql(&format!("ssbroker {}", arguments.join(" "))));
         }
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
@@ -104,14 +126,18 @@ impl Scratch {
 
     async fn output_of(&self, arguments: &[&str]) -> Outcome<Output> {
         let mut command = tokio::process::Command::new(&self.program);
-        command.args(arguments).env(CONNECTION, &self.connection_string);
+        command.args(arguments).env(CONNECTION, &self.connection_string).env(JOURNAL, self.journal.clone()?);
         let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
         output.map_err(|error| Problem::Skipped(format!("cannot start {}: {error}", self.program.display())))
     }
 
     pub(super) async fn inbox(&self, broker: &Broker, queue: &str) -> Outcome<Inbox> {
         let queue = self.name(queue);
-        Ok(Inbox { receiver: broker.receive(queue.as_str()).target_warning(None).open().await?, queue })
+        Ok(Inbox {
+            receiver: broker.receive(queue.as_str()).target_warning(None).open().await?,
+            queue,
+            wait_limit: self.wait_limit,
+        })
     }
 
     /// Receives at least `count` texts.
@@ -144,15 +170,27 @@ impl Scratch {
     }
 }
 
-pub(super) async fn next_batch(receiver: &mut Receiver) -> Outcome<Batch> {
-    let missing = || Problem::failed("a message", format!("none within {} seconds", WAIT_TIMEOUT.as_secs()));
-    receiver.next_within(WAIT_TIMEOUT).await?.ok_or_else(missing)
+/// All that a command has printed, or else its exit status.
+pub(super) fn both_streams(output: &Output) -> String {
+    let streams =
+        [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).trim().to_owned());
+    match streams.join("\n").trim() {
+        "" => output.status.to_string(),
+        text => text.to_owned(),
+    }
+}
+
+pub(super) async fn next_batch(scratch: &Scratch, receiver: &mut Receiver) -> Outcome<Batch> {
+    let missing =
+        || Problem::timed_out("a message", format!("none within {} seconds", scratch.wait_limit.as_secs()));
+    receiver.next_within(scratch.wait_limit).await?.ok_or_else(missing)
 }
 
 /// Reads the messages of a queue with the library's receiver.
 pub(super) struct Inbox {
     receiver: Receiver,
     queue: String,
+    wait_limit: Duration,
 }
 
 impl Inbox {
@@ -160,9 +198,9 @@ impl Inbox {
     pub(super) async fn take(&mut self, count: usize) -> Outcome<Vec<Body>> {
         let mut bodies = Vec::new();
         while bodies.len() < count {
-            let Some(mut batch) = self.receiver.next_within(WAIT_TIMEOUT).await? else {
-                let seen = format!("{} arrived within {} seconds", bodies.len(), WAIT_TIMEOUT.as_secs());
-                return Err(Problem::failed(format!("{count} or more messages in {}", self.queue), seen));
+            let Some(mut batch) = self.receiver.next_within(self.wait_limit).await? else {
+                let seen = format!("{} arrived within {} seconds", bodies.len(), self.wait_limit.as_secs());
+                return Err(Problem::timed_out(format!("{count} or more messages in {}", self.queue), seen));
             };
             let messages = batch.take_messages().into_iter();
             bodies.extend(messages.filter(|it| it.kind == MessageKind::User).map(|it| it.body));

@@ -39,6 +39,6 @@ impl Sentinel {
     }
 }
 
-pub(super) fn lost(cause: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> CliError {
+fn lost(cause: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> CliError {
     CliError::unreachable("the connection to the server was lost, so there is no verdict").because(cause)
 }

@@ -81,7 +81,7 @@ impl<'a> Target<'a> {
             let missing = installation.script_for_watches();
             match self.options.yes {
                 true => {
-                    crate::cli::script::run(&self.broker, "ssbroker's tables", &missing).await?;
+                    crate::cli::verify::install(&self.broker, "ssbroker's tables", &missing).await?;
                     installation.list_targets(&self.broker).await?;
                 }
                 false => self.unprinted.push_str(&Table::script_of_all()),

@@ -2,6 +2,7 @@
 
 #[cfg(unix)]
 mod coverage;
+mod refusals;
 
 use serde_json::Value;
 use ssbroker::client::Broker;
@@ -481,7 +482,10 @@ async fn the_checks_of_the_pump_and_of_other_users_and_databases_can_fail() {
     ];
     for (id, statement) in faults {
         let server = Embedded::start().await;
-        server.emulator.faults().plan(Trigger::statement().containing(statement), Fault::error(8134));
+        // The pump's statement is in a CREATE PROCEDURE first.
+        let trigger =
+            Trigger::statement().containing(statement).nth(if id == "pump-error-log" { 2 } else { 1 });
+        server.emulator.faults().plan(trigger, Fault::error(8134));
         let run = Verification::run(&server, &["--only", id]).await;
         assert_eq!((run.ended.code, run.with_result("failed")), (Some(1), vec![id]), "{}", run.ended.err);
     }

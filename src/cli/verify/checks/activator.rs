@@ -4,13 +4,14 @@ use std::path::Path;
 
 use tokio::sync::{mpsc, watch};
 
-use super::super::connection::WAIT_TIMEOUT;
+use super::super::journal::JOURNAL;
 use super::super::problem::{Outcome, Problem};
 use super::super::scratch::{BEGIN_DIALOG, Scratch};
 use crate::activator::supervisor::Record;
 use crate::activator::{Activator, config};
 use crate::admin::activator_checks::Census;
 use crate::cli::Environment;
+use crate::cli::server::CONNECTION;
 use crate::cli::state_folder::StateFolder;
 use crate::cli::terminal::chain;
 use crate::client::{QueueLocation, QueueName};
@@ -29,8 +30,8 @@ pub(super) async fn launches_a_handler(scratch: &Scratch) -> Outcome<String> {
     counts_the_message(scratch).await?;
 
     let folder = StateFolder::create("verify")?;
-    let text = configuration(scratch, folder.path());
-    let activator = configured(folder.path(), text.as_bytes(), &Environment::default())?;
+    let text = configuration(scratch, folder.path(), &["receive", "%queue%", "--wait", "200ms"]);
+    let activator = configured(scratch, folder.path(), &text)?;
     let (notify, mut is_notified) = watch::channel(false);
     let activator = activator.observe(move |record| {
         if matches!(record, Record::Notified { .. } | Record::AtMax { .. }) {
@@ -38,9 +39,9 @@ pub(super) async fn launches_a_handler(scratch: &Scratch) -> Outcome<String> {
         }
     });
     let observe = async {
-        let notified =
-            tokio::time::timeout(WAIT_TIMEOUT, is_notified.wait_for(|is_notified| *is_notified)).await;
-        match notified.is_ok_and(|seen| seen.is_ok()) {
+        let notified = is_notified.wait_for(|is_notified| *is_notified);
+        let has_read = scratch.wait("a notification that the activator reads", notified).await?.is_ok();
+        match has_read {
             true => scratch.wait_for("SELECT COUNT(*) FROM [qb_#];", "0").await,
             false => Err(Problem::failed("the activator reads the notification", "it did not")),
         }
@@ -49,11 +50,17 @@ pub(super) async fn launches_a_handler(scratch: &Scratch) -> Outcome<String> {
     Ok("it gets its notification, and its handler receives the message".to_owned())
 }
 
-/// An activator whose configuration has this text, and is in this folder.
-pub(super) fn configured(folder: &Path, text: &[u8], environment: &Environment) -> Outcome<Activator> {
-    let loaded = config::parse(Path::new("verify.toml"), folder, text, environment).map_err(|error| {
-        Problem::Skipped(format!("the activator cannot use this connection: {}", chain(&error)))
-    })?;
+/// An activator whose configuration has this text, and is in this folder. Its handler records errors as a command does.
+pub(super) fn configured(scratch: &Scratch, folder: &Path, text: &str) -> Outcome<Activator> {
+    let text = format!(
+        "{text}\n[app.env]\n{JOURNAL} = {}\n",
+        quoted(&scratch.journal.clone()?.display().to_string())
+    );
+    let environment = Environment::new([(CONNECTION.into(), scratch.connection_string.as_str().into())]);
+    let loaded =
+        config::parse(Path::new("verify.toml"), folder, text.as_bytes(), &environment).map_err(|error| {
+            Problem::Skipped(format!("the activator cannot use this connection: {}", chain(&error)))
+        })?;
     Ok(Activator::new(loaded.config))
 }
 
@@ -82,13 +89,17 @@ async fn counts_the_message(scratch: &Scratch) -> Outcome<()> {
     }
 }
 
-/// The handler is `ssbroker receive`.
-fn configuration(scratch: &Scratch, folder: &Path) -> String {
-    let quoted = |text: &str| toml::Value::from(text).to_string();
+fn quoted(text: &str) -> String {
+    toml::Value::from(text).to_string()
+}
+
+/// The handler is this program with these arguments. The text ends in the section of the application.
+pub(super) fn configuration(scratch: &Scratch, folder: &Path, arguments: &[&str]) -> String {
     format!(
         "[state]\ndir = {dir}\n[[notification]]\nname = {service}\nconnection = {connection}\n\
          [[app]]\nname = \"verify\"\non = {{ database = {database}, schema = \"dbo\", queue = {queue} }}\n\
-         command = {program}\nargs = [\"receive\", \"%queue%\", \"--wait\", \"200ms\"]\npass_connection = true\n",
+         command = {program}\nargs = {arguments}\npass_connection = true\n",
+        arguments = toml::Value::from(arguments.to_vec()),
         dir = quoted(&folder.display().to_string()),
         service = quoted(&scratch.name("e_#")),
         connection = quoted(&scratch.connection_string),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::super::problem::{Outcome, Problem, same};
-use super::super::scratch::{BEGIN_DIALOG, SEND_NOWHERE, Scratch};
+use super::super::scratch::{BEGIN_DIALOG, SEND_NOWHERE, Scratch, both_streams};
 use super::consumers::{FAILS, defer_as_jobs, defer_as_retries, echo_after_failures};
 use super::receiving::{beside, beside_worker, echo};
 use super::sending::TYPE;
@@ -16,7 +16,7 @@ const KEEP_HISTORY: &str = "jobs set dbo.qb_# --keep 1h";
 /// The bodies that a table of the library has for `qb_#`.
 fn bodies(table: &str) -> String {
     format!(
-        "SELECT CAST(message_body AS varchar(50)) FROM ssbroker.{table} WHERE queue_name = N'[dbo].[qb_#]' ORDER BY 1;"
+        "SELECT CAST(CAST(message_body AS varchar(50)) AS nvarchar(50)) FROM ssbroker.{table} WHERE queue_name = N'[dbo].[qb_#]' ORDER BY 1;"
     )
 }
 
@@ -163,7 +163,7 @@ pub(super) async fn doctor(scratch: &Scratch) -> Outcome<String> {
         .await?;
     scratch.run("DROP SERVICE [b_#]; DROP QUEUE [qb_#];").await?;
     let output = scratch.try_command("doctor --json").await?;
-    let said = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+    let said = both_streams(&output);
     for part in ["messages-stranded", "nowhere_#"] {
         expect_part(&said, &scratch.name(part))?;
     }

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use super::super::connection::WAIT_TIMEOUT;
 use super::super::problem::{Outcome, same};
 use super::super::scratch::{BEGIN_DIALOG, Scratch, next_batch};
 use super::receiving::{beside, beside_task, beside_worker, echo};
@@ -45,7 +44,7 @@ pub(super) async fn receiver(scratch: &Scratch) -> Outcome<String> {
     let receive = || scratch.broker.receive(scratch.name("qb_#"));
 
     let mut receiver = receive().max_messages(1).open().await?;
-    let mut batch = next_batch(&mut receiver).await?;
+    let mut batch = next_batch(scratch, &mut receiver).await?;
     same("the further messages", &texts_of(&batch.receive_more().await?)?, &["second"])?;
     let conversation = batch.messages()[0].conversation;
     same(
@@ -57,10 +56,10 @@ pub(super) async fn receiver(scratch: &Scratch) -> Outcome<String> {
     receiver.close().await;
 
     let mut receiver = receive().max_body(10).open().await?;
-    let batch = next_batch(&mut receiver).await?;
+    let batch = next_batch(scratch, &mut receiver).await?;
     same("the messages within the limit", &texts_of(batch.messages())?, &["third"])?;
     batch.commit().await?;
-    let error = receiver.next_within(WAIT_TIMEOUT).await.err().map(|error| error.kind());
+    let error = receiver.next_within(scratch.wait_limit).await.err().map(|error| error.kind());
     same("the error of a long message", &error, &Some(ErrorKind::BodyTooLarge))?;
     receiver.close().await;
     scratch.expect_messages("qb_#", &["a message that is too long"]).await?;
@@ -98,7 +97,7 @@ pub(super) async fn endings(scratch: &Scratch) -> Outcome<String> {
     }
     scratch.wait_for("SELECT COUNT(*) FROM [qb_#] WITH (NOLOCK);", "6").await?;
     let ended = async {
-        let states = "SELECT state FROM sys.conversation_endpoints WITH (NOLOCK)
+        let states = "SELECT CAST(state AS nvarchar(2)) FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE far_service = N'b_#' AND state NOT IN ('CD', 'DO') ORDER BY state;";
         scratch.wait_for(states, "DI, DI, DI, ER").await?;
         let unsent = "SELECT CAST(message_body AS nvarchar(50)) FROM ssbroker.unsent WHERE from_service_name = N'b_#';";

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::super::problem::{Outcome, same};
+use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::consumers::defer_as_jobs;
 use super::receiving::{beside, echo};
@@ -37,7 +37,8 @@ pub(super) async fn twice_and_removed(scratch: &Scratch) -> Outcome<String> {
     for is_first in [true, false] {
         // Unlike a script, this creates the table types and the procedures that use them in one transaction.
         if is_first {
-            scratch.broker.install().await?.into_result()?;
+            let installed = scratch.broker.install().await.and_then(|it| it.into_result());
+            require_installed(scratch, installed.map_err(Problem::from)).await?;
         } else {
             scratch.script("ssbroker's tables", &Table::script_of_all()).await?;
         }
@@ -85,10 +86,16 @@ async fn install(scratch: &Scratch, scripts: &[&str]) -> Outcome {
     Ok(())
 }
 
+async fn require_installed<T>(scratch: &Scratch, installed: Outcome<T>) -> Outcome {
+    let completed =
+        scratch.complete_if_failed(&installed, "ssbroker's tables", &Table::script_of_all()).await;
+    installed.and(completed)
+}
+
 /// Upgrades between two changes of the watched table, and expects both events in this queue of its watch.
 async fn upgrade(scratch: &Scratch, queue: &str) -> Outcome {
     scratch.run("INSERT INTO dbo.Orders VALUES (1, 1);").await?;
-    scratch.command("setup upgrade --yes").await?;
+    require_installed(scratch, scratch.command("setup upgrade --yes").await).await?;
     same("the script of a second upgrade", &scratch.command("setup upgrade").await?, &"")?;
     let update = scratch.statement("UPDATE dbo.Orders SET n = 2;");
     let results = scratch.broker.execute(&update, &[]).await?;

@@ -7,8 +7,7 @@ use std::path::Path;
 use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::activator::{beside_activator, configured};
-use crate::cli::Environment;
-use crate::cli::server::CONNECTION;
+use super::first_jobs::run_setup;
 use crate::cli::state_folder::StateFolder;
 use crate::client::QueueName;
 
@@ -48,36 +47,44 @@ const IS_ENABLED: &str =
 pub(super) async fn launches_and_reenables(scratch: &Scratch) -> Outcome<String> {
     let folder = StateFolder::create("verify")?;
     let folder = folder.path();
-    install(scratch, folder).await?;
+    init(scratch, folder).await?;
+    let installed = run_setup(scratch, folder).await;
 
+    // A failure of one step must not hide the errors of the next.
     let file = folder.join("activator.toml");
-    scratch.command_with(&["activator", "check", "--live", "--config", &file.display().to_string()]).await?;
-    check_grants(scratch).await?;
-
+    let live = scratch
+        .command_with(&["activator", "check", "--live", "--config", &file.display().to_string()])
+        .await;
+    let grants = check_grants(scratch).await;
     let text = reenabling_after_a_second(&file)?;
-    let environment = Environment::new([(CONNECTION.into(), scratch.connection_string.as_str().into())]);
-    beside_activator(configured(folder, text.as_bytes(), &environment)?, disable_and_wait(scratch)).await?;
+    let launched = beside_activator(configured(scratch, folder, &text)?, disable_and_wait(scratch)).await;
+
+    installed.and(live).and(grants).and(launched)?;
     Ok("the files of `init --kind launch --login` work: a handler is launched, and the queue is enabled again after five \
         rollbacks"
         .to_owned())
 }
 
-async fn install(scratch: &Scratch, folder: &Path) -> Outcome {
-    let text = |path: &Path| path.display().to_string();
+/// Writes the script of a handler, and returns its path as an argument of that handler.
+pub(super) fn write_handler(scratch: &Scratch, folder: &Path, script: &str) -> Outcome<String> {
     let handler = folder.join("handler.sql");
-    std::fs::write(&handler, scratch.statement(HANDLER))
+    std::fs::write(&handler, scratch.statement(script))
         .map_err(|error| Problem::Skipped(format!("cannot write {}: {error}", handler.display())))?;
+    // In a handler's arguments, a percent sign begins a macro.
+    Ok(handler.display().to_string().replace('%', "%%"))
+}
+
+async fn init(scratch: &Scratch, folder: &Path) -> Outcome {
+    let text = |path: &Path| path.display().to_string();
+    let handler = write_handler(scratch, folder, HANDLER)?;
     // The script of `init` keeps a user that exists.
     scratch
         .run("CREATE USER [u_#] WITHOUT LOGIN; CREATE TABLE dbo.launches (id int IDENTITY PRIMARY KEY);")
         .await?;
 
     let (dir, program, user) = (text(folder), text(&scratch.program), scratch.name("u_#"));
-    // In a handler's arguments, a percent sign begins a macro.
-    let handler = text(&handler).replace('%', "%%");
     let init = ["init", "orders", "--kind", "launch", "--login", &user, "--dir", &dir, "--"];
-    scratch.command_with(&[&init[..], &[&program, "setup", "run", &handler]].concat()).await?;
-    scratch.command_with(&["setup", "run", &text(&folder.join("setup.sql"))]).await.map(drop)
+    scratch.command_with(&[&init[..], &[&program, "setup", "run", &handler]].concat()).await.map(drop)
 }
 
 /// Does as the user of `--login` what the activator does with its login.

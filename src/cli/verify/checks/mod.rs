@@ -21,6 +21,7 @@ mod requests;
 mod resets;
 mod roles;
 mod schedules;
+mod second_process;
 mod sending;
 mod shared_dialogs;
 mod topologies;
@@ -172,6 +173,7 @@ fn of_programs() -> Vec<Check> {
         shared("request-late-reply", Receiving, |it| Box::pin(requests::late_reply(it))),
         shared("request-remembered", Receiving, |it| Box::pin(requests::remembered(it))),
         shared("activator", Activator, |it| Box::pin(activator::launches_a_handler(it))),
+        shared("second-process", Activator, |it| Box::pin(second_process::starts(it))),
         check("send-due", Sending, &Setup::EMPTY, |it| Box::pin(pools::due(it))),
     ]
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use uuid::Uuid;
 
-use super::super::connection::WAIT_TIMEOUT;
 use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::{END_TARGETS, REJECTED_CONTRACT, Scratch, next_batch};
 use super::sending::TYPE;
@@ -59,7 +58,7 @@ pub(super) async fn delivery(scratch: &Scratch) -> Outcome<String> {
         scratch.expect_messages("qb_#", &["a message"]).await?;
         sender.flush().await?;
     }
-    owner.pool().drain(WAIT_TIMEOUT).await?;
+    owner.pool().drain(scratch.wait_limit).await?;
     Ok("a pending message is counted, and `flush` confirms a delivery even without a role".to_owned())
 }
 
@@ -88,7 +87,10 @@ pub(super) async fn due(scratch: &Scratch) -> Outcome<String> {
     same("the number of due messages", &pool.send_due().await?.sent, &1)?;
     scratch.expect_messages("qb_#", &["due now"]).await?;
     scratch
-        .expect("SELECT CAST(message_body AS varchar(50)) FROM ssbroker.delayed_messages;", "later")
+        .expect(
+            "SELECT CAST(CAST(message_body AS varchar(50)) AS nvarchar(50)) FROM ssbroker.delayed_messages;",
+            "later",
+        )
         .await?;
     Ok("without the pump, the library sends the delayed messages that are due".to_owned())
 }
@@ -109,7 +111,7 @@ pub(super) async fn in_table(scratch: &Scratch) -> Outcome<String> {
 
     scratch.run(END_TARGETS).await?;
     let mut receiver = scratch.broker.receive(scratch.name("qa_#")).target_warning(None).open().await?;
-    let mut batch = next_batch(&mut receiver).await?;
+    let mut batch = next_batch(scratch, &mut receiver).await?;
     for end in batch.take_messages() {
         let repair = first.pool().on_error(&mut batch, &end).await?;
         same("the repair", &repair, &Repair::Done { resent: 0, unsent: 0 })?;

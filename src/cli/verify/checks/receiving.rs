@@ -5,9 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio_util::sync::CancellationToken;
 
-use super::super::connection::WAIT_TIMEOUT;
 use super::super::problem::{Outcome, Problem, same};
-use super::super::scratch::{BEGIN_DIALOG, OPEN_ENDPOINTS, SEND_NOWHERE, Scratch};
+use super::super::scratch::{BEGIN_DIALOG, OPEN_ENDPOINTS, SEND_NOWHERE, Scratch, both_streams};
 use super::sending::TYPE;
 use crate::client::{
     Body, Broker, Handler, HandlerError, HandlerResult, OwnedDelivery as Delivery, Result, StopReason,
@@ -116,7 +115,9 @@ pub(super) async fn jobs(scratch: &Scratch) -> Outcome<String> {
     for text in ["waits", "refused", "retried", "good"] {
         sender.send(TYPE, Body::utf8(text)).await?;
     }
-    let bodies = |table: &str| format!("SELECT CAST(message_body AS varchar(50)) FROM {table} ORDER BY 1;");
+    let bodies = |table: &str| {
+        format!("SELECT CAST(CAST(message_body AS varchar(50)) AS nvarchar(50)) FROM {table} ORDER BY 1;")
+    };
     let settled = async {
         scratch.wait_for("SELECT text FROM dbo.t_# ORDER BY text;", "good, retried").await?;
         scratch.wait_for(&bodies("ssbroker.dead_letters WHERE service_name = N'b_#'"), "refused").await?;
@@ -159,7 +160,7 @@ pub(super) async fn request_and_reply(scratch: &Scratch) -> Outcome<String> {
         let question = Body::utf8("a question");
         let request =
             scratch.broker.request(scratch.name("a_#"), scratch.name("b_#"), TYPE, question.clone());
-        same("the reply", &request.timeout(WAIT_TIMEOUT).await?.body, &question)?;
+        same("the reply", &request.timeout(scratch.wait_limit).await?.body, &question)?;
         scratch.wait_for(OPEN_ENDPOINTS, "0").await
     };
     beside_worker(scratch, &scratch.broker, echo, ask).await?;
@@ -196,10 +197,10 @@ pub(super) async fn end_guard(scratch: &Scratch) -> Outcome<String> {
     for (messages, options) in [(unread, ""), (pending, " --error 1 --text stop")] {
         let handle = scratch.wait_for_row(messages).await?;
         let output = scratch.try_command(&format!("end {handle}{options}")).await?;
-        let said = String::from_utf8_lossy(&output.stderr);
+        let said = both_streams(&output);
         scratch.expect(messages, &handle).await?;
         if !said.contains("was not ended") {
-            return Err(Problem::failed("`ssbroker end` says that it would delete a message", said.trim()));
+            return Err(Problem::failed("`ssbroker end` says that it would delete a message", said));
         }
     }
     Ok("a conversation with an unread or a pending message is not ended".to_owned())
@@ -209,8 +210,9 @@ pub(super) async fn savepoints(scratch: &Scratch) -> Outcome<String> {
     scratch.sender(&scratch.broker).send(TYPE, Body::utf8("a stubborn message")).await?;
     let mut receiver = scratch.broker.receive(scratch.name("qb_#")).open().await?;
     for round in 0..ROLLBACKS {
-        let missing = || Problem::failed("the message again", format!("no message after {round} rollbacks"));
-        receiver.next_within(WAIT_TIMEOUT).await?.ok_or_else(missing)?.give_back().await?;
+        let missing =
+            || Problem::timed_out("the message again", format!("no message after {round} rollbacks"));
+        receiver.next_within(scratch.wait_limit).await?.ok_or_else(missing)?.give_back().await?;
     }
     receiver.close().await;
     same("the messages", &scratch.receive("qb_#", 1).await?, &["a stubborn message"])?;

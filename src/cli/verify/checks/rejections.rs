@@ -8,7 +8,7 @@ use crate::client::{HandlerResult, OwnedDelivery as Delivery};
 
 const SEND: &str = "EXEC ssbroker.send N'a_#', N'b_#', @text = N'an invoice';";
 const REJECT: &str = "DECLARE @h uniqueidentifier;
-    WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM [qb_#]), TIMEOUT 60000;
+    WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM [qb_#]);
     END CONVERSATION @h WITH ERROR = 402 DESCRIPTION = N'total < 0 & unpaid';";
 const ERRORS: &str = "SELECT error_code, reason FROM ssbroker.rejections WHERE to_service_name = N'b_#';";
 /// The Error message is XML, in which the server escapes two characters of this text.
@@ -28,7 +28,7 @@ pub(super) async fn leave_a_trace(scratch: &Scratch) -> Outcome<String> {
 async fn by_hand(scratch: &Scratch) -> Outcome {
     const STATE: &str = "EXECUTE AS USER = N'u_#'; EXEC ssbroker_internal.rejection_state; REVERT;";
     scratch.run(SEND).await?;
-    scratch.run(REJECT).await?;
+    scratch.run_waiting(REJECT).await?;
     wait_for_sweep(scratch, ERRORS, STORED).await?;
 
     scratch.run("CREATE USER [u_#] WITHOUT LOGIN;").await?;
@@ -53,10 +53,10 @@ async fn by_worker(scratch: &Scratch) -> Outcome {
 /// The reader ends only one of the two conversations, and leaves the other to the pump.
 async fn read_late(scratch: &Scratch) -> Outcome {
     const READ: &str = "DECLARE @h uniqueidentifier, @count int;
-        WAITFOR (RECEIVE @h = conversation_handle FROM [qa_#]), TIMEOUT 60000; SET @count = @@ROWCOUNT;
-        WAITFOR (RECEIVE @h = conversation_handle FROM [qa_#]), TIMEOUT 60000; SET @count += @@ROWCOUNT;
+        WAITFOR (RECEIVE @h = conversation_handle FROM [qa_#]); SET @count = @@ROWCOUNT;
+        WAITFOR (RECEIVE @h = conversation_handle FROM [qa_#]); SET @count += @@ROWCOUNT;
         END CONVERSATION @h; SELECT @count;";
-    scratch.expect(READ, "2").await?;
+    same("the number of errors", &scratch.run_waiting(READ).await?, &"2")?;
 
     scratch.run("UPDATE ssbroker_internal.unread_errors SET check_at = noted;").await?;
     wait_for_sweep(scratch, ERRORS, "").await?;
@@ -69,16 +69,16 @@ async fn only_logged(scratch: &Scratch) -> Outcome {
         DECLARE @h uniqueidentifier, @body varbinary(max);
         EXECUTE AS USER = N'u_#';
         BEGIN TRANSACTION;
-        WAITFOR (RECEIVE @h = conversation_handle, @body = message_body FROM [qa_#]), TIMEOUT 60000;
+        WAITFOR (RECEIVE @h = conversation_handle, @body = message_body FROM [qa_#]);
         EXEC ssbroker_internal.keep_error @h, @body;
         COMMIT;
         REVERT;
         UPDATE ssbroker_internal.unread_errors SET check_at = noted;";
     scratch.run(SEND).await?;
-    scratch.run(REJECT).await?;
+    scratch.run_waiting(REJECT).await?;
     wait_for_sweep(scratch, ERRORS, STORED).await?;
 
-    scratch.run(TAKE).await?;
+    scratch.run_waiting(TAKE).await?;
     wait_for_sweep(scratch, OPEN_ENDPOINTS, "0").await?;
     scratch.expect(ERRORS, STORED).await?;
     scratch.run("DELETE FROM ssbroker_internal.rejections WHERE to_service_name = N'b_#';").await.map(drop)

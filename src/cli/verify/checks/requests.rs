@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 
-use super::super::connection::WAIT_TIMEOUT;
 use super::super::problem::{Outcome, same};
 use super::super::scratch::Scratch;
 use super::receiving::{beside, beside_worker, echo};
@@ -15,7 +14,7 @@ fn request(scratch: &Scratch, text: &str) -> Request {
     scratch
         .broker
         .request(scratch.name("a_#"), scratch.name("b_#"), TYPE, Body::utf8(text))
-        .timeout(WAIT_TIMEOUT)
+        .timeout(scratch.wait_limit)
 }
 
 pub(super) async fn concurrent(scratch: &Scratch) -> Outcome<String> {
@@ -29,8 +28,7 @@ pub(super) async fn concurrent(scratch: &Scratch) -> Outcome<String> {
 
 pub(super) async fn late_reply(scratch: &Scratch) -> Outcome<String> {
     drop(request(scratch, "too late").post().await?);
-    let dead =
-        "SELECT CAST(message_body AS varchar(50)) FROM ssbroker.dead_letters WHERE service_name = N'a_#';";
+    let dead = "SELECT CAST(CAST(message_body AS varchar(50)) AS nvarchar(50)) FROM ssbroker.dead_letters WHERE service_name = N'a_#';";
     beside_worker(scratch, &scratch.broker, echo, scratch.wait_for(dead, "too late")).await?;
     Ok("a reply that its caller no longer awaits becomes a dead letter".to_owned())
 }
@@ -40,7 +38,7 @@ pub(super) async fn remembered(scratch: &Scratch) -> Outcome<String> {
     let first = open().await?;
     for text in ["resumed", "forgotten"] {
         let request = first.request(scratch.name("b_#"), TYPE, Body::utf8(text));
-        drop(request.note(text).timeout(WAIT_TIMEOUT).post().await?);
+        drop(request.note(text).timeout(scratch.wait_limit).post().await?);
     }
     drop(first);
 
@@ -49,7 +47,8 @@ pub(super) async fn remembered(scratch: &Scratch) -> Outcome<String> {
     unfinished.retain(|it| it.note.as_deref() == Some("resumed"));
     same("the number of requests to resume", &unfinished.len(), &1)?;
     let resume = async {
-        let reply = second.attach(unfinished[0].conversation, Wait::at_most(WAIT_TIMEOUT))?.reply().await?;
+        let reply =
+            second.attach(unfinished[0].conversation, Wait::at_most(scratch.wait_limit))?.reply().await?;
         same("the reply", &reply.body.to_text()?, &"resumed")?;
         reply.settle().await?;
         scratch
@@ -73,8 +72,8 @@ pub(super) async fn beside_jobs(scratch: &Scratch) -> Outcome<String> {
     drop(requester.request(scratch.name("a_#"), TYPE, Body::utf8("a question")).post().await?);
     drop(requester);
     scratch
-        .run(
-            "DECLARE @h uniqueidentifier; WAITFOR (RECEIVE @h = conversation_handle FROM [qa_#]), TIMEOUT 60000;
+        .run_waiting(
+            "DECLARE @h uniqueidentifier; WAITFOR (RECEIVE @h = conversation_handle FROM [qa_#]);
              SEND ON CONVERSATION @h (N'a reply');",
         )
         .await?;

@@ -9,7 +9,7 @@ use super::receiving::beside;
 use crate::client::{HandlerError, HandlerResult, OwnedDelivery as Delivery, with_state};
 
 const ROWS: &str = "SELECT text FROM dbo.t_# ORDER BY text;";
-const RECEIVE: &str = "RECEIVE CAST(message_body AS varchar(50)) FROM [qb_#];";
+const RECEIVE: &str = "RECEIVE CAST(CAST(message_body AS varchar(50)) AS nvarchar(50)) FROM [qb_#];";
 
 pub(super) async fn keep_savepoints(scratch: &Scratch) -> Outcome<String> {
     scratch.run("CREATE TABLE dbo.t_# (text nvarchar(50) NOT NULL);").await?;

@@ -58,9 +58,7 @@ async fn recurring(scratch: &Scratch) -> Outcome {
     run().await?;
     scratch.expect(SKIPPED, "1").await?;
     let consumer = scratch.session().await?;
-    consumer
-        .run("BEGIN TRANSACTION; WAITFOR (RECEIVE message_type_name FROM [qb_#]), TIMEOUT 60000;")
-        .await?;
+    consumer.run_waiting("BEGIN TRANSACTION; WAITFOR (RECEIVE message_type_name FROM [qb_#]);").await?;
     run().await?;
     scratch.expect(SKIPPED, "2").await?;
     consumer.run("COMMIT;").await?;

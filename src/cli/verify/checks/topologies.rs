@@ -2,7 +2,6 @@
 
 use futures_util::future::try_join_all;
 
-use super::super::connection::WAIT_TIMEOUT;
 use super::super::databases::{ENABLE_BROKER, peer_of};
 use super::super::problem::{Outcome, same};
 use super::super::scratch::Scratch;
@@ -92,7 +91,7 @@ async fn exchange(scratch: &Scratch, client: &Broker, consumer: &Broker, service
     let ask = async {
         let question = Body::utf8("a question");
         let request = client.request(scratch.name("a_#"), service, TYPE, question.clone());
-        same("the reply", &request.timeout(WAIT_TIMEOUT).await?.body, &question)
+        same("the reply", &request.timeout(scratch.wait_limit).await?.body, &question)
     };
     beside_worker(scratch, consumer, echo, ask).await
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join_all;
 use serde_json::Value;
 
-use super::super::problem::{Outcome, Problem, same};
+use super::super::problem::{Failure, Outcome, Problem, same};
 use super::super::scratch::{Inbox, Scratch};
 
 const WRITERS: usize = 8;
@@ -22,7 +22,9 @@ impl Events {
 
     /// Watches the table `dbo.t_#`.
     pub(in crate::cli::verify) async fn of_new_watch(scratch: &Scratch, options: &str) -> Outcome<Self> {
-        scratch.command(&format!("watch add dbo.t_# --yes --capture {options}")).await?;
+        // The command waits for the pump to finish a backfill.
+        let add = format!("watch add dbo.t_# --yes --capture {options}");
+        scratch.wait("an end of `watch add`", scratch.command(&add)).await??;
         Self::open(scratch, "t_#").await
     }
 
@@ -51,9 +53,11 @@ impl TableCopy<'_> {
                 return Ok(operations.concat());
             }
             let differs = |problem| match problem {
-                Problem::Failed(it) => {
-                    Problem::failed(format!("a copy with the rows {table}"), format!("{copy}; {}", it.seen))
-                }
+                Problem::Failed(it) => Problem::Failed(Failure {
+                    expected: format!("a copy with the rows {table}"),
+                    seen: format!("{copy}; {}", it.seen),
+                    ..it
+                }),
                 other => other,
             };
             for event in self.events.take(1).await.map_err(differs)? {

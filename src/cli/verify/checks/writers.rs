@@ -3,6 +3,7 @@
 
 use super::super::connection::show;
 use super::super::databases::OPTION_NOT_SUPPORTED;
+use super::super::journal::unrecorded;
 use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::watches::{Events, is_stale};
@@ -85,7 +86,7 @@ async fn compare_writes(scratch: &Scratch, settings: &[&str]) -> Outcome<usize> 
 }
 
 async fn response(broker: &Broker, sql: &str) -> Outcome<String> {
-    match broker.execute(sql, &[]).await {
+    match unrecorded(broker.execute(sql, &[])).await {
         Ok(results) => Ok(format!(
             "row counts {:?}, state {}",
             results.row_counts().to_vec(),

@@ -9,7 +9,8 @@ pub(super) async fn notification_dialog(scratch: &Scratch) -> Outcome<String> {
     scratch.run(NOTIFICATION).await?;
     deliver(scratch).await?;
     let event = scratch.wait_for_row("RECEIVE TOP (1) conversation_handle FROM [qe_#];").await?;
-    let dialog = "SELECT MAX(CAST(is_system AS int)), MAX(state) FROM sys.conversation_endpoints
+    let dialog =
+        "SELECT MAX(CAST(is_system AS int)), MAX(CAST(state AS nvarchar(2))) FROM sys.conversation_endpoints
         WHERE is_initiator = 1 AND far_service = N'e_#';";
     let before = scratch.attempt(dialog).await?;
     scratch.run(&format!("DECLARE @h uniqueidentifier = '{event}'; END CONVERSATION @h;")).await?;

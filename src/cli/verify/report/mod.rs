@@ -1,11 +1,15 @@
 //! The result of a run: as lines for a person, as JSON, and as a file for a bug report. Pure.
 
+mod errors;
+mod file;
+
 use serde_json::{Map, Value, json};
 
 use super::checks::{Area, Check};
 use super::not_tried::NOT_TRIED;
 use super::problem::{Outcome, Problem};
 use super::questions::Question;
+use super::refusal::Refusal;
 
 /// An answer that starts with this says nothing about the server.
 const NOT_ASKED: &str = "not asked";
@@ -37,9 +41,9 @@ impl Evidence {
     fn of(outcome: &Outcome<String>) -> Self {
         match outcome {
             Ok(_) => Self::Passed,
-            Err(Problem::Skipped(_)) => Self::Skipped,
+            Err(Problem::Skipped(_) | Problem::CutShort(_)) => Self::Skipped,
             Err(Problem::Absent(_)) => Self::Absent,
-            Err(_) => Self::Failed,
+            Err(Problem::Failed(_)) => Self::Failed,
         }
     }
 
@@ -101,7 +105,7 @@ impl Answer {
     fn text(&self) -> String {
         match &self.outcome {
             Ok(answer) => answer.clone(),
-            Err(Problem::Skipped(reason) | Problem::Absent(reason) | Problem::Disconnected(reason)) => {
+            Err(Problem::Skipped(reason) | Problem::Absent(reason) | Problem::CutShort(reason)) => {
                 format!("{NOT_ASKED}: {reason}")
             }
             Err(Problem::Failed(it)) => format!("{NOT_ASKED}: expected {}, but got {}", it.expected, it.seen),
@@ -115,6 +119,9 @@ pub(super) struct Report {
     requirements: Vec<Requirement>,
     checks: Vec<(String, Outcome<String>)>,
     answers: Vec<Answer>,
+    /// The errors of ssbroker's own statements, each with the id of its check.
+    errors: Vec<(String, Refusal)>,
+    is_log_unread: bool,
 }
 
 impl Report {
@@ -133,6 +140,8 @@ impl Report {
             requirements: checks.chain(questions).collect(),
             checks: Vec::new(),
             answers: Vec::new(),
+            errors: Vec::new(),
+            is_log_unread: false,
         }
     }
 
@@ -146,18 +155,18 @@ impl Report {
     }
 
     /// Returns the lines to show.
-    pub(super) fn add_check(&mut self, check: &Check, outcome: Outcome<String>) -> Vec<String> {
+    fn add_outcome(&mut self, id: &str, outcome: Outcome<String>) -> Vec<String> {
         let evidence = Evidence::of(&outcome);
-        let head = format!("{:<8}{}", evidence.word(), check.id);
+        let head = format!("{:<8}{id}", evidence.word());
         let lines = match &outcome {
-            Ok(text) | Err(Problem::Skipped(text) | Problem::Absent(text) | Problem::Disconnected(text)) => {
+            Ok(text) | Err(Problem::Skipped(text) | Problem::Absent(text) | Problem::CutShort(text)) => {
                 vec![format!("{head}: {text}")]
             }
             Err(Problem::Failed(it)) => failure_lines(head, &it.expected, &it.seen, it.sql.as_deref()),
         };
-        self.note(&check.id, evidence);
+        self.note(id, evidence);
         self.requirements.retain(|it| it.evidence != Evidence::Absent);
-        self.checks.push((check.id.clone(), outcome));
+        self.checks.push((id.to_owned(), outcome));
         lines
     }
 
@@ -190,6 +199,10 @@ impl Report {
         };
         self.answers.push(answer);
         lines
+    }
+
+    pub(super) fn has_failed(&self, check: &Check) -> bool {
+        self.requirements.iter().any(|it| it.name == check.id && it.evidence == Evidence::Failed)
     }
 
     fn verdict(&self) -> Verdict {
@@ -232,14 +245,16 @@ impl Report {
 
     pub(super) fn to_json(&self) -> Value {
         let check = |(id, outcome): &(String, Outcome<String>)| {
-            let result = Evidence::of(outcome).word();
+            let (result, errors) = (Evidence::of(outcome).word(), self.errors_of(id));
             match outcome {
-                Ok(seen)
-                | Err(Problem::Skipped(seen) | Problem::Absent(seen) | Problem::Disconnected(seen)) => {
-                    json!({ "id": id, "result": result, "seen": seen })
+                Ok(seen) | Err(Problem::Skipped(seen) | Problem::Absent(seen) | Problem::CutShort(seen)) => {
+                    json!({ "id": id, "result": result, "seen": seen, "errors": errors })
                 }
                 Err(Problem::Failed(it)) => {
-                    json!({ "id": id, "result": result, "seen": it.seen, "expected": it.expected, "sql": it.sql })
+                    json!({
+                        "id": id, "result": result, "seen": it.seen, "expected": it.expected, "sql": it.sql,
+                        "errors": errors,
+                    })
                 }
             }
         };
@@ -259,39 +274,16 @@ impl Report {
         let found = self.requirements.iter().filter(|it| !it.is_check && it.evidence == Evidence::Failed);
         found.map(|it| it.name.as_str()).collect()
     }
-
-    /// A line with a key and a value for each answer, and comments for the rest. It has no error text, which could name a
-    /// host or a login.
-    pub(super) fn to_file(&self) -> String {
-        let Server { version, edition, collation, .. } = &self.server;
-        let mut lines = vec![
-            format!("# ssbroker verify\t{}", env!("CARGO_PKG_VERSION")),
-            format!("# version\t{version}"),
-            format!("# edition\t{edition}"),
-            format!("# collation\t{collation}"),
-            format!("# verdict\t{}", self.verdict().words()),
-        ];
-        lines.extend(self.checks.iter().map(|(id, outcome)| {
-            let number = outcome.as_ref().err().and_then(Problem::number);
-            let error = number.map(|number| format!(" with error {number}")).unwrap_or_default();
-            format!("# {id}\t{}{error}", Evidence::of(outcome).word())
-        }));
-        lines.extend(NOT_TRIED.map(|subject| format!("# not tried\t{subject}")));
-        lines.extend(self.contradictions().iter().map(|key| format!("# contradiction\t{key}")));
-        lines.extend(self.answers.iter().map(|answer| {
-            let comment = if answer.is_measurement { "# " } else { "" };
-            format!("{comment}{}\t{}", answer.key, answer.outcome.as_deref().unwrap_or(NOT_ASKED))
-        }));
-        lines.join("\n") + "\n"
-    }
 }
 
 fn failure_lines(head: String, expected: &str, seen: &str, source: Option<&str>) -> Vec<String> {
     let parts = [("expected", Some(expected)), ("got", Some(seen)), ("from", source)];
     let labelled = parts.into_iter().filter_map(|(label, text)| Some(format!("{label}: {}", text?)));
-    let indented =
-        labelled.flat_map(|text| text.lines().map(|line| format!("{:8}{line}", "")).collect::<Vec<_>>());
-    std::iter::once(head).chain(indented).collect()
+    std::iter::once(head).chain(labelled.flat_map(|text| indented(&text))).collect()
+}
+
+fn indented(text: &str) -> Vec<String> {
+    text.lines().map(|line| format!("{:8}{line}", "")).collect()
 }
 
 fn area_line(area: Area, requirements: &[&Requirement]) -> String {

@@ -1,0 +1,114 @@
+//! An error that the server has raised for a statement of ssbroker, and its forms in a report. Pure.
+
+use serde::{Deserialize, Serialize};
+
+use crate::cli::compile_errors::{is_compile_error, start_of};
+use crate::client::ServerError;
+
+/// How many characters of a statement the terminal shows. The JSON report has all of it.
+const SHOWN_LENGTH: usize = 160;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Refusal {
+    /// A stored or logged text may have none.
+    pub(super) number: Option<u32>,
+    pub(super) procedure: Option<String>,
+    pub(super) line: Option<u32>,
+    pub(super) message: String,
+    /// The statement, or the table or log that has the error.
+    pub(super) source: String,
+    /// The script and line of a batch after which the installation has continued.
+    pub(super) batch: Option<String>,
+}
+
+impl Refusal {
+    pub(super) fn new(error: &ServerError, statement: &str) -> Self {
+        Self {
+            number: Some(error.number),
+            procedure: Some(error.procedure.clone()).filter(|name| !name.is_empty()),
+            line: Some(error.line).filter(|line| *line > 0),
+            message: error.message.clone(),
+            source: statement.to_owned(),
+            batch: None,
+        }
+    }
+
+    /// A text that the pump has stored or logged. It describes an error as `error 207 in relay, line 5`.
+    pub(super) fn from_text(text: &str, source: &str) -> Self {
+        let lower = text.to_ascii_lowercase();
+        let origin =
+            lower.match_indices("error ").find_map(|(at, word)| read_origin(&text[at + word.len()..]));
+        let origin = origin.or_else(|| read_uncaught(text));
+        Self { message: text.to_owned(), source: source.to_owned(), ..origin.unwrap_or_default() }
+    }
+
+    /// Whether this fails a check that has otherwise passed. A refused batch counts only against installing.
+    pub(super) fn fails_check(&self, is_about_installing: bool) -> bool {
+        if self.batch.is_some() { is_about_installing } else { self.number.is_some_and(is_compile_error) }
+    }
+
+    /// Whether both are one error of one statement. Several scripts can have the same batch.
+    pub(super) fn repeats(&self, other: &Self) -> bool {
+        (self.number, &self.message, self.source.trim())
+            == (other.number, &other.message, other.source.trim())
+    }
+
+    /// The number, procedure and line. They reveal nothing about the user's server or data.
+    pub(super) fn origin(&self) -> String {
+        let parts = [
+            Some(self.number.map_or_else(|| "a message".to_owned(), |number| format!("error {number}"))),
+            self.procedure.as_ref().map(|name| format!(" in {name}")),
+            self.line.map(|line| format!(", line {line}")),
+            self.batch.as_ref().map(|place| format!(", of the batch at {place}")),
+        ];
+        parts.into_iter().flatten().collect()
+    }
+
+    pub(super) fn describe(&self) -> String {
+        format!("{}: {}\n    from: {}", self.origin(), self.message, start_of(&self.source, SHOWN_LENGTH))
+    }
+}
+
+/// Reads `207 in relay, line 5`. Dynamic SQL has no procedure.
+fn read_origin(text: &str) -> Option<Refusal> {
+    let (number, rest) = text.split_once(" in ")?;
+    let (procedure, rest) = rest.split_once(", line ")?;
+    let line = rest.split(|it: char| !it.is_ascii_digit()).next()?;
+    Some(Refusal {
+        number: Some(number.parse().ok()?),
+        procedure: Some(procedure.to_owned()).filter(|name| !name.is_empty() && !name.contains(' ')),
+        line: line.parse().ok(),
+        ..Refusal::default()
+    })
+}
+
+/// Reads `Msg 207, Level 16, State 1, Line 5`, as the emulator logs an error that no CATCH block has seen.
+fn read_uncaught(text: &str) -> Option<Refusal> {
+    let (number, rest) = text.split_once("Msg ")?.1.split_once(", Level ")?;
+    let line = rest.split_once(", Line ").and_then(|(_, rest)| rest.split(':').next()?.parse().ok());
+    Some(Refusal { number: Some(number.parse().ok()?), line, ..Refusal::default() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_origin_is_read_from_the_pumps_texts() {
+        for (text, origin) in [
+            (
+                "output the following: 'Error 207 in relay, line 5: Invalid column.'",
+                "error 207 in relay, line 5",
+            ),
+            ("Error 102 in , line 1: Incorrect syntax.", "error 102, line 1"),
+            (
+                "An error occurred in Ü. (error 8622 in s.send_lane, line 40)",
+                "error 8622 in s.send_lane, line 40",
+            ),
+            ("says: Msg 207, Level 16, State 1, Line 47: Invalid column.", "error 207, line 47"),
+            ("The last run was rejected with error 207.", "a message"),
+        ] {
+            assert_eq!(Refusal::from_text(text, "the log").origin(), origin);
+        }
+    }
+}
