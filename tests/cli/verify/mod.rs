@@ -10,7 +10,7 @@ use ssbroker_emulator::{Fault, Trigger};
 use tokio::process::Command;
 
 use super::at_server::{Ended, without_server};
-use crate::support::{Embedded, until_number};
+use crate::support::{Embedded, ResultTypes, until_number};
 
 const SCRATCH: &str = "SELECT COUNT(*) FROM sys.databases WHERE name LIKE N'ssbroker[_]verify%'";
 
@@ -93,13 +93,13 @@ async fn a_full_run_passes_lists_what_it_never_tries_and_satisfies_microsofts_pa
     let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"));
     program.env(coverage::RECORDING, recording.path());
     let (_emulator, address, _) = super::emulator::start_with(program, &[], Some(PASSWORD));
-    let server = address.replace(':', ",");
-    let connection =
-        format!("Server=tcp:{server};User ID=sa;Password={PASSWORD};TrustServerCertificate=true");
+    let types = ResultTypes::of(address.parse().unwrap()).await;
+    let connection = types.route(&format!("User ID=sa;Password={PASSWORD};TrustServerCertificate=true"));
     let folder = tempfile::tempdir().unwrap();
     let [saved, transcript] = ["saved", "sql"].map(|name| folder.path().join(name).display().to_string());
     let run = Verification::run_at(&connection, &["--save", &saved, "--transcript", &transcript]).await;
     run.assert_passed();
+    types.assert_only_unicode();
     assert_eq!(run.with_result("skipped"), SKIPPED, "{}", run.ended.err);
     let verdicts =
         ["The activator", "Sending with the library", "Watches with a trigger"].map(|it| run.verdict_on(it));
