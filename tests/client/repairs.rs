@@ -515,7 +515,7 @@ async fn what_is_sent_again_goes_to_the_broker_instance_it_was_sent_to() {
     assert_eq!(repairs, [Repair::Done { resent: 1, unsent: 0 }]);
     let named = format!(
         "SELECT COUNT(*) FROM sys.conversation_endpoints WHERE is_initiator = 1 AND state = 'CO' AND \
-         far_broker_instance = N'{instance}'"
+         UPPER(far_broker_instance) = UPPER(N'{instance}')"
     );
     assert_eq!(stage.number(&named).await, 1);
 }
