@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::objects::Objects;
+use crate::support::{Backend, Embedded};
 
 pub(super) const WAITERS: &str = include_str!("../../sql/09-waiters.sql");
 const LONG: Duration = Duration::from_secs(60);
@@ -137,7 +138,11 @@ impl Objects {
 }
 
 pub(super) async fn objects() -> Objects {
-    let objects = Objects::create(crate::support::start().await).await;
+    objects_on(crate::support::start().await).await
+}
+
+async fn objects_on(backend: Arc<dyn Backend>) -> Objects {
+    let objects = Objects::create(backend).await;
     crate::support::run_script(&objects.broker, WAITERS).await;
     objects
 }
@@ -517,7 +522,8 @@ async fn a_disabled_reply_queue_is_told_to_those_who_wait() {
 async fn exactly_one_of_waiter_and_recovery_handler_gets_a_reply() {
     const REQUESTS: usize = 300;
     for remembers in [false, true] {
-        let objects = objects().await;
+        // All requests have to be sent within a second, which only virtual time guarantees.
+        let objects = objects_on(Arc::new(Embedded::start().await)).await;
         let _service = objects.serve().await;
         let (recovered, mut late) = Recovered::new();
         let builder = objects.broker.requester(&*objects.initiator, recovered);
