@@ -78,8 +78,6 @@ pub(crate) use monitoring::log_lines::{DROPPED_LOG_LINES, set_log_failure};
 #[cfg(feature = "console")]
 pub(crate) use monitoring::page::{STYLE, moment};
 pub use monitoring::{control, status};
-#[cfg(feature = "cli")]
-pub(crate) use notifications::live_check::REENABLE_MISSING;
 pub use notifications::live_check::{LiveFinding, Severity, check_live};
 pub use pair::guard;
 #[doc(hidden)]

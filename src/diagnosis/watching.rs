@@ -14,7 +14,7 @@ use crate::client::inspect::snapshot::{Notification, Queue};
 use std::time::Duration;
 
 /// The checks that find nothing without a configuration, so `doctor` does not list them.
-const WITH_CONFIGURATION: &[Check] = &[
+pub(crate) const WITH_CONFIGURATION: &[Check] = &[
     check(
         "database-offline",
         Severity::Error,
@@ -57,6 +57,25 @@ const WITH_CONFIGURATION: &[Check] = &[
     ),
 ];
 
+impl Check {
+    /// The id under which the activator raises it for an application, if it does.
+    pub(crate) fn id_of_application(&self) -> Option<&'static str> {
+        match self.in_activator {
+            Raised => Some(self.id),
+            RaisedAs(id) | OfBoth(id, _) => Some(id),
+            OfService(_) | CoveredBy(_) | Never(_) => None,
+        }
+    }
+
+    /// The id under which the activator raises it for a notification service, if it does.
+    pub(crate) fn id_of_service(&self) -> Option<&'static str> {
+        match self.in_activator {
+            OfService(id) | OfBoth(_, id) => Some(id),
+            Raised | RaisedAs(_) | CoveredBy(_) | Never(_) => None,
+        }
+    }
+}
+
 /// What an activator expects of a queue.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Watcher<'a> {
@@ -75,19 +94,12 @@ pub(crate) struct Watcher<'a> {
 impl Watcher<'_> {
     /// Checks an application's queue.
     pub(crate) fn check_application(&self, snapshot: &Snapshot) -> Vec<Finding> {
-        self.run(snapshot, |check| match check.in_activator {
-            Raised => Some(check.id),
-            RaisedAs(id) | OfBoth(id, _) => Some(id),
-            OfService(_) | CoveredBy(_) | Never(_) => None,
-        })
+        self.run(snapshot, Check::id_of_application)
     }
 
     /// Checks the notification service and its queue.
     pub(crate) fn check_notification_service(&self, snapshot: &Snapshot) -> Vec<Finding> {
-        self.run(snapshot, |check| match check.in_activator {
-            OfService(id) | OfBoth(_, id) => Some(id),
-            Raised | RaisedAs(_) | CoveredBy(_) | Never(_) => None,
-        })
+        self.run(snapshot, Check::id_of_service)
     }
 
     /// The statements that create the queue's event notification, or create it again. `None` if the queue's

@@ -1,7 +1,6 @@
 //! An alert, and the alerts that a status calls for. Pure.
 
-use crate::activator::monitoring::status::warnings::NOT_LISTENING;
-use crate::activator::monitoring::status::{ListenerState, ListenerStatus, Status, Warning};
+use crate::activator::monitoring::status::{Status, Warning};
 use serde::Serialize;
 
 /// The subject of a warning about the activator as a whole.
@@ -50,25 +49,11 @@ pub(super) fn standing(status: &Status) -> Vec<Alert> {
     let apps = status.apps.iter().flat_map(|app| app.warnings.iter().map(|warning| of(&app.name, warning)));
     let listeners = status.listeners.iter().flat_map(|listener| {
         let subject = format!("{} at {}", listener.service, listener.server);
-        let found: Vec<_> = listener.warnings.iter().cloned().chain(unheard(listener)).collect();
+        let found: Vec<_> = listener.warnings.iter().cloned().chain(listener.not_listening()).collect();
         found.into_iter().map(move |warning| of(&subject, &warning))
     });
     let own = status.warnings.iter().map(|warning| of(DAEMON, warning));
     own.chain(apps).chain(listeners).collect()
-}
-
-fn unheard(listener: &ListenerStatus) -> Option<Warning> {
-    let is_away = matches!(listener.state, ListenerState::Reconnecting | ListenerState::Failing);
-    is_away.then(|| Warning {
-        id: NOT_LISTENING.to_owned(),
-        since: listener.since.clone(),
-        text: match &listener.error {
-            Some(error) => format!("notifications are not arriving: {error}"),
-            None => "notifications are not arriving: the activator is reconnecting".to_owned(),
-        },
-        cure: "check that the server is running and that the notification service's connection string is correct"
-            .to_owned(),
-    })
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! There is one entry for each warning, so a long outage of the receiver neither loses an alert nor piles them up.
 
 use super::alert::{Alert, DAEMON, Event};
-use crate::activator::monitoring::status::warnings::{DEAD_LETTERS, NOT_LISTENING};
+use crate::activator::monitoring::status::WarningId;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
@@ -44,8 +44,9 @@ impl Outbox {
     /// Records a poll: the active warnings, and the number of dead letters of each application for which that is known.
     pub(super) fn see(&mut self, standing: Vec<Alert>, dead_letters: &HashMap<String, u64>) {
         // A standby that cannot read the lease has dropped its warnings, but nothing shows that they are resolved.
-        let is_cut_off =
-            standing.iter().any(|alert| alert.subject == DAEMON && alert.warning.id == NOT_LISTENING);
+        let is_cut_off = standing
+            .iter()
+            .any(|alert| alert.subject == DAEMON && alert.warning.id == WarningId::NotListening);
         self.0.retain_mut(|entry| {
             let stays_open =
                 is_cut_off && entry.is_active && entry.stage != Stage::Fresh && entry.alert.subject != DAEMON;
@@ -63,7 +64,7 @@ impl Outbox {
             }
         }
 
-        for entry in self.0.iter_mut().filter(|entry| entry.alert.warning.id == DEAD_LETTERS) {
+        for entry in self.0.iter_mut().filter(|entry| entry.alert.warning.id == WarningId::DeadLetters) {
             if let Some(&count) = dead_letters.get(&entry.alert.subject) {
                 entry.increase += count.saturating_sub(entry.count.replace(count).unwrap_or(count));
             }
@@ -192,7 +193,7 @@ mod tests {
             let news = poll(&mut outbox, standing, 0, Instant::now()).into_iter();
             news.map(|alert| format!("{} {}", alert.warning.id, alert.event.name())).collect()
         };
-        let (off, cut_off) = ([alert("orders", "queue-off")], [alert(DAEMON, NOT_LISTENING)]);
+        let (off, cut_off) = ([alert("orders", "queue-off")], [alert(DAEMON, "not-listening")]);
         assert_eq!([look(&off), look(&off)].concat(), ["queue-off begun"]);
         assert_eq!([look(&cut_off), look(&cut_off)].concat(), ["not-listening begun"]);
         assert_eq!(look(&[]), ["queue-off ended", "not-listening ended"]);
@@ -201,7 +202,7 @@ mod tests {
     #[test]
     fn the_first_increase_of_dead_letters_is_sent_at_once_and_further_ones_hourly() {
         let (mut outbox, start) = (Outbox::default(), Instant::now());
-        let standing = [alert("orders", DEAD_LETTERS)];
+        let standing = [alert("orders", "dead-letters")];
         for (second, letters, expected) in [
             (0, 50, ""),
             (5, 50, "it is "),

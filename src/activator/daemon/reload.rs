@@ -10,8 +10,8 @@ use crate::activator::config::watch::FileWatch;
 use crate::activator::config::{Config, ConfigFile, LoadError, Loaded};
 use crate::activator::inbox::{EventSender, Until};
 use crate::activator::monitoring::control::{ReloadRequest, Reloaded};
-use crate::activator::monitoring::status::Board;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::{Board, WarningId};
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::blocking::blocking;
 use crate::activator::text::errors;
@@ -128,7 +128,7 @@ impl Reloader {
             shown += &format!("; and {} more", errors.len() - SHOWN_ERRORS);
         }
         Found {
-            id: "config-rejected",
+            id: WarningId::ConfigRejected,
             text: format!(
                 "the configuration was rejected, so the previous one stays in effect and the next start may \
                  fail: {shown}"

@@ -6,7 +6,7 @@
 use crate::activator::config::Config;
 use crate::activator::monitoring::readiness::Problem;
 use crate::activator::monitoring::status::{Board, PairRole};
-use crate::activator::notifications::live_check::{LiveFinding, check_servers};
+use crate::activator::notifications::live_check::{LiveFinding, check_takeover};
 use crate::activator::process::programs;
 use crate::activator::tasks::beat;
 use crate::activator::tasks::blocking::blocking;
@@ -65,11 +65,11 @@ async fn watch_servers(mut configs: Configs, board: &Board) {
         }
         let config = Arc::clone(&configs.borrow_and_update());
         let findings = tokio::select! {
-            findings = check_servers(&config) => findings,
+            findings = check_takeover(&config) => findings,
             // A check with an outdated connection string may wait for a long time.
             Ok(()) = configs.changed() => continue,
         };
-        let problems: Vec<Problem> = findings.into_iter().map(problem).filter(Problem::blocks).collect();
+        let problems: Vec<Problem> = findings.into_iter().map(problem).collect();
         let period = if problems.is_empty() { SELDOM } else { OFTEN };
         board.set_standby_problems(Some(problems));
         pause(&mut configs, period).await;

@@ -3,40 +3,7 @@
 //! Pure. A problem of this machine or of a notification service always makes the activator not ready. A problem
 //! of one queue does so only if it leaves no application that works: replacing the activator would not fix it.
 
-use super::status::{ListenerState, PairRole, PairStatus, Status};
-use std::time::Duration;
-
-/// A paused feed stays ready for this long after its last success. Failures that occur at random pause a feed now and
-/// then, until its next probe succeeds.
-pub(super) const RECENT_SUCCESS: Duration = Duration::from_secs(15);
-
-/// Warnings that an application's handlers do not work on this machine.
-pub(super) const OF_HANDLERS: [&str; 3] = ["cannot-launch", "crash-loop", "given-up"];
-/// Warnings and findings that no message of a queue can be handled.
-const OF_QUEUE: [&str; 13] = [
-    "broker-disabled",
-    "cannot-receive",
-    "consumer-blocked",
-    "consumer-failing",
-    "consumer-paused",
-    "database-offline",
-    "database-read-only",
-    "delivery-stalled",
-    "endpoint-gone",
-    "exits-without-receive",
-    "queue-disabled",
-    "queue-off",
-    "right-receive",
-];
-/// Findings that the standby would not find a queue, or could not listen.
-const OF_STANDBY: [&str; 6] = [
-    "database-missing",
-    "notification-queue-disabled",
-    "queue-missing",
-    "queue-unseen",
-    "server",
-    "service-missing",
-];
+use super::status::{Blocks, ListenerState, PairRole, PairStatus, Status, WarningId};
 
 /// A warning, or a finding of the standby's check.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,13 +14,6 @@ pub(crate) struct Problem {
     pub(crate) text: String,
 }
 
-impl Problem {
-    /// Whether this finding of the standby's check would keep messages from being handled after a takeover.
-    pub(crate) fn blocks(&self) -> bool {
-        OF_QUEUE.contains(&self.id.as_str()) || OF_STANDBY.contains(&self.id.as_str())
-    }
-}
-
 /// What readiness depends on besides the status.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Facts {
@@ -61,8 +21,6 @@ pub(crate) struct Facts {
     pub(crate) enabled: Vec<String>,
     /// The applications whose queue was not found on any server by polling.
     pub(crate) without_queue: Vec<String>,
-    /// The applications of kind `feed` that have handled a message within [`RECENT_SUCCESS`].
-    pub(crate) working_feeds: Vec<String>,
     /// What would block a standby after a takeover; `None` until it has checked.
     pub(crate) standby_problems: Option<Vec<Problem>>,
 }
@@ -75,7 +33,7 @@ pub(crate) fn judge(status: &Status, facts: &Facts) -> Result<String, Vec<String
         None => of_active(status, facts),
     };
     let warnings = status.apps.iter().flat_map(|app| &app.warnings);
-    reasons.extend(warnings.filter(|one| OF_HANDLERS.contains(&one.id.as_str())).map(|one| one.text.clone()));
+    reasons.extend(warnings.filter(|one| one.blocks() == Blocks::Activator).map(|one| one.text.clone()));
     let is_blocked = |app: &String| problems.iter().any(|problem| problem.subject == *app);
     let all_are_blocked = facts.enabled.iter().all(is_blocked);
     let counted = problems.iter().filter(|one| all_are_blocked || !facts.enabled.contains(&one.subject));
@@ -107,13 +65,14 @@ fn of_active(status: &Status, facts: &Facts) -> (Vec<String>, Vec<Problem>) {
     let mut problems = Vec::new();
     for app in status.apps.iter().filter(|app| facts.enabled.contains(&app.name)) {
         let problem = |id: &str, text| Problem { subject: app.name.clone(), id: id.to_owned(), text };
-        let blocking = app.warnings.iter().filter(|one| OF_QUEUE.contains(&one.id.as_str()));
         let blocking =
-            blocking.filter(|one| one.id != "consumer-paused" || !facts.working_feeds.contains(&app.name));
+            app.warnings.iter().filter(|one| one.blocks() != Blocks::Activator && app.is_blocked_by(one));
         problems.extend(blocking.map(|one| problem(&one.id, one.text.clone())));
         if facts.without_queue.contains(&app.name) {
-            problems
-                .push(problem("queue-missing", format!("queue {} was not found on any server", app.queue)));
+            problems.push(problem(
+                WarningId::QueueMissing.as_str(),
+                format!("queue {} was not found on any server", app.queue),
+            ));
         }
     }
     (not_listening.collect(), problems)
@@ -129,10 +88,12 @@ mod tests {
             "queue":"Shop.dbo.Mails","running":1,"min":1,"max":1,"pending":false,"paused":false,"children":[],
             "notifications":1,"launches":1,
             "warnings":[{"id":"consumer-paused","since":"noon","text":"it has paused","cure":""}]}]}"#;
-        let status: Status = serde_json::from_str(status).unwrap();
+        let mut status: Status = serde_json::from_str(status).unwrap();
         let facts = Facts { enabled: vec!["mails".to_owned()], ..Facts::default() };
         assert_eq!(judge(&status, &facts), Err(vec!["mails: it has paused".to_owned()]));
-        assert!(judge(&status, &Facts { working_feeds: facts.enabled.clone(), ..facts }).is_ok());
+
+        status.apps[0].details.is_working_feed = true;
+        assert!(judge(&status, &facts).is_ok());
     }
 
     /// The exit code of a legacy handler is no failure, so it never raises `crash-loop`.

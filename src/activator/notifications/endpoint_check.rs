@@ -3,6 +3,7 @@
 use super::live_check::{LiveFinding, Severity};
 use crate::activator::config::{Application, Config};
 use crate::activator::http_client;
+use crate::activator::monitoring::status::WarningId;
 use futures_util::{StreamExt, stream};
 
 const CONCURRENT_CHECKS: usize = 16;
@@ -20,7 +21,7 @@ async fn check(app: &Application) -> Option<LiveFinding> {
     Some(LiveFinding {
         severity: Severity::Fault,
         subject: app.name.clone(),
-        id: "endpoint-unreachable",
+        id: WarningId::EndpointUnreachable.as_str(),
         text: format!("cannot connect to the endpoint: {}", http_client::explain(&reason, "http.ca")),
         cure: "start the endpoint, or correct http.url or http.ca; messages wait until then".to_owned(),
     })

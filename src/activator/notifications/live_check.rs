@@ -7,6 +7,7 @@ use super::roster::{Duty, Roster};
 use super::{endpoint_check, permission_check};
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::{Blocks, Property, WarningId};
 use crate::activator::notifications::reconcile::findings::{self, bracketed};
 use crate::activator::notifications::reconcile::taken_watch::{TakenWatch, withhold_set_up};
 use crate::activator::notifications::reconcile::{concerns_only, missing_queue, rights};
@@ -70,14 +71,30 @@ impl fmt::Display for LiveFinding {
 /// Dropping the future closes the connections.
 pub async fn check_live(config: &Config) -> Vec<LiveFinding> {
     let (servers, endpoints) = tokio::join!(check_servers(config), endpoint_check::check_endpoints(config));
-    [servers, endpoints].concat()
+    [servers.findings, endpoints].concat()
+}
+
+/// The findings that would keep a standby from handling messages after a takeover.
+pub(crate) async fn check_takeover(config: &Config) -> Vec<LiveFinding> {
+    let Check { mut findings, with_usable_queue, .. } = check_servers(config).await;
+    findings.retain(|found| {
+        WarningId::parse(found.id)
+            .is_some_and(|id| id.blocks().stops_work(with_usable_queue.contains(&found.subject)))
+    });
+    findings
 }
 
 /// Like `check_live`, but without checking the HTTP endpoints.
-pub(crate) async fn check_servers(config: &Config) -> Vec<LiveFinding> {
+async fn check_servers(config: &Config) -> Check<'_> {
     let placed = vec![false; config.applications.len()];
-    let mut check =
-        Check { config, findings: Vec::new(), placed, roster: Roster::default(), owners: HashSet::new() };
+    let mut check = Check {
+        config,
+        findings: Vec::new(),
+        placed,
+        roster: Roster::default(),
+        owners: HashSet::new(),
+        with_usable_queue: HashSet::new(),
+    };
     let mut servers = HashMap::new();
     for (index, service) in config.notifications.iter().enumerate().filter(|(_, service)| service.enabled) {
         match check.service(index, service).await {
@@ -92,11 +109,8 @@ pub(crate) async fn check_servers(config: &Config) -> Vec<LiveFinding> {
         check.placed[position] = check.on_each_server(&mut servers, app).await;
     }
     check.nowhere();
-    check.findings
+    check
 }
-
-/// The id of the warning that a stop can leave a queue disabled.
-pub(crate) const REENABLE_MISSING: &str = "reenable-missing";
 
 /// The server disables a queue after this many rollbacks in a row.
 const DISABLING_ROLLBACKS: u32 = 5;
@@ -120,6 +134,8 @@ struct Check<'a> {
     roster: Roster,
     /// The databases whose owner was checked, each with the position of its notification service.
     owners: HashSet<(usize, String)>,
+    /// The applications that have a queue without a finding of [`Blocks::Queue`].
+    with_usable_queue: HashSet<String>,
 }
 
 /// The connection of a notification service.
@@ -148,11 +164,11 @@ impl Check<'_> {
         }
         if self.config.history.table.as_ref() == Some(&service.name) {
             let place = TableScope { subject: &service.name, database: &here.database, login: &here.login };
-            self.tables(&broker, Table::Runs, "history-table", place, NEEDED).await?;
+            self.tables(&broker, Table::Runs, WarningId::HistoryTable, place, NEEDED).await?;
         }
         if self.config.pair.as_ref().is_some_and(|pair| pair.lease == service.name) {
             let place = TableScope { subject: &service.name, database: &here.database, login: &here.login };
-            self.tables(&broker, Table::Leases, "pair-table", place, NEEDED).await?;
+            self.tables(&broker, Table::Leases, WarningId::PairTable, place, NEEDED).await?;
         }
         if let Some(found) = permission_check::of_service(&broker, self.config, service).await? {
             self.add(Severity::Fault, &service.name, found);
@@ -219,7 +235,7 @@ impl Check<'_> {
                 Severity::Fault,
                 &service.name,
                 Found {
-                    id: "right-receive",
+                    id: WarningId::RightReceive,
                     text: format!("login {} lacks RECEIVE on {}", here.login, state.queue),
                     cure: format!("GRANT RECEIVE ON {} TO {login};", state.queue),
                 },
@@ -230,7 +246,7 @@ impl Check<'_> {
                 Severity::Warning,
                 &service.name,
                 Found {
-                    id: "contract-hidden",
+                    id: WarningId::ContractHidden,
                     text: format!(
                         "login {} cannot see whether {} has the event notification contract",
                         here.login, service.name
@@ -245,7 +261,7 @@ impl Check<'_> {
                 self.config.notifications.iter().map(|one| one.name.clone()).collect();
             let survey = broker.admin().survey_notifications(&state.queue, &services).await?;
             if survey.conversations.is_empty() {
-                found.retain(|found| found.id != "notifications-wait");
+                found.retain(|found| found.id != WarningId::NotificationsWait);
             }
             found.extend(
                 survey.foreign.map(|(other, kind)| findings::shared_queue(&state.queue, &other, &kind)),
@@ -285,8 +301,11 @@ impl Check<'_> {
         let snapshot = broker.admin().snapshot_of_queue(&state, sessions).await?;
         let first_finding = self.findings.len();
         let all = findings::of_queue(&app.on, &state, &snapshot, &watcher);
+        if all.iter().all(|found| found.id.blocks() != Blocks::Queue) {
+            self.with_usable_queue.insert(app.name.clone());
+        }
         for found in all.into_iter().filter(|found| findings::concerns(app, found)) {
-            let is_needed = found.id == "disabled-unheard" && watcher.reenables;
+            let is_needed = found.id == WarningId::DisabledUnheard && watcher.reenables;
             self.add(if is_needed { Severity::Fault } else { severity(found.id) }, &app.name, found);
         }
         if state.database.is_accessible {
@@ -341,7 +360,7 @@ impl Check<'_> {
             app.max, app.on
         );
         let cure = "add `reenable = {}` to the application, which needs ALTER on the queue".to_owned();
-        self.add(Severity::Warning, &app.name, Found { id: REENABLE_MISSING, text, cure });
+        self.add(Severity::Warning, &app.name, Found { id: WarningId::ReenableMissing, text, cure });
         Ok(())
     }
 
@@ -366,7 +385,8 @@ impl Check<'_> {
         }
         if !settings.schedule().is_empty() {
             let needed = format!("; {}.retry_schedule needs it", app.kind.name());
-            self.tables(&broker, Table::Retries, "feed-tables", place, (Severity::Fault, &needed)).await?;
+            self.tables(&broker, Table::Retries, WarningId::FeedTables, place, (Severity::Fault, &needed))
+                .await?;
         }
         // With "end", a conversation that carries a single message needs no table.
         let severity = match settings.dead_letter {
@@ -375,7 +395,7 @@ impl Check<'_> {
         };
         let lost = "; without it the feed stops at a message that fails permanently, unless that message is \
                     the only one of its conversation";
-        self.tables(&broker, Table::DeadLetters, "feed-tables", place, (severity, lost)).await
+        self.tables(&broker, Table::DeadLetters, WarningId::FeedTables, place, (severity, lost)).await
     }
 
     async fn jobs(&mut self, broker: &Broker, app: &Application) -> client::Result<()> {
@@ -386,7 +406,7 @@ impl Check<'_> {
             Err(error) if error.kind() == ErrorKind::ObjectMissing => {
                 let text = format!("jobs cannot run in database {}: {error}", app.on.database);
                 let cure = format!("run {} there", client::CREATE_TABLES);
-                self.add(Severity::Fault, &app.name, Found { id: "feed-tables", text, cure });
+                self.add(Severity::Fault, &app.name, Found { id: WarningId::FeedTables, text, cure });
                 Ok(())
             }
             verified => verified,
@@ -399,7 +419,7 @@ impl Check<'_> {
         &mut self,
         broker: &Broker,
         wanted: Table,
-        id: &'static str,
+        id: WarningId,
         TableScope { subject, database, login }: TableScope<'_>,
         (severity, lost): (Severity, &str),
     ) -> client::Result<()> {
@@ -428,7 +448,7 @@ impl Check<'_> {
             severity,
             &app.name,
             Found {
-                id: "server-name",
+                id: WarningId::ServerName,
                 text: format!(
                     "it is configured for server {wanted}, but the server's name is {actual}; {means}"
                 ),
@@ -450,7 +470,7 @@ impl Check<'_> {
                 self.findings.push(LiveFinding {
                     severity: Severity::Fault,
                     subject: app.name.clone(),
-                    id: "database-missing",
+                    id: WarningId::DatabaseMissing.as_str(),
                     text: format!("no server has a database {} that the login can see", app.on.database),
                     cure: "correct `on.database`, or add the notification service of its server".to_owned(),
                 });
@@ -469,12 +489,12 @@ impl Check<'_> {
             None => "fix that, or correct the connection string of the notification service",
         };
         let cure = cure.to_owned();
-        self.add(severity, service, Found { id: "server", text: errors::chain(error), cure });
+        self.add(severity, service, Found { id: WarningId::Server, text: errors::chain(error), cure });
     }
 
     fn add(&mut self, severity: Severity, subject: &str, found: Found) {
         let Found { id, text, cure } = found;
-        let finding = LiveFinding { severity, subject: subject.to_owned(), id, text, cure };
+        let finding = LiveFinding { severity, subject: subject.to_owned(), id: id.as_str(), text, cure };
         // Two notification services may see the same queue.
         if !self.findings.contains(&finding) {
             self.findings.push(finding);
@@ -491,33 +511,15 @@ fn location(app: &Application) -> client::Result<QueueLocation> {
     Ok(QueueLocation::in_database(&app.on.database, queue))
 }
 
-/// The activator can work with fewer permissions. Any other finding breaks something.
-fn severity(id: &str) -> Severity {
-    match id {
-        "stuck-notified"
-        | "notifications-wait"
-        | "notification-stray"
-        | "notification-queue-shared"
-        | "disabled-unheard"
-        | "managed-instance-notifications"
-        | "reader-blocked"
-        | "receive-uncommitted"
-        | "objects-outdated"
-        | "queue-without-service"
-        | "session-blocked" => Severity::Warning,
-        // These are about messages and not about the set-up, so they must not stop the deployment that fixes them.
-        "messages-rejected" | "messages-unsent" | "pump-late" | "pump-unseen" | "delayed-overdue"
-        | "schedule-failing" | "schedule-overdue" | "schedule-skipped" => Severity::Warning,
-        held if held.starts_with("held-") => Severity::Warning,
-        right if right.starts_with("right-") => Severity::Warning,
-        _ => Severity::Fault,
-    }
+/// The severity of a finding from the inspection of a queue.
+fn severity(id: WarningId) -> Severity {
+    if id.is(Property::Minor) { Severity::Warning } else { Severity::Fault }
 }
 
 fn missing_service(service: &str, here: &DatabaseState) -> Found {
     let (name, login) = (bracketed(service), bracketed(&here.login));
     Found {
-        id: "service-missing",
+        id: WarningId::ServiceMissing,
         text: format!(
             "there is no service {service} in database {}, or login {} cannot see it",
             here.database, here.login

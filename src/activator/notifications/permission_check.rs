@@ -3,9 +3,10 @@
 //! Each finding has the T-SQL that grants what is missing. A missing table is reported by `live_check`.
 
 use super::live_check::Severity;
-use super::reconcile::findings::{bracketed, warning};
+use super::reconcile::findings::bracketed;
 use crate::activator::config::{Application, Config, NotificationService};
 use crate::activator::connections::is_in_database;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::admin::activator_checks::Ownership;
 use crate::client::inspect::snapshot::read::look_at;
@@ -59,9 +60,11 @@ pub(super) async fn lost_owner(
         look_at(other.sessions(), &PARTS).await?
     };
 
-    let finding =
-        judge(&snapshot, &Focus::default()).findings.into_iter().find(|it| it.id == "database-owner-gone");
-    Ok(finding.map(warning))
+    let finding = judge(&snapshot, &Focus::default())
+        .findings
+        .into_iter()
+        .find(|it| it.id == WarningId::DatabaseOwnerGone.as_str());
+    Ok(finding.and_then(Found::of_finding))
 }
 
 /// Checks an application on whose queue the login has no RECEIVE. A member of the role then counts no dead letters there,
@@ -76,7 +79,7 @@ pub(super) async fn hidden_dead_letters(
     let ownership = broker.admin().ownership(&queue).await?;
     let may_count = broker.admin().has_permission("ssbroker_internal.dead_letter_state", "EXECUTE").await?;
     Ok((ownership.is_consumer == Some(true) && may_count != Some(true)).then(|| Found {
-        id: "right-receive",
+        id: WarningId::RightReceive,
         text: format!(
             "user {} is in ssbroker_consumer but lacks RECEIVE on {}, so its dead letters raise no warning",
             ownership.user, app.on
@@ -149,7 +152,7 @@ async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<O
     let grants: String =
         missing.iter().map(|what| format!(" GRANT {what} TO {};", bracketed(&user))).collect();
     Ok(Some(Found {
-        id: "right-tables",
+        id: WarningId::RightTables,
         text: format!("user {user} in database {database} lacks {}", missing.join("; ")),
         cure: format!("USE {};{grants}", bracketed(&database)),
     }))
@@ -165,7 +168,7 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, Fou
     let not_owned = |services: String, cure: String| {
         let text =
             format!("user {user} may not END CONVERSATION on {on}, because it does not own {services}");
-        Some((Severity::Fault, Found { id: "right-end-conversation", text, cure }))
+        Some((Severity::Fault, Found { id: WarningId::RightEndConversation, text, cure }))
     };
     if ownership.services_are_hidden {
         let cure =
@@ -187,7 +190,7 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, Fou
     );
     let cure = format!("{in_database} {db_owner} -- until those conversations have ended");
     (*foreign_conversations > 0)
-        .then_some((Severity::Warning, Found { id: "right-end-existing", text, cure }))
+        .then_some((Severity::Warning, Found { id: WarningId::RightEndExisting, text, cure }))
 }
 
 /// Changing the owner drops the permissions on a service, so the statements that restore SEND are collected first.
@@ -218,7 +221,7 @@ fn change_owner(service: &str, user: &str) -> String {
 
 fn no_procedures(app: &Application, user: &str) -> Found {
     Found {
-        id: "feed-procedures",
+        id: WarningId::FeedProcedures,
         text: format!(
             "procedure ssbroker.count_pending does not exist in database {}, or user {user} does not see it; \
              without it a conversation that has failed stays open",

@@ -10,7 +10,8 @@ use super::super::terminal;
 use super::configuration;
 use super::init::update::warn_of_old_modules;
 use crate::activator::config::{Config, Loaded, MacroValues, Reading};
-use crate::activator::{REENABLE_MISSING, Severity, check_live, programs};
+use crate::activator::status::WarningId;
+use crate::activator::{Severity, check_live, programs};
 use crate::client::counted;
 
 #[derive(Debug, clap::Args)]
@@ -69,7 +70,10 @@ fn source_folders(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
 
 fn live(loaded: &Loaded, json: bool) -> Result<ExitStatus, CliError> {
     let mut findings = block_on_until_interrupted(async { Ok(check_live(&loaded.config).await) })?;
-    for finding in findings.iter_mut().filter(|finding| loaded.is_xml && finding.id == REENABLE_MISSING) {
+    for finding in findings
+        .iter_mut()
+        .filter(|finding| loaded.is_xml && finding.id == WarningId::ReenableMissing.as_str())
+    {
         finding.cure +=
             "; XML has no such setting, so first write an activator.toml with `ssbroker activator convert`";
     }

@@ -70,7 +70,10 @@ pub async fn ask(state_dir: &Path, request: Request) -> Result<Answer, ControlEr
 pub(crate) async fn ask_last_known_status(
     state_dir: &Path,
 ) -> Result<(Answer, Option<Duration>), ControlError> {
-    let reply = send(state_dir, Call { request: Request::Status, last_known: true }).await?;
+    let mut reply = send(state_dir, Call { request: Request::Status, last_known: true }).await?;
+    if let Answer::Status(status) = &mut reply.answer {
+        status.apps.iter_mut().zip(reply.details).for_each(|(app, details)| app.details = details);
+    }
     Ok((reply.answer, reply.age_seconds.map(Duration::from_secs)))
 }
 

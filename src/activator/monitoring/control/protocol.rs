@@ -7,6 +7,7 @@
 //! older activator ignores that key, and polls its queues.
 
 use crate::activator::monitoring::status::Status;
+use crate::activator::monitoring::status::view::AppDetails;
 use crate::activator::state::history::Run;
 use serde::{Deserialize, Serialize};
 
@@ -85,6 +86,15 @@ pub(super) struct Reply {
     /// For the last known status, the age of its oldest inspection of a queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) age_seconds: Option<u64>,
+    /// For the last known status, the details of its applications, in their order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) details: Vec<AppDetails>,
+}
+
+impl From<Answer> for Reply {
+    fn from(answer: Answer) -> Self {
+        Self { answer, age_seconds: None, details: Vec::new() }
+    }
 }
 
 /// A request or response with the protocol version.
@@ -127,7 +137,7 @@ mod tests {
         let line = serde_json::to_string(&Versioned::new(&kick)).unwrap();
         assert_eq!(line, r#"{"v":1,"op":"kick","app":"orders"}"#);
         assert_eq!(read_request(&line), Ok(kick));
-        let answer = Versioned::new(Reply { answer: Answer::Done("started".to_owned()), age_seconds: None });
+        let answer = Versioned::new(Reply::from(Answer::Done("started".to_owned())));
         assert_eq!(serde_json::to_string(&answer).unwrap(), r#"{"v":1,"done":"started"}"#);
     }
 

@@ -89,8 +89,8 @@ impl ControlServer {
             }
             let reply = match read_request(&line) {
                 Ok(Call { request: Request::Status, last_known: true }) => self.last_known_status(),
-                Ok(Call { request, .. }) => Reply { answer: self.answer(request).await, age_seconds: None },
-                Err(reason) => Reply { answer: Answer::Error(reason), age_seconds: None },
+                Ok(Call { request, .. }) => self.answer(request).await.into(),
+                Err(reason) => Answer::Error(reason).into(),
             };
             let text = serde_json::to_string(&Versioned::new(reply)).expect("an answer is plain data") + "\n";
             let sent = tokio::time::timeout(CLIENT_TIMEOUT, output.write_all(text.as_bytes())).await;
@@ -125,7 +125,9 @@ impl ControlServer {
 
     fn last_known_status(&self) -> Reply {
         let age_seconds = self.board.inspection_age().map(|age| age.as_secs());
-        Reply { answer: Answer::Status(Box::new(self.board.status())), age_seconds }
+        let status = self.board.status();
+        let details = status.apps.iter().map(|app| app.details).collect();
+        Reply { answer: Answer::Status(Box::new(status)), age_seconds, details }
     }
 
     async fn kick(&self, app: String) -> Result<Answer, String> {

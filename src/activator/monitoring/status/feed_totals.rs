@@ -6,7 +6,8 @@
 use super::failure_run::FailureRun;
 use super::quotes::{Audience, CANNOT_CONNECT};
 use super::view::BlockingMessage;
-use super::warnings::{DEAD_LETTERS, Found};
+use super::warning_table::WarningId;
+use super::warnings::Found;
 use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
 use crate::activator::text::commands;
@@ -34,9 +35,6 @@ const WEB_PAGE_WARNING: Duration = Duration::from_secs(3600);
 const MAX_BLOCKING: usize = 10;
 
 const NO_RESPONSE: &str = "none";
-
-/// The id of the warning that every message fails.
-pub(super) const CONSUMER_FAILING: &str = "consumer-failing";
 
 /// The totals of one application.
 #[derive(Debug, Clone)]
@@ -197,7 +195,7 @@ impl FeedTotals {
         let is_recent = now < self.last_web_page? + WEB_PAGE_WARNING;
         let accepts_any_status = application.kind.http()?.success.is_empty();
         (is_recent && accepts_any_status).then(|| Found {
-            id: "html-response",
+            id: WarningId::HtmlResponse,
             text: format!(
                 "the endpoint of {} has answered {} with an HTML page; they count as finished, but their \
                  handler may not have run",
@@ -244,7 +242,7 @@ impl FeedTotals {
         let (_, reason) = self.last_dead_letter.as_ref().filter(|(at, _)| now < *at + UNSEEN_DEAD_LETTER)?;
         let (app, reason) = (&application.name, audience.reason(reason, application.kind.http().is_some()));
         Some(Found {
-            id: DEAD_LETTERS,
+            id: WarningId::DeadLetters,
             text: format!(
                 "messages of {app} have failed permanently ({} since the activator started); the latest: \
                  {reason}",
@@ -269,7 +267,7 @@ impl FeedTotals {
                 format!("the jobs of {app} fail")
             };
             return Found {
-                id: "consumer-paused",
+                id: WarningId::ConsumerPaused,
                 text: format!("{state}, so each handler retries at most one job a second; the last error: {reason}"),
                 cure: "check the handler and the systems it depends on; the first success restores the full speed".to_owned(),
             };
@@ -277,7 +275,7 @@ impl FeedTotals {
         if is_down {
             let blocked = counted(blocked, "conversation");
             return Found {
-                id: "consumer-paused",
+                id: WarningId::ConsumerPaused,
                 text: format!("the endpoint of {app} is down, which blocks {blocked} so far: {reason}"),
                 cure: "check the endpoint and [app.http]; the activator keeps trying and resumes by itself"
                     .to_owned(),
@@ -291,7 +289,7 @@ impl FeedTotals {
             }
         };
         Found {
-            id: "consumer-paused",
+            id: WarningId::ConsumerPaused,
             text: format!("{state}; {}; the last error: {reason}", describe_pause(blocked)),
             cure: format!(
                 "check the {handler} and the systems it depends on; the activator probes and resumes when a message \
@@ -307,7 +305,7 @@ impl FeedTotals {
         let (reason, handler) =
             (audience.reason(&run.last_reason, is_http), if is_http { "endpoint" } else { "handler" });
         Some(Found {
-            id: CONSUMER_FAILING,
+            id: WarningId::ConsumerFailing,
             text: format!(
                 "{app} has handled no message for over a minute, and {} attempts have failed; the last error: {reason}",
                 run.count
@@ -322,7 +320,7 @@ impl FeedTotals {
         let repeated = self.engines().find_map(|engine| engine.repeated_message())?;
         let (conversation, sequence) = repeated.message;
         Some(Found {
-            id: "transaction-lost",
+            id: WarningId::TransactionLost,
             text: format!(
                 "{app} has lost its connection {} times after it had passed message {sequence} of conversation \
                  {conversation} to its handler, and runs that message again each time",
@@ -336,7 +334,7 @@ impl FeedTotals {
 
     fn denied_end_warning(&self, application: &Application) -> Option<Found> {
         self.engines().any(|engine| engine.may_not_end()).then(|| Found {
-            id: "right-end-conversation",
+            id: WarningId::RightEndConversation,
             text: format!(
                 "conversations of {} stay open, because the activator's login may not END CONVERSATION on {}",
                 application.name, application.on
@@ -360,7 +358,7 @@ impl FeedTotals {
         };
         let outage = outage.as_ref().map(shown);
         let held = self.retry_after().map(|end| Found {
-            id: "consumer-paused",
+            id: WarningId::ConsumerPaused,
             text: format!(
                 "the endpoint of {app} has asked with Retry-After for no requests until {end}, so its messages wait{}",
                 outage.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default()
@@ -369,19 +367,19 @@ impl FeedTotals {
         });
         let paused = outage.map(|reason| self.pause_warning(application, &reason));
         let gone = self.gone.as_ref().filter(|_| is_http).map(shown).map(|reason| Found {
-            id: "endpoint-gone",
+            id: WarningId::EndpointGone,
             text: format!("{app} is paused because {reason}"),
             cure: format!("restore the endpoint or change http.url, then run `{}`", commands::resume(app)),
         });
         let feed_error = self.feed_error.as_ref().map(shown);
         let unreadable = self.unreadable.values().next().map(shown).or(feed_error).map(|reason| Found {
-            id: "cannot-receive",
+            id: WarningId::CannotReceive,
             text: format!("cannot receive messages for {app}: {reason}"),
             cure: "find the cause with `ssbroker activator check --live`; the activator keeps trying"
                 .to_owned(),
         });
         let blocked = self.blocked.as_ref().map(shown).map(|reason| Found {
-            id: "consumer-blocked",
+            id: WarningId::ConsumerBlocked,
             text: format!("the feed of {app} has stopped at a message that it cannot dead-letter: {reason}"),
             cure: format!(
                 "create the dead-letter table in the queue's database with {CREATE_TABLES} or \

@@ -11,6 +11,7 @@ mod progress;
 mod quotes;
 mod refresh;
 pub mod view;
+mod warning_table;
 pub(crate) mod warnings;
 
 pub(crate) use board::{Activity, Attempt, Board, Handlers, Silence, Work};
@@ -21,3 +22,4 @@ pub use view::{
     AppStatus, BlockingMessage, ChildStatus, LastExit, ListenerState, ListenerStatus, PairRole, PairStatus,
     QueueStatus, Status, Warning,
 };
+pub(crate) use warning_table::{Blocks, Property, WarningId};

@@ -2,6 +2,7 @@
 //!
 //! Plain values. An unknown value is `null`: the login lacks the permission, or it has not been queried yet.
 
+use super::warning_table::{Blocks, WarningId};
 use crate::activator::launch::{LaunchId, Outcome, outcome_fields};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -128,6 +129,20 @@ pub struct AppStatus {
     /// The first messages that have failed and wait in the queue, ahead of the rest of their conversations.
     #[serde(default)]
     pub blocking: Vec<BlockingMessage>,
+    #[serde(skip)]
+    pub(crate) details: AppDetails,
+}
+
+/// Facts about an application for readiness and the console. They are not part of the format that scripts read.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct AppDetails {
+    /// Whether a server has its queue, without a warning of [`Blocks::Queue`].
+    pub(crate) has_usable_queue: bool,
+    /// Whether it has kind `feed`, and has just handled a message.
+    pub(crate) is_working_feed: bool,
+    /// The processes that could not start or did not exit with 0. An older activator does not report them.
+    pub(crate) failed_runs: Option<u64>,
 }
 
 /// A message that has failed and holds up its conversation. `ssbroker dlq add` moves it to the dead letters.
@@ -148,6 +163,12 @@ impl AppStatus {
     /// The headings for [`deliveries`](Self::deliveries).
     pub(crate) const DELIVERY_COLUMNS: [&str; 4] =
         ["application", "last success", "retries waiting", "requests"];
+
+    /// Whether this warning of the application means that it can handle no message.
+    pub(crate) fn is_blocked_by(&self, warning: &Warning) -> bool {
+        let is_brief_pause = warning.id == WarningId::ConsumerPaused && self.details.is_working_feed;
+        !is_brief_pause && warning.blocks().stops_work(self.details.has_usable_queue)
+    }
 
     /// A table row for people, if the activator delivers this application's messages.
     pub(crate) fn deliveries(&self) -> Option<[String; 4]> {
@@ -223,6 +244,12 @@ pub struct Warning {
     pub cure: String,
 }
 
+impl Warning {
+    pub(crate) fn blocks(&self) -> Blocks {
+        WarningId::parse(&self.id).map_or(Blocks::Nothing, WarningId::blocks)
+    }
+}
+
 /// One notification service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -243,6 +270,20 @@ pub struct ListenerStatus {
     pub depth: Option<u64>,
     /// Its active warnings, with their fixes.
     pub warnings: Vec<Warning>,
+}
+
+impl ListenerStatus {
+    /// Its state as a warning, if it is failing or reconnecting.
+    pub(crate) fn not_listening(&self) -> Option<Warning> {
+        let reason = self.error.as_deref().unwrap_or("the activator is reconnecting");
+        matches!(self.state, ListenerState::Reconnecting | ListenerState::Failing).then(|| Warning {
+            id: WarningId::NotListening.as_str().to_owned(),
+            since: self.since.clone(),
+            text: format!("notifications are not arriving: {reason}"),
+            cure: "check that the server is running and that the notification service's connection string is correct"
+                .to_owned(),
+        })
+    }
 }
 
 /// The state of a listener.

@@ -3,23 +3,28 @@
 //! Pure. A warning is logged once when it begins and once when it ends.
 
 use super::view::Warning;
+use super::warning_table::WarningId;
 use crate::activator::text::moments::rfc3339;
+use crate::diagnosis::Finding;
 use std::time::SystemTime;
-
-/// The id of the warning that a queue has dead letters.
-pub(crate) const DEAD_LETTERS: &str = "dead-letters";
-/// The id of the warning that a notification service, or the lease of a pair, cannot be reached.
-pub(crate) const NOT_LISTENING: &str = "not-listening";
 
 /// A problem that a check has just found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Found {
     /// As [`Warning::id`].
-    pub(crate) id: &'static str,
+    pub(crate) id: WarningId,
     /// As [`Warning::text`].
     pub(crate) text: String,
     /// As [`Warning::cure`].
     pub(crate) cure: String,
+}
+
+impl Found {
+    /// The warning for a finding of `doctor`. A test ensures that every check which the activator runs has one.
+    pub(crate) fn of_finding(finding: Finding) -> Option<Self> {
+        let text = format!("{}: {}", finding.subject, finding.seen);
+        Some(Self { id: WarningId::parse(finding.id)?, text, cure: finding.cure })
+    }
 }
 
 /// The active warnings.
@@ -42,7 +47,7 @@ impl Warnings {
         for Found { id, text, cure } in found {
             let earlier = self.0.iter().position(|warning| warning.id == id).map(|at| self.0.remove(at));
             let since = earlier.as_ref().map_or_else(|| rfc3339(now), |earlier| earlier.since.clone());
-            let warning = Warning { id: id.to_owned(), since, text, cure };
+            let warning = Warning { id: id.as_str().to_owned(), since, text, cure };
             if earlier.is_none() {
                 changes.came.push(warning.clone());
             }
@@ -59,10 +64,10 @@ impl Warnings {
 
 #[cfg(test)]
 mod tests {
-    use super::{Found, Warnings};
+    use super::{Found, WarningId, Warnings};
     use std::time::{Duration, SystemTime};
 
-    fn found(id: &'static str, text: &str) -> Found {
+    fn found(id: WarningId, text: &str) -> Found {
         Found { id, text: text.to_owned(), cure: String::new() }
     }
 
@@ -70,9 +75,10 @@ mod tests {
     fn a_warning_is_news_when_it_comes_and_when_it_goes_and_keeps_its_time_in_between() {
         let (start, later) = (SystemTime::UNIX_EPOCH, SystemTime::UNIX_EPOCH + Duration::from_secs(9));
         let mut warnings = Warnings::default();
-        assert_eq!(warnings.replace(vec![found("a", "1")], start).came.len(), 1);
-        let changes = warnings.replace(vec![found("a", "2"), found("b", "1")], later);
-        assert_eq!((changes.came[0].id.as_str(), changes.came.len(), changes.went.len()), ("b", 1, 0));
+        assert_eq!(warnings.replace(vec![found(WarningId::CrashLoop, "1")], start).came.len(), 1);
+        let changes =
+            warnings.replace(vec![found(WarningId::CrashLoop, "2"), found(WarningId::GivenUp, "1")], later);
+        assert_eq!((changes.came[0].id.as_str(), changes.came.len(), changes.went.len()), ("given-up", 1, 0));
         assert_eq!((warnings.list()[0].text.as_str(), &warnings.list()[0].since[..4]), ("2", "1970"));
         let changes = warnings.replace(Vec::new(), later);
         assert_eq!((changes.came.len(), changes.went.len()), (0, 2));

@@ -6,6 +6,7 @@
 use super::Parts;
 use super::watched::Watched;
 use crate::activator::inbox::Receipt;
+use crate::activator::monitoring::status::Property;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::notifications::roster::Duty;
 use crate::activator::supervisor::AnyEvent;
@@ -16,8 +17,6 @@ use std::time::{Duration, Instant};
 const WHILE_DISABLED: Duration = Duration::from_secs(2);
 /// The time between two probes during one backoff, or between two inspections if the whole database is unusable.
 const WHILE_FAILING: Duration = Duration::from_secs(10);
-/// The findings with which every handler fails.
-const UNUSABLE: [&str; 4] = ["broker-disabled", "database-offline", "database-read-only", "queue-disabled"];
 
 /// Whether one queue can be used, from poll to poll.
 #[derive(Debug, Default)]
@@ -58,7 +57,7 @@ impl Watched {
 
     /// Learns from the findings of an inspection whether the queue can be used, and reports a recovery.
     pub(super) async fn follow_availability(&mut self, parts: &Parts, found: &[Found]) {
-        let is_lost = found.iter().any(|found| UNUSABLE.contains(&found.id));
+        let is_lost = found.iter().any(|found| found.id.is(Property::Outage));
         let was_lost = std::mem::replace(&mut self.availability.is_lost, is_lost);
         if is_lost || was_lost || !parts.board.acts_on_notifications(parts.index, &self.app.name) {
             self.missing_handler.excuse_notification();

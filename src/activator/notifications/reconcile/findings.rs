@@ -7,35 +7,21 @@ use super::missing_handler::MissingHandler;
 use super::rights;
 use crate::activator::config::{Application, QueueAddress};
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::{Property, WarningId};
 use crate::activator::text::commands;
 use crate::client::counted;
 use crate::client::inspect::Snapshot;
 use crate::client::{QueueName, QueueState, ServiceState};
-use crate::diagnosis::Finding;
 use crate::diagnosis::watching::Watcher;
 
 /// The exact name of the contract of event notifications.
 pub(crate) const CONTRACT: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
-/// The id of the warning that an application's queue is disabled.
-pub(super) const QUEUE_DISABLED: &str = "queue-disabled";
-/// The warnings that explain why no notification arrives.
-const EXPLAIN_SILENCE: [&str; 9] = [
-    "notification-missing",
-    "notification-elsewhere",
-    "notification-dead",
-    "notification-held",
-    "notification-stray",
-    "stuck-notified",
-    "managed-instance-notifications",
-    "broker-disabled",
-    "queue-disabled",
-];
 
 /// A missing queue is reported only on a server that has its database.
 pub(crate) fn missing_queue(on: &QueueAddress, nearest: Option<&str>) -> Found {
     let nearest = nearest.map(|name| format!("; did you mean {name}?")).unwrap_or_default();
     Found {
-        id: "queue-missing",
+        id: WarningId::QueueMissing,
         text: format!("there is no queue {}.{} in database {}{nearest}", on.schema, on.queue, on.database),
         cure: "correct `on` in the configuration, or create the queue".to_owned(),
     }
@@ -44,7 +30,7 @@ pub(crate) fn missing_queue(on: &QueueAddress, nearest: Option<&str>) -> Found {
 /// The warning for a queue that cannot be polled, for a reason that may not affect other queues.
 pub(crate) fn unseen(on: &QueueAddress, reason: &str) -> Found {
     Found {
-        id: "queue-unseen",
+        id: WarningId::QueueUnseen,
         text: format!("cannot poll queue {on}: {reason}"),
         cure: "Fix the cause of the error. Notifications still launch handlers, and the other queues are still polled.".to_owned(),
     }
@@ -57,16 +43,20 @@ pub(crate) fn of_queue(
     snapshot: &Snapshot,
     watcher: &Watcher<'_>,
 ) -> Vec<Found> {
-    watcher.check_application(snapshot).into_iter().map(warning).chain(rights::missing(on, state)).collect()
+    watcher
+        .check_application(snapshot)
+        .into_iter()
+        .filter_map(Found::of_finding)
+        .chain(rights::missing(on, state))
+        .collect()
 }
 
 /// Whether a finding of [`of_queue`] is shown as a status warning. The others describe a set-up that works, so only
 /// `check --live` mentions them.
 pub(super) fn is_standing(found: &Found, watcher: &Watcher<'_>) -> bool {
     match found.id {
-        "disabled-unheard" => watcher.reenables,
-        "managed-instance-notifications" => false,
-        _ => true,
+        WarningId::DisabledUnheard => watcher.reenables,
+        id => !id.is(Property::CheckOnly),
     }
 }
 
@@ -74,36 +64,32 @@ pub(super) fn is_standing(found: &Found, watcher: &Watcher<'_>) -> bool {
 /// it needs no QUEUE_ACTIVATION notification. The activator knows what it has received itself, so it needs the queue
 /// monitor only for other handlers.
 pub(crate) fn concerns(app: &Application, found: &Found) -> bool {
-    if found.id == rights::SERVER_STATE {
+    if found.id == WarningId::RightServerState {
         return app.kind.feed().is_none();
     }
-    let is_about_activation = found.id.starts_with("notification-")
-        || ["managed-instance-notifications", "stuck-notified"].contains(&found.id);
+    let is_about_activation = found.id.as_str().starts_with("notification-")
+        || [WarningId::ManagedInstanceNotifications, WarningId::StuckNotified].contains(&found.id);
     app.kind.http().is_none() || !is_about_activation
 }
 
 /// The warning for an application that runs the changes of a watch as jobs.
 pub(crate) fn jobs_on_watch(app: &Application) -> Option<Found> {
     (app.kind.runs_jobs() && app.on.is_of_watch()).then(|| Found {
-        id: "jobs-on-watch",
+        id: WarningId::JobsOnWatch,
         text: format!("jobs run in no order, but the changes in {} need the order of their rows", app.on),
         cure: "remove `jobs = true`, unless the handler does not depend on the order".to_owned(),
     })
 }
 
-pub(crate) fn warning(finding: Finding) -> Found {
-    Found { id: finding.id, text: format!("{}: {}", finding.subject, finding.seen), cure: finding.cure }
-}
-
 /// Whether the warning with this id explains why no notification arrives.
-pub(super) fn explains_silence(id: &str) -> bool {
-    EXPLAIN_SILENCE.contains(&id)
+pub(super) fn explains_silence(id: WarningId) -> bool {
+    id.is(Property::Unnotified) || id.is(Property::Silencing)
 }
 
 /// Polling found messages for which no notification came.
 pub(super) fn lost(on: &QueueAddress, snapshot: &Snapshot, watcher: &Watcher<'_>) -> Found {
     Found {
-        id: "notification-lost",
+        id: WarningId::NotificationLost,
         text: format!(
             "messages waited in {} and no notification came to {}; the activator found them by polling",
             quoted(on),
@@ -119,12 +105,12 @@ pub(super) fn lost(on: &QueueAddress, snapshot: &Snapshot, watcher: &Watcher<'_>
 }
 
 /// Whether the warnings with these ids already explain why polling has to launch a handler.
-pub(super) fn explain_launch(warned: &[&str], judge: &MissingHandler) -> bool {
+pub(super) fn explain_launch(warned: &[WarningId], judge: &MissingHandler) -> bool {
     match judge.futile() {
-        0 => warned.iter().any(|id| explains_silence(id)),
-        _ => {
-            warned.iter().any(|id| matches!(*id, "exits-without-receive" | "messages-left" | QUEUE_DISABLED))
-        }
+        0 => warned.iter().any(|id| explains_silence(*id)),
+        _ => warned.iter().any(|id| {
+            matches!(*id, WarningId::ExitsWithoutReceive | WarningId::MessagesLeft | WarningId::QueueDisabled)
+        }),
     }
 }
 
@@ -134,7 +120,7 @@ pub(super) fn of_handlers(app: &Application, judge: &MissingHandler, sees_monito
     let (queue, history) = (quoted(&app.on), commands::history(&app.name));
     if judge.futile() > 0 && sees_monitor {
         found.push(Found {
-            id: "exits-without-receive",
+            id: WarningId::ExitsWithoutReceive,
             text: format!(
                 "the handler exited {} in a row without executing RECEIVE on {queue}; messages are \
                  waiting, and the server sends no further notification",
@@ -144,7 +130,7 @@ pub(super) fn of_handlers(app: &Application, judge: &MissingHandler, sees_monito
         });
     } else if judge.futile() > 2 {
         found.push(Found {
-            id: "messages-left",
+            id: WarningId::MessagesLeft,
             text: format!(
                 "the handler exited {} times in a row and left messages in {queue}",
                 judge.futile()
@@ -159,13 +145,13 @@ pub(super) fn of_handlers(app: &Application, judge: &MissingHandler, sees_monito
 pub(crate) fn of_service(service: &str, state: &ServiceState, queue: &QueueState) -> Vec<Found> {
     let snapshot = Snapshot::of_notification_service(service, state, queue);
     let findings = Watcher { service, ..Watcher::default() }.check_notification_service(&snapshot);
-    findings.into_iter().map(warning).collect()
+    findings.into_iter().filter_map(Found::of_finding).collect()
 }
 
 /// A notification queue holds a message for `service` that is not one of the activator's notifications.
 pub(crate) fn shared_queue(queue: &QueueName, service: &str, message_type: &str) -> Found {
     Found {
-        id: "notification-queue-shared",
+        id: WarningId::NotificationQueueShared,
         text: format!(
             "the notification queue {queue} also holds messages that are not the activator's, such as one of \
              type {message_type} for service {service}; the activator leaves them there and polls for its \

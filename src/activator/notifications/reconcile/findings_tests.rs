@@ -47,7 +47,7 @@ pub(crate) fn queue() -> QueueState {
 }
 
 fn ids(found: &[Found]) -> Vec<&str> {
-    found.iter().map(|found| found.id).collect()
+    found.iter().map(|found| found.id.as_str()).collect()
 }
 
 #[test]

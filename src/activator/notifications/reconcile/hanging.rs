@@ -9,7 +9,7 @@
 
 use crate::activator::config::{Hang, QueueAddress, write_duration};
 use crate::activator::monitoring::status::warnings::Found;
-use crate::activator::monitoring::status::{Silence, Work};
+use crate::activator::monitoring::status::{Silence, WarningId, Work};
 use crate::client::{MonitorState, QueueState};
 use std::time::{Duration, Instant};
 
@@ -128,7 +128,7 @@ pub(super) fn found(on: &QueueAddress, settings: Hang, hanging: &[(Silence, Dura
         ),
     };
     Some(Found {
-        id: "handler-hangs",
+        id: WarningId::HandlerHangs,
         text: format!(
             "{noun} {} {verb}: messages wait on {on}, and {has} neither written output nor \
              received a message for {after}",
@@ -153,7 +153,7 @@ pub(super) fn found_beside_readers(
     }
 
     Some(Found {
-        id: "handler-hangs",
+        id: WarningId::HandlerHangs,
         text: format!(
             "{subject} {} probably hangs: it has written no output for {}, and no message has left {on} in that \
              time, although messages wait and other readers ask for them",

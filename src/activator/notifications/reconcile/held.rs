@@ -9,8 +9,8 @@
 use super::hanging::{hanging, stop_the_holder};
 use super::undrained::Undrained;
 use crate::activator::config::{Application, write_duration};
-use crate::activator::monitoring::status::Board;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::{Board, WarningId};
 use crate::admin::Admin;
 use crate::client::counted;
 use crate::client::{self, Broker, QueueLocation, QueueState};
@@ -125,7 +125,7 @@ impl Held {
 
         self.undrained_for = age;
         Some(Found {
-            id: "message-held",
+            id: WarningId::MessageHeld,
             text: format!(
                 "{} of {} stayed locked for more than {}, so a handler of {} may hang in its transaction; these \
                  processes have written no output in that time: {}",
@@ -143,7 +143,7 @@ impl Held {
         let after = app.hang.after.filter(|after| self.age() >= *after)?;
         let messages = counted(self.suspicion?.messages, "message");
         Some(Found {
-            id: "message-held",
+            id: WarningId::MessageHeld,
             text: format!(
                 "an open transaction has held {messages} of {} for more than {}, and no handler of {} is working; \
                  the server may still have the session of a lost connection",

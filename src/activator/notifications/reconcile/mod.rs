@@ -45,7 +45,7 @@ use crate::activator::config::Config;
 use crate::activator::connections::{Health, Link};
 use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::status::warnings::Found;
-use crate::activator::monitoring::status::{Board, LookRequest, QueueStatus};
+use crate::activator::monitoring::status::{Board, LookRequest, QueueStatus, WarningId};
 use crate::activator::notifications::reenabling::Reenabling;
 use crate::activator::notifications::roster::Roster;
 use crate::activator::tasks::guarded;
@@ -335,7 +335,7 @@ impl Reconciler {
         self.parts.board.look_at_service(
             self.parts.index,
             None,
-            vec![Found { id: "scan-failing", text, cure }],
+            vec![Found { id: WarningId::ScanFailing, text, cure }],
         );
     }
 }

@@ -4,11 +4,9 @@
 
 use super::findings::{bracketed, in_schema, quoted};
 use crate::activator::config::QueueAddress;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::client::{DatabaseState, QueueState, Right};
-
-/// The id of the warning that the queue monitor is not visible.
-pub(super) const SERVER_STATE: &str = "right-server-state";
 
 /// One warning for each missing permission.
 pub(super) fn missing(on: &QueueAddress, state: &QueueState) -> Vec<Found> {
@@ -26,33 +24,33 @@ fn one(on: &QueueAddress, database: &DatabaseState, right: Right) -> Found {
     let in_database = format!("USE {};", bracketed(&database.database));
     let (id, lost, cure) = match right {
         Right::Connect => (
-            "right-connect",
+            WarningId::RightConnect,
             "its queue cannot be polled, so a lost notification is never detected",
             format!("{in_database} CREATE USER {login} FOR LOGIN {login};"),
         ),
         Right::Select => (
-            "right-select",
+            WarningId::RightSelect,
             "waiting messages cannot be counted; only the queue monitor, if it is visible, shows a lost \
              notification",
             format!("{in_database} GRANT SELECT ON {queue} TO {login};"),
         ),
         Right::ViewDefinition => (
-            "right-view-definition",
+            WarningId::RightViewDefinition,
             "a disabled queue and a missing event notification are not detected",
             format!("{in_database} GRANT VIEW DEFINITION TO {login};"),
         ),
         Right::ViewDatabaseDefinition => (
-            "right-event-notifications",
+            WarningId::RightEventNotifications,
             "its event notifications cannot be checked",
             format!("{in_database} GRANT VIEW DEFINITION TO {login};"),
         ),
         Right::ViewDatabaseState => (
-            "right-database-state",
+            WarningId::RightDatabaseState,
             "the number of messages is not shown",
             format!("{in_database} GRANT VIEW DATABASE STATE TO {login};"),
         ),
         _ => (
-            SERVER_STATE,
+            WarningId::RightServerState,
             "the queue monitor is not visible, so the activator has to guess whether a handler received or a \
              notification was lost",
             format!(
@@ -70,7 +68,7 @@ pub(crate) fn no_alter(on: &QueueAddress, state: &QueueState) -> Found {
     let login = &state.database.login;
     let (database, bracketed_login) = (bracketed(&on.database), bracketed(login));
     Found {
-        id: "right-alter",
+        id: WarningId::RightAlter,
         text: format!("login {login} lacks ALTER for {}: it cannot be re-enabled", quoted(on)),
         cure: format!("USE {database}; GRANT ALTER ON {} TO {bracketed_login};", in_schema(on)),
     }
@@ -81,7 +79,7 @@ pub(crate) fn no_receive(on: &QueueAddress, state: &QueueState) -> Found {
     let login = &state.database.login;
     let (database, bracketed_login) = (bracketed(&on.database), bracketed(login));
     Found {
-        id: "right-receive",
+        id: WarningId::RightReceive,
         text: format!(
             "login {login} lacks RECEIVE on {}: no messages can be received for the handler",
             quoted(on)
@@ -94,7 +92,7 @@ pub(crate) fn no_receive(on: &QueueAddress, state: &QueueState) -> Found {
 pub(super) fn hidden_rows(on: &QueueAddress, login: &str) -> Found {
     let (database, bracketed_login) = (bracketed(&on.database), bracketed(login));
     Found {
-        id: "table-unseen",
+        id: WarningId::TableUnseen,
         text: format!(
             "login {login} is in ssbroker_consumer but lacks RECEIVE on {}: its jobs and retries are hidden, so \
              they raise no warning when they stall",

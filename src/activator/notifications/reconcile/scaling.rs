@@ -8,8 +8,8 @@ use super::watched::Watched;
 use super::{Parts, SWEEP};
 use crate::activator::config::Kind;
 use crate::activator::inbox::Receipt;
-use crate::activator::monitoring::status::Handlers;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::{Handlers, Property};
 use crate::activator::supervisor::FeedEvent;
 use crate::activator::tasks::beat;
 use crate::client::{self, Broker};
@@ -20,14 +20,6 @@ const BEHIND: Duration = Duration::from_secs(2);
 /// A feed is checked this often for [`GROWING`] after its number of handlers has changed.
 const WHILE_GROWING: Duration = Duration::from_millis(200);
 const GROWING: Duration = Duration::from_secs(2);
-/// The findings that mean that no notification will come.
-const UNNOTIFIED: [&str; 5] = [
-    "notification-missing",
-    "notification-elsewhere",
-    "notification-dead",
-    "notification-held",
-    "managed-instance-notifications",
-];
 
 /// The backlog of one queue, from poll to poll.
 #[derive(Debug, Default)]
@@ -41,7 +33,7 @@ pub(super) struct Scaling {
 impl Scaling {
     /// Learns from the findings about the queue whether notifications work.
     pub(super) fn learn(&mut self, found: &[Found]) {
-        self.is_unnotified = found.iter().any(|found| UNNOTIFIED.contains(&found.id));
+        self.is_unnotified = found.iter().any(|found| found.id.is(Property::Unnotified));
     }
 
     /// Records that no handler runs.

@@ -10,6 +10,7 @@ use super::{Parts, concerns_only, rights};
 use crate::activator::config::Application;
 use crate::activator::connections::Health;
 use crate::activator::inbox::Receipt;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::supervisor::FeedEvent;
 use crate::activator::tasks::beat;
@@ -243,7 +244,7 @@ fn unseen(database: &str, part: SummaryPart, error: &Error) -> Found {
         SummaryPart::Pump => "wake the pump",
     };
     Found {
-        id: "table-unseen",
+        id: WarningId::TableUnseen,
         text: format!("cannot {action} of database {database}: {}", errors::chain(error)),
         cure: "after a lock timeout, find the blocking session with `ssbroker doctor`; until the count works, those rows \
                launch no handler and raise no other warning".to_owned(),

@@ -169,7 +169,7 @@ impl Watched {
 
     async fn ask_for_launch(&mut self, broker: &Broker, parts: &Parts, monitor: Option<MonitorState>) {
         let Some(target) = self.target.clone() else { return };
-        if self.warned.iter().any(|id| findings::explains_silence(id))
+        if self.warned.iter().any(|id| findings::explains_silence(*id))
             || !parts.board.acts_on_notifications(parts.index, &self.app.name)
         {
             self.missing_handler.excuse_notification();

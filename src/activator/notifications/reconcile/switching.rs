@@ -6,11 +6,12 @@
 //! [`Reenabling`]: crate::activator::notifications::reenabling::Reenabling
 
 use super::Parts;
-use super::findings::{QUEUE_DISABLED, bracketed};
+use super::findings::bracketed;
 use super::rights;
 use super::watched::Watched;
 use crate::activator::config::Reenable;
 use crate::activator::launch::Target;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::notifications::reenabling::{Decision, is_open};
 use crate::activator::text::errors;
@@ -26,8 +27,6 @@ use uuid::Uuid;
 const TOLD_WITHIN: Duration = Duration::from_secs(5);
 /// The time from a failed attempt to the next.
 const NEXT_ATTEMPT: Duration = Duration::from_secs(5);
-/// The id of the warning that no event has come for a disabled queue.
-const UNTOLD: &str = "reenable-untold";
 /// What `reenable` will do while that event may still come.
 const IF_TOLD: &str = "`reenable` will enable it if rollbacks were the cause";
 
@@ -102,7 +101,7 @@ impl Watched {
         };
 
         if let Some(plan) = attended.plan
-            && let Some(disabled) = found.iter_mut().find(|found| found.id == QUEUE_DISABLED)
+            && let Some(disabled) = found.iter_mut().find(|found| found.id == WarningId::QueueDisabled)
         {
             disabled.text = format!("{}; {plan}", disabled.text);
         }
@@ -128,7 +127,8 @@ impl Watched {
         settings: Reenable,
     ) -> client::Result<Attended> {
         // This comes first, because an event leaves its queue only after it has been recorded.
-        let may_get_event = !self.warned.contains(&UNTOLD) && parts.has_unread_events(broker).await;
+        let may_get_event =
+            !self.warned.contains(&WarningId::ReenableUntold) && parts.has_unread_events(broker).await;
         let row = self.inherit_row(parts, broker_id, target).await?;
         let (now, is_paused) = (Instant::now(), parts.board.handlers(&self.app.name).paused);
         let off_since = *self.switching.off_since.get_or_insert(now);
@@ -281,7 +281,7 @@ fn recently(parts: &Parts, target: &Target, settings: Reenable) -> Option<Found>
     let times = parts.reenabling.recent(&parts.link.address(), target, Instant::now());
     let last = wall_time(*times.last()?);
     Some(Found {
-        id: "queue-reenabled",
+        id: WarningId::QueueReenabled,
         text: format!(
             "queue {target} was re-enabled {} of at most {} times within an hour, last at {}: one of its \
              messages is rolled back repeatedly, or a stop has interrupted busy handlers",
@@ -298,7 +298,7 @@ fn recently(parts: &Parts, target: &Target, settings: Reenable) -> Option<Found>
 
 fn gave_up(target: &Target, settings: Reenable) -> Found {
     Found {
-        id: "reenable-given-up",
+        id: WarningId::ReenableGivenUp,
         text: format!(
             "queue {target} was re-enabled {} times within an hour and is disabled again: it stays disabled; \
              the cause is a message that is rolled back repeatedly, or stops that interrupt busy handlers",
@@ -318,7 +318,7 @@ fn poison_recipe(target: &Target) -> String {
 
 fn untold(target: &Target) -> Found {
     Found {
-        id: UNTOLD,
+        id: WarningId::ReenableUntold,
         text: format!(
             "queue {target} is disabled, and this activator has no BROKER_QUEUE_DISABLED event for it, so it does not \
              enable it; an administrator may have disabled it, or another activator may have received the event"
@@ -330,7 +330,7 @@ fn untold(target: &Target) -> Found {
 
 fn failed(target: &Target, error: &Error) -> Found {
     Found {
-        id: "reenable-failed",
+        id: WarningId::ReenableFailed,
         text: format!("cannot re-enable queue {target}: {}", errors::chain(error)),
         cure: format!(
             "the activator retries every few seconds; a lock timeout means that a transaction still uses the queue; \

@@ -5,14 +5,12 @@
 
 use super::findings::{bracketed, in_schema};
 use crate::activator::config::Application;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::client::inspect::Snapshot;
 use crate::client::{EventNotification, QueueState, Visible};
 use crate::printable::{shell_command, shell_option};
 use std::collections::BTreeSet;
-
-/// The id of the warning.
-pub(crate) const WATCH_QUEUE_TAKEN: &str = "watch-queue-taken";
 
 /// The event notifications of other services on a watch's queue that has none for this activator.
 #[derive(Debug)]
@@ -51,7 +49,7 @@ impl<'a> TakenWatch<'a> {
         let drops: BTreeSet<String> = self.others.iter().map(drop).collect();
 
         Found {
-            id: WATCH_QUEUE_TAKEN,
+            id: WarningId::WatchQueueTaken,
             text: format!(
                 "the queue {on} of a watch notifies only another activator ({}), {effect}",
                 Vec::from_iter(services).join(", ")
@@ -77,7 +75,10 @@ fn is_of_activator(notification: &EventNotification) -> bool {
 /// Replaces the fix of another warning about such a queue, if it would let this activator share the queue.
 pub(crate) fn withhold_set_up(cure: &mut String) {
     if ["CREATE EVENT NOTIFICATION", "GRANT RECEIVE"].iter().any(|statement| cure.contains(statement)) {
-        *cure = format!("another activator serves this queue, so follow the warning {WATCH_QUEUE_TAKEN}");
+        *cure = format!(
+            "another activator serves this queue, so follow the warning {}",
+            WarningId::WatchQueueTaken.as_str()
+        );
     }
 }
 

@@ -14,7 +14,7 @@ use crate::activator::config::Application;
 use crate::activator::inbox::Until;
 use crate::activator::launch::Target;
 use crate::activator::monitoring::status::warnings::Found;
-use crate::activator::monitoring::status::{Board, QueueStatus};
+use crate::activator::monitoring::status::{Board, QueueStatus, WarningId};
 use crate::activator::notification::{Notice, QueueEvent};
 use crate::activator::notifications::roster::Duty;
 use crate::activator::supervisor::Event;
@@ -59,7 +59,7 @@ pub(super) struct Watched {
     progress: QueueProgress,
     pub(super) held: Held,
     /// The ids of the warnings at the last inspection.
-    pub(super) warned: Vec<&'static str>,
+    pub(super) warned: Vec<WarningId>,
     /// Whether it is a watch's queue that only another activator serves.
     pub(super) is_taken: bool,
     /// Whether the login has ever seen the queue's definition.
@@ -219,7 +219,9 @@ impl Watched {
         let mut found = findings::of_queue(&self.app.on, &state, &snapshot, &watcher);
         found.retain(|found| findings::concerns(&self.app, found));
         // A queue that holds its jobs back stays notified, because nobody receives.
-        found.retain(|found| found.id != "stuck-notified" || parts.board.job_limit(&self.app.name).is_none());
+        found.retain(|found| {
+            found.id != WarningId::StuckNotified || parts.board.job_limit(&self.app.name).is_none()
+        });
         self.follow_availability(parts, &found).await;
         if self.availability.is_enabled != Some(false) {
             self.end_resolved_faults(&parts.board, &state, &found);
@@ -231,7 +233,7 @@ impl Watched {
         self.scaling.learn(&found);
         found.retain(|found| findings::is_standing(found, &watcher));
         // The queue monitor is optional for a login that can see the waiting messages itself.
-        found.retain(|found| found.id != super::rights::SERVER_STATE || !self.can_select);
+        found.retain(|found| found.id != WarningId::RightServerState || !self.can_select);
         found.extend(findings::jobs_on_watch(&self.app));
         let attend_at = self.attend(broker, parts, &state, looked_at, &mut found).await;
         if self.app.kind.feed().is_some() && self.is_accessible && !state.can_receive {

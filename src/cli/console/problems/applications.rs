@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use super::{Health, Page, Problem, Remedy};
-use crate::activator::status::{AppStatus, PairRole, Status, Warning};
+use crate::activator::status::{AppStatus, Blocks, PairRole, Status, Warning, WarningId};
 use crate::cli::console::observation::{Observation, QueueView};
 use crate::cli::console::visit::Loaded;
 use crate::client::counted;
 use crate::printable::shell_command;
 
-/// The warnings that describe the same outage, most informative first.
-const OUTAGE: [&str; 3] = ["endpoint-gone", "consumer-paused", "endpoint-unreachable"];
+/// The warnings that share one card with a pause of their application, most informative first.
+const PAUSES: [WarningId; 2] = [WarningId::EndpointGone, WarningId::ConsumerPaused];
 /// The findings about a queue that only follow from an outage or a pause of its application.
 const CONSEQUENCES: [&str; 6] = [
     "conversation-blocked",
@@ -20,40 +20,15 @@ const CONSEQUENCES: [&str; 6] = [
     "queue-unread",
     "retries-overdue",
 ];
-/// The other warnings which mean that no message is handled.
-const STUCK: [&str; 11] = [
-    "broker-disabled",
-    "cannot-launch",
-    "cannot-receive",
-    "consumer-blocked",
-    "crash-loop",
-    "database-missing",
-    "database-offline",
-    "given-up",
-    "not-listening",
-    "queue-disabled",
-    "queue-missing",
-];
-/// Warnings that repeat a finding about their queue in other words.
-const REPEATED: [(&str, &str); 7] = [
-    ("jobs-paused", "jobs-paused"),
-    ("jobs-failing", "jobs-failing"),
-    ("jobs-postponed", "jobs-postponed"),
-    ("dead-letters", "dead-letters"),
-    ("queue-disabled", "queue-off"),
-    ("queue-off", "queue-off"),
-    ("cannot-receive", "queue-off"),
-];
 
 pub(in crate::cli::console) fn health_of_application(app: &AppStatus) -> Health {
     // Another replica may be handling the messages, so a pause alone does not mean that they are stuck.
     let own = if app.paused { Health::Warning } else { Health::Good };
-    app.warnings.iter().map(health_of_warning).fold(own, Health::min)
+    app.warnings.iter().map(|warning| health_of_warning(app.is_blocked_by(warning))).fold(own, Health::min)
 }
 
-fn health_of_warning(warning: &Warning) -> Health {
-    let id = warning.id.as_str();
-    if OUTAGE.contains(&id) || STUCK.contains(&id) { Health::Stuck } else { Health::Warning }
+fn health_of_warning(is_blocking: bool) -> Health {
+    if is_blocking { Health::Stuck } else { Health::Warning }
 }
 
 pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation, status: &Loaded<Arc<Status>>) {
@@ -65,17 +40,15 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation, status: &Load
     for app in &status.apps {
         add_application(problems, app, seen.queue_of_application(&app.queue));
     }
+
     let of_listeners = status.listeners.iter().flat_map(|listener| {
-        listener
-            .warnings
-            .iter()
-            .map(|warning| (format!("notification service {}", listener.service), warning))
+        let warnings = listener.warnings.iter().cloned().chain(listener.not_listening());
+        warnings.map(|warning| (format!("notification service {}", listener.service), warning))
     });
-    for (subject, warning) in
-        status.warnings.iter().map(|it| ("activator".to_owned(), it)).chain(of_listeners)
-    {
-        if !problems.iter().any(|problem| has_same_text(problem, warning)) {
-            problems.push(of_warning(subject, warning));
+    let own = status.warnings.iter().map(|it| ("activator".to_owned(), it.clone()));
+    for (subject, warning) in own.chain(of_listeners) {
+        if !problems.iter().any(|problem| has_same_text(problem, &warning)) {
+            problems.push(Problem { subject, ..of_warning(&warning, warning.blocks() != Blocks::Nothing) });
         }
     }
 }
@@ -88,12 +61,10 @@ fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&
         queues: queue.iter().map(|queue| queue.id).collect(),
         ..problem
     };
-    let is_repeated = |warning: &Warning| {
-        let repeats = |problem: &Problem| REPEATED.contains(&(warning.id.as_str(), problem.id.as_str()));
-        problems.iter().any(|it| is_of_queue(it) && (repeats(it) || has_same_text(it, warning)))
-    };
-    let others = app.warnings.iter().filter(|it| !OUTAGE.contains(&it.id.as_str()) && !is_repeated(it));
-    let others: Vec<Problem> = others.map(|warning| located(of_warning(String::new(), warning))).collect();
+    let is_repeated = |warning: &Warning| problems.iter().any(|it| is_of_queue(it) && repeats(warning, it));
+    let others = app.warnings.iter().filter(|it| PAUSES.iter().all(|id| it.id != *id) && !is_repeated(it));
+    let others: Vec<Problem> =
+        others.map(|warning| located(of_warning(warning, app.is_blocked_by(warning)))).collect();
     if let Some(outage) = outage(app, queue) {
         let follows = |problem: &Problem| is_of_queue(problem) && CONSEQUENCES.contains(&problem.id.as_str());
         let health =
@@ -106,7 +77,7 @@ fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&
 
 /// The one problem of an application that is paused, or whose messages all fail.
 fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
-    let warning = OUTAGE.iter().find_map(|id| app.warnings.iter().find(|warning| warning.id == *id));
+    let warning = PAUSES.iter().find_map(|id| app.warnings.iter().find(|warning| warning.id == *id));
     let is_held = app.paused || app.retry_after.is_some();
     let resume = is_held.then(|| Remedy::ResumeApplication(app.name.clone()));
     let waiting = app
@@ -114,12 +85,12 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
         .filter(|depth| *depth > 0)
         .map(|depth| format!("its queue holds {}", counted(depth, "message")));
     match warning {
-        Some(warning) if !app.paused || warning.id == "endpoint-gone" => {
+        Some(warning) if !app.paused || warning.id == WarningId::EndpointGone => {
             // The activator suggests this only if it cannot rule out that the messages are to blame.
             let freed = queue.filter(|_| warning.cure.contains("--failing"));
             let remedy = resume.or_else(|| freed.map(|queue| Remedy::FreeQueue(queue.row.queue.clone())));
             let seen = [warning.text.clone()].into_iter().chain(waiting).collect();
-            Some(Problem { seen, remedy, ..of_warning(String::new(), warning) })
+            Some(Problem { seen, remedy, ..of_warning(warning, app.is_blocked_by(warning)) })
         }
         _ => app.paused.then(|| Problem {
             health: health_of_application(app),
@@ -135,17 +106,24 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
     }
 }
 
-fn of_warning(subject: String, warning: &Warning) -> Problem {
+fn of_warning(warning: &Warning, is_blocking: bool) -> Problem {
     Problem {
-        health: health_of_warning(warning),
+        health: health_of_warning(is_blocking),
         id: warning.id.clone(),
-        subject,
         seen: vec![warning.text.clone()],
         evidence: format!("the activator has reported this since {}", warning.since),
         cure: warning.cure.clone(),
         page: Some(Page::Applications),
         ..Problem::default()
     }
+}
+
+/// Whether a warning says the same as a finding about its queue.
+fn repeats(warning: &Warning, finding: &Problem) -> bool {
+    let cannot_receive = warning.id == WarningId::QueueDisabled || warning.id == WarningId::CannotReceive;
+    warning.id == finding.id
+        || (cannot_receive && finding.id == "queue-off")
+        || has_same_text(finding, warning)
 }
 
 /// The activator runs some checks of `doctor`, and puts the subject before their text.
@@ -181,4 +159,32 @@ fn standby(status: &Status) -> Option<Problem> {
         page: Some(Page::Applications),
         ..Problem::default()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_application_is_stuck_only_with_a_warning_that_blocks_it() {
+        for (id, has_usable_queue, expected) in [
+            ("exits-without-receive", true, Health::Stuck),
+            ("consumer-failing", true, Health::Stuck),
+            ("database-single-user", false, Health::Stuck),
+            ("database-single-user", true, Health::Warning),
+            ("exits-with-error", false, Health::Warning),
+            ("of-another-version", false, Health::Warning),
+        ] {
+            let app = json!({
+                "name": "orders", "kind": "launch", "queue": "Shop.dbo.Orders", "running": 0, "min": 1, "max": 1,
+                "pending": false, "paused": false, "children": [], "notifications": 0, "launches": 0,
+                "warnings": [{ "id": id, "since": "", "text": "", "cure": "" }],
+            });
+            let mut app: AppStatus = serde_json::from_value(app).unwrap();
+            app.details.has_usable_queue = has_usable_queue;
+            assert_eq!(health_of_application(&app), expected, "{id}");
+        }
+    }
 }

@@ -4,7 +4,7 @@ use super::Board;
 use crate::activator::launch::{LaunchId, Outcome};
 use crate::activator::monitoring::readiness::judge;
 use crate::activator::monitoring::status::warnings::Found;
-use crate::activator::monitoring::status::{ListenerState, QueueStatus, Warning};
+use crate::activator::monitoring::status::{ListenerState, QueueStatus, Warning, WarningId};
 use crate::activator::supervisor::Record;
 use crate::activator::supervisor::testing::config;
 use std::time::SystemTime;
@@ -63,7 +63,7 @@ fn exit_codes_count_only_while_the_server_answers_and_the_queue_is_enabled() {
     assert!(!warns());
 
     board.begin_look(0);
-    let disabled = Found { id: "queue-disabled", text: String::new(), cure: String::new() };
+    let disabled = Found { id: WarningId::QueueDisabled, text: String::new(), cure: String::new() };
     board.look(0, "app0", None, QueueStatus::default(), vec![disabled]);
     assert!(!warns());
 

@@ -4,6 +4,7 @@ use super::super::quotes::Audience;
 use super::super::view::{ListenerState, ListenerStatus, Warning};
 use super::super::warnings::{Changes, Found, Warnings};
 use super::Board;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::text::moments::rfc3339;
 use std::time::SystemTime;
 
@@ -63,7 +64,7 @@ impl Board {
         board.depth = depth;
         if !board.shared_queue.list().is_empty() {
             // The old messages are not notifications.
-            found.retain(|found| found.id != "notifications-wait");
+            found.retain(|found| found.id != WarningId::NotificationsWait);
         }
         let changes = board.warnings.replace(found, SystemTime::now());
         let service = board.service.clone();

@@ -6,6 +6,7 @@ use super::app::QueueOnServer;
 use super::polls::log_app_warnings;
 use super::{Board, State};
 use crate::activator::config::Application;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::view::ListenerState;
 use crate::activator::monitoring::status::warnings::{Changes, Found};
 use std::time::{Instant, SystemTime};
@@ -53,7 +54,7 @@ fn missing(app: &Application) -> Found {
         None => (String::new(), "`on.database`"),
     };
     Found {
-        id: "database-missing",
+        id: WarningId::DatabaseMissing,
         text: format!("no server{named} has a database {} that the login can see", app.on.database),
         cure: format!("correct {keys}, restore the database, or add the notification service of its server"),
     }

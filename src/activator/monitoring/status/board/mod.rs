@@ -437,7 +437,7 @@ mod tests {
     use super::Board;
     use crate::activator::launch::Target;
     use crate::activator::monitoring::status::warnings::Found;
-    use crate::activator::monitoring::status::{ListenerState, QueueStatus};
+    use crate::activator::monitoring::status::{ListenerState, QueueStatus, WarningId};
     use crate::activator::notification::Notice;
     use crate::activator::supervisor::testing::{config, notice};
     use std::time::SystemTime;
@@ -446,7 +446,7 @@ mod tests {
     fn what_was_seen_by_a_listener_that_is_switched_off_is_shown_and_used_no_more() {
         let board = Board::new(&config(&[""]), &["x".to_owned()], SystemTime::now());
         let seen: Notice = notice("S", "q0");
-        let found = Found { id: "queue-unseen", text: "no".to_owned(), cure: "yes".to_owned() };
+        let found = Found { id: WarningId::QueueUnseen, text: "no".to_owned(), cure: "yes".to_owned() };
         board.look(0, "app0", Some(Target::from(&seen)), QueueStatus::default(), vec![found]);
         assert_eq!(board.place("app0"), Some((0, Target::from(&seen))));
         assert_eq!(board.status().apps[0].warnings.len(), 1);

@@ -4,19 +4,8 @@ use super::State;
 use super::app::AppBoard;
 use super::listener::ListenerBoard;
 use crate::activator::monitoring::status::view::ListenerState;
+use crate::activator::monitoring::status::{Property, WarningId};
 use std::time::{Instant, SystemTime};
-
-/// The warnings about a queue with which every handler fails.
-const OUTAGES: [&str; 8] = [
-    "broker-disabled",
-    "database-offline",
-    "database-read-only",
-    "database-secondary",
-    "database-single-user",
-    "queue-disabled",
-    "queue-missing",
-    "queue-unseen",
-];
 
 impl State {
     /// Updates all applications, after a server has stopped or begun to answer.
@@ -42,6 +31,7 @@ fn follow(app: &mut AppBoard, listeners: &[ListenerBoard]) {
     let lacks_server = listeners.iter().enumerate().any(|(index, it)| is_unreachable(it) && has_queue(index));
 
     let mut warnings = app.places.values().flat_map(|place| place.warnings.list());
-    let is_in_outage = lacks_server || warnings.any(|warning| OUTAGES.contains(&warning.id.as_str()));
+    let is_in_outage = lacks_server
+        || warnings.any(|warning| WarningId::parse(&warning.id).is_some_and(|id| id.is(Property::Outage)));
     app.set_outage(is_in_outage, SystemTime::now(), Instant::now());
 }

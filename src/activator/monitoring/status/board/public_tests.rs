@@ -4,7 +4,7 @@ use super::Board;
 use crate::activator::launch::{LaunchId, Outcome};
 use crate::activator::monitoring::readiness::Problem;
 use crate::activator::monitoring::status::warnings::Found;
-use crate::activator::monitoring::status::{FeedProgress, QueueStatus, Status};
+use crate::activator::monitoring::status::{FeedProgress, QueueStatus, Status, WarningId};
 use crate::activator::supervisor::Record;
 use crate::activator::supervisor::testing::config;
 use crate::client::inspect::Snapshot;
@@ -41,8 +41,8 @@ fn assert_hidden(board: &Board, expected_marks: usize) {
 }
 
 #[test]
-fn a_new_warning_is_hidden_wherever_it_is_raised() {
-    let found = || Found { id: "not-invented-yet", text: MARK.to_owned(), cure: MARK.to_owned() };
+fn a_warning_that_may_quote_is_hidden_wherever_it_is_raised() {
+    let found = || Found { id: WarningId::MessagesRejected, text: MARK.to_owned(), cure: MARK.to_owned() };
     let board = board("");
     board.look(0, "app0", None, QueueStatus::default(), vec![found()]);
     board.set_delivery_warnings(0, "app0", vec![found()]);
@@ -51,7 +51,8 @@ fn a_new_warning_is_hidden_wherever_it_is_raised() {
     board.set_config_warning(Some(found()));
     assert_hidden(&board, 10);
 
-    let problem = Problem { subject: "app0".to_owned(), id: found().id.to_owned(), text: found().text };
+    let problem =
+        Problem { subject: "app0".to_owned(), id: "of-another-version".to_owned(), text: found().text };
     board.set_standby_problems(Some(vec![problem]));
     assert!(!board.readiness_facts().standby_problems.unwrap()[0].text.contains(MARK));
 }
@@ -70,9 +71,7 @@ fn the_errors_that_the_database_has_stored_are_hidden() {
     });
     let snapshot: Snapshot = serde_json::from_value(snapshot).unwrap();
     let findings = Watcher::default().check_application(&snapshot).into_iter();
-    let found: Vec<Found> = findings
-        .map(|it| Found { id: it.id, text: format!("{}: {}", it.subject, it.seen), cure: it.cure })
-        .collect();
+    let found: Vec<Found> = findings.filter_map(Found::of_finding).collect();
     for id in [
         "messages-rejected",
         "schedule-failing",
@@ -81,7 +80,10 @@ fn the_errors_that_the_database_has_stored_are_hidden() {
         "pump-late",
         "pump-unseen",
     ] {
-        assert!(found.iter().any(|found| found.id == id && found.text.contains(MARK)), "{id}: {found:#?}");
+        assert!(
+            found.iter().any(|found| found.id.as_str() == id && found.text.contains(MARK)),
+            "{id}: {found:#?}"
+        );
     }
 
     let board = board("");

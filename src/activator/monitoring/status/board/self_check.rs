@@ -2,7 +2,8 @@
 
 use super::Board;
 use crate::activator::monitoring::log_lines::log_failure;
-use crate::activator::monitoring::readiness::{Facts, Problem, RECENT_SUCCESS};
+use crate::activator::monitoring::readiness::{Facts, Problem};
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::quotes::public_substitute;
 use crate::activator::monitoring::status::warnings::Found;
 use std::time::SystemTime;
@@ -17,7 +18,7 @@ impl Board {
     pub(crate) fn set_missing_program(&self, app: &str, reason: Option<String>) {
         let is_new = self.lock().app(app).is_some_and(|board| board.set_missing_program(reason.clone()));
         if let Some(reason) = reason.filter(|_| is_new) {
-            tracing::warn!(target: "activator", app, warning = "cannot-launch", "application {app}: {reason}");
+            tracing::warn!(target: "activator", app, warning = WarningId::CannotLaunch.as_str(), "application {app}: {reason}");
         }
     }
 
@@ -37,12 +38,7 @@ impl Board {
         let without_queue = enabled().filter(|board| {
             !board.places.is_empty() && board.places.values().all(|place| place.target.is_none())
         });
-        let working_feeds = enabled().filter(|board| {
-            let since_success = board.totals().last_success.and_then(|at| at.elapsed().ok());
-            board.app.kind.has_feed_handlers() && since_success.is_some_and(|time| time < RECENT_SUCCESS)
-        });
         Facts {
-            working_feeds: working_feeds.map(|board| board.app.name.clone()).collect(),
             enabled: enabled().map(|board| board.app.name.clone()).collect(),
             without_queue: without_queue.map(|board| board.app.name.clone()).collect(),
             standby_problems: state.standby_problems.clone(),
@@ -52,5 +48,5 @@ impl Board {
 
 pub(super) fn unwritable_log() -> Option<Found> {
     let cure = "free space on the disk of `log.file`, or fix its permissions; messages are still handled";
-    log_failure().map(|text| Found { id: "log-unwritable", text, cure: cure.to_owned() })
+    log_failure().map(|text| Found { id: WarningId::LogUnwritable, text, cure: cure.to_owned() })
 }

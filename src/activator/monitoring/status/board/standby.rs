@@ -7,8 +7,9 @@
 use super::listener::ListenerBoard;
 use super::{Board, State};
 use crate::activator::config::Config;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::view::{ListenerState, PairRole, PairStatus};
-use crate::activator::monitoring::status::warnings::{Found, NOT_LISTENING};
+use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::text::moments::rfc3339;
 use std::time::SystemTime;
 
@@ -64,7 +65,7 @@ impl State {
 
 fn lease_unseen(error: &str) -> Found {
     Found {
-        id: NOT_LISTENING,
+        id: WarningId::NotListening,
         text: format!("this activator launches nothing, and cannot tell whether its peer does: {error}"),
         cure: "check that the server of `pair.lease` is running, and that the login has SELECT, INSERT and UPDATE on \
                ssbroker.leases"
@@ -90,8 +91,8 @@ mod tests {
     fn report_trouble(board: &Board) {
         let found = |id| vec![Found { id, text: String::new(), cure: String::new() }];
         board.listener(0, ListenerState::Failing, Some("no answer".to_owned()));
-        board.look_at_service(0, None, found("scan-failing"));
-        board.look(0, "app0", None, QueueStatus::default(), found("queue-disabled"));
+        board.look_at_service(0, None, found(WarningId::ScanFailing));
+        board.look(0, "app0", None, QueueStatus::default(), found(WarningId::QueueDisabled));
         board.lock().with("app0", |app| {
             app.set_obstacle(Some("no program".to_owned()), SystemTime::now());
             app.totals().set_paused(LaunchId::from_u128(1), Some("an outage"));

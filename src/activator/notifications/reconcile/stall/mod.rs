@@ -10,6 +10,7 @@ mod rule;
 use super::watched::Watched;
 use super::{Parts, concerns_only};
 use crate::activator::config::{Application, write_duration};
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::text::commands;
 use crate::admin::activator_checks::Census;
@@ -129,7 +130,7 @@ fn warning(app: &Application, after: Duration, is_pending: bool, has_due_rows: b
     };
 
     Found {
-        id: "delivery-stalled",
+        id: WarningId::DeliveryStalled,
         text: format!(
             "a message for queue {} has been due for more than {}, and {} has finished none in that time{place}",
             app.on,

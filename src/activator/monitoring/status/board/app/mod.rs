@@ -6,12 +6,12 @@ use super::super::exits::{Exit, Exits};
 use super::super::feed_totals::FeedTotals;
 use super::super::progress::{FeedProgress, Owner};
 use super::super::quotes::Audience;
-use super::super::view::{AppStatus, ChildStatus, LastExit, QueueStatus};
-use super::super::warnings::{Changes, DEAD_LETTERS, Found, Warnings};
+use super::super::view::{AppDetails, AppStatus, ChildStatus, LastExit, QueueStatus, Warning};
+use super::super::warnings::{Changes, Found, Warnings};
 use super::standstill::{Observation, Standstill};
 use crate::activator::config::Application;
 use crate::activator::launch::{LaunchId, Outcome, Target};
-use crate::activator::monitoring::readiness::OF_HANDLERS;
+use crate::activator::monitoring::status::{Blocks, WarningId};
 use crate::activator::supervisor::AppCount;
 use crate::activator::text::moments::rfc3339;
 use crate::client::inspect::snapshot::Jobs;
@@ -21,6 +21,10 @@ use crate::printable::{shell_option, shell_word};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
+
+/// A paused feed counts as working for this long after its last success. Failures that occur at random pause a feed now
+/// and then, until its next probe succeeds.
+const RECENT_SUCCESS: Duration = Duration::from_secs(15);
 
 /// One application.
 #[derive(Debug)]
@@ -259,7 +263,7 @@ impl AppBoard {
         let overdue = self.overdue_jobs(listener, jobs.as_ref());
         let on = &self.app.on;
         let found = jobs.iter().filter(|jobs| jobs.failing > 0).map(|jobs| Found {
-            id: "jobs-failing",
+            id: WarningId::JobsFailing,
             text: format!("queue {on} has {} that failed for more than an hour", counted(jobs.failing, "job")),
             cure: format!(
                 "see their last errors with `ssbroker jobs list` in database {}; by default a job is a dead letter after a \
@@ -268,7 +272,7 @@ impl AppBoard {
             ),
         });
         let postponed = jobs.iter().filter(|jobs| jobs.postponed > 0).map(|jobs| Found {
-            id: "jobs-postponed",
+            id: WarningId::JobsPostponed,
             text: format!("queue {on} has {} without a result after 100 tries", counted(jobs.postponed, "postponed job")),
             cure: format!(
                 "see the handler's reasons with `ssbroker jobs list` in database {}; a postponed job never becomes a dead \
@@ -278,7 +282,7 @@ impl AppBoard {
         });
         let is_paused = |jobs: &&Jobs| jobs.paused_seconds.is_some() && self.app.kind.runs_jobs();
         let paused = jobs.iter().filter(is_paused).map(|jobs| Found {
-            id: "jobs-paused",
+            id: WarningId::JobsPaused,
             text: format!("the jobs of queue {on} are paused"),
             cure: format!(
                 "run `ssbroker jobs resume {}` in database {}",
@@ -311,13 +315,14 @@ impl AppBoard {
         let has_busy_reader = totals.busy_readers > 0;
         drop(totals);
         let is_busy = has_busy_reader || self.feeds.values().any(|feed| feed.busy_for().is_some());
-        let explains = |id: &str| OF_HANDLERS.contains(&id) || id.starts_with("consumer-");
-        let is_explained = self.own_warnings.list().iter().any(|warning| explains(&warning.id));
+        let explains =
+            |warning: &Warning| warning.blocks() == Blocks::Activator || warning.id.starts_with("consumer-");
+        let is_explained = self.own_warnings.list().iter().any(explains);
         let is_excused = is_busy || is_explained || self.handlers.paused;
         let place = self.places.get_mut(&listener).filter(|_| self.app.kind.runs_jobs())?;
         let seen = Observation { jobs, oldest: place.queue.oldest, attempts, is_excused };
         place.standstill.see(&seen, Instant::now()).then(|| Found {
-            id: "jobs-overdue",
+            id: WarningId::JobsOverdue,
             text: format!("jobs of queue {} have waited for more than a minute, and none starts", self.app.on),
             cure: "fix the application's other warnings; without any, run `ssbroker activator check --live` and see the \
                    activator's log"
@@ -361,7 +366,7 @@ impl AppBoard {
         };
 
         Found {
-            id: DEAD_LETTERS,
+            id: WarningId::DeadLetters,
             text: format!("queue {on} has {count} {letters} in ssbroker.dead_letters"),
             cure: format!(
                 "see why with `ssbroker dlq list --cause failed {queue}` in database {}, then run `ssbroker dlq requeue \
@@ -554,6 +559,20 @@ impl AppBoard {
             requests: is_http.then(|| totals.requests.clone()),
             retry_after: totals.retry_after(),
             blocking: totals.blocking(audience, is_http),
+            details: self.details(&totals),
+        }
+    }
+
+    fn details(&self, totals: &FeedTotals) -> AppDetails {
+        let is_usable = |place: &QueueOnServer| {
+            place.target.is_some() && place.warnings.list().iter().all(|it| it.blocks() != Blocks::Queue)
+        };
+        let since_success = totals.last_success.and_then(|at| at.elapsed().ok());
+        AppDetails {
+            has_usable_queue: self.places.values().any(is_usable),
+            is_working_feed: self.app.kind.has_feed_handlers()
+                && since_success.is_some_and(|time| time < RECENT_SUCCESS),
+            failed_runs: Some(self.failed_exits + self.failed_launches),
         }
     }
 

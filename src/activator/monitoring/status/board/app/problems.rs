@@ -1,9 +1,9 @@
 //! The warnings about the processes and feeds of one application.
 
 use super::AppBoard;
+use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::board::polls::log_app_warnings;
 use crate::activator::monitoring::status::exits::Failing;
-use crate::activator::monitoring::status::feed_totals::CONSUMER_FAILING;
 use crate::activator::monitoring::status::quotes::Audience;
 use crate::activator::monitoring::status::view::Warning;
 use crate::activator::monitoring::status::warnings::Found;
@@ -11,20 +11,19 @@ use crate::activator::text::commands::{history, kick};
 use crate::activator::text::moments::rfc3339;
 use std::time::{Instant, SystemTime};
 
-/// The id of the warning that a handler which receives by itself fails often.
-const EXITS_WITH_ERROR: &str = "exits-with-error";
-
 impl AppBoard {
     /// Updates the warnings about its processes, and logs those that nothing else logs.
     pub(super) fn warn(&mut self, now: SystemTime) {
         let found = self.problems_of_processes(Audience::Operator);
         let mut changes = self.own_warnings.replace(found, now);
 
-        changes.came.retain(|warning| [CONSUMER_FAILING, EXITS_WITH_ERROR].contains(&warning.id.as_str()));
+        changes.came.retain(|warning| {
+            warning.id == WarningId::ConsumerFailing || warning.id == WarningId::ExitsWithError
+        });
         // A pause takes the place of `consumer-failing` without resolving it.
         changes.went.retain(|warning| {
-            warning.id == EXITS_WITH_ERROR
-                || (warning.id == CONSUMER_FAILING && self.totals().failures.is_none())
+            warning.id == WarningId::ExitsWithError
+                || (warning.id == WarningId::ConsumerFailing && self.totals().failures.is_none())
         });
         log_app_warnings(&self.app.name, changes);
     }
@@ -59,7 +58,7 @@ impl AppBoard {
         let name = &self.app.name;
         let next = self.next_launch.map(|next| format!("; next attempt at {}", rfc3339(next)));
         Found {
-            id: "cannot-launch",
+            id: WarningId::CannotLaunch,
             text: format!("cannot launch {name}: {reason}{}", next.unwrap_or_default()),
             cure: format!("fix the cause; the activator retries, or retry now with `{}`", kick(name)),
         }
@@ -72,7 +71,7 @@ impl AppBoard {
             None => "it has been launched again since".to_owned(),
         };
         Found {
-            id: "crash-loop",
+            id: WarningId::CrashLoop,
             text: format!("{name} failed {failures} times in a row; {then}"),
             cure: format!("find the cause with `{}`; `{}` launches it now", history(name), kick(name)),
         }
@@ -91,7 +90,7 @@ impl AppBoard {
             ),
         };
         self.app.enabled.then(|| Found {
-            id: EXITS_WITH_ERROR,
+            id: WarningId::ExitsWithError,
             text: format!("{seen}; if it receives without a transaction, each crash can lose a message"),
             cure: format!(
                 "find the cause with `{}`; if the program always exits with this code \
@@ -104,7 +103,7 @@ impl AppBoard {
     fn given_up(&self) -> Found {
         let name = &self.app.name;
         Found {
-            id: "given-up",
+            id: WarningId::GivenUp,
             text: format!("{name} failed too often in a row and is no longer launched"),
             cure: format!("find the cause with `{}`, then run `{}`", history(name), kick(name)),
         }
@@ -119,7 +118,7 @@ impl AppBoard {
         // The stored texts are the operator's, so only the time of each warning is taken from there.
         let with_time = |Found { id, text, cure }| {
             let since = active.iter().find(|warning| warning.id == id)?.since.clone();
-            Some(Warning { id: id.to_owned(), since, text, cure })
+            Some(Warning { id: id.as_str().to_owned(), since, text, cure })
         };
         self.problems_of_processes(audience).into_iter().filter_map(with_time).collect()
     }
