@@ -13,6 +13,8 @@ const SPREAD: f64 = 0.25;
 const BETWEEN_EARLY_ENDS: Duration = Duration::from_secs(15);
 /// How long after an outage a process may still fail because of it. Drivers time out after 15 to 30 seconds.
 const AFTER_OUTAGE: Duration = Duration::from_secs(30);
+/// A process that outlives the recent failed runs by this much counts as repaired.
+const REPAIRED_AFTER: Duration = Duration::from_secs(30);
 
 /// The recent failures and launches of one application.
 #[derive(Debug)]
@@ -32,6 +34,8 @@ pub(crate) struct ExitPolicy {
     has_given_up: bool,
     /// Until when the failures are reported, unless another failure occurs.
     told_until: Option<Instant>,
+    /// How long the last two failed runs took. The failures of one pause count as one run.
+    failed_runs: [Duration; 2],
     /// The launches of the last [`Rate::per`], oldest first; never more than [`Rate::launches`].
     launches: VecDeque<Instant>,
 }
@@ -83,6 +87,7 @@ impl ExitPolicy {
             early_end: None,
             has_given_up: false,
             told_until: None,
+            failed_runs: [Duration::ZERO; 2],
             launches: VecDeque::new(),
         }
     }
@@ -107,8 +112,16 @@ impl ExitPolicy {
             return Consequence::GiveUp { failures };
         }
         let delay = self.pause(failures, chance);
-        self.told_until = Some(now + delay + self.backoff.reset_after);
+        self.failed_runs = [self.failed_runs[1], lasted.unwrap_or_default()];
+        self.told_until = Some(now + delay + self.time_to_prove_repair());
         Consequence::Pause { delay: self.begin_pause(delay, lasted, now), failures }
+    }
+
+    /// How long the failures are still reported after their pause. A program that crashes at a steady pace fails again
+    /// within this time.
+    fn time_to_prove_repair(&self) -> Duration {
+        let [earlier, later] = self.failed_runs;
+        (earlier.min(later) + REPAIRED_AFTER).min(self.backoff.reset_after)
     }
 
     /// A process has exited because the queue is disabled. That begins a pause, but is not a failure.
@@ -149,6 +162,7 @@ impl ExitPolicy {
         let end = self.early_end.map_or(now, |last| now.max(last + BETWEEN_EARLY_ENDS));
         if self.pause_until.is_some_and(|until| until > end) {
             (self.pause_until, self.early_end) = (Some(end), Some(end));
+            self.told_until = self.told_until.map(|until| until.min(end + self.time_to_prove_repair()));
         }
     }
 
@@ -311,7 +325,7 @@ mod tests {
         policy.failed(Some(SECOND), now, 0.0);
         policy.failed(Some(SECOND), now + SECOND, 0.0);
         assert_eq!((policy.standing_failures(), policy.pause_until()), (2, Some(now + 3 * SECOND)));
-        assert_eq!(policy.told_until(), Some(now + 603 * SECOND));
+        assert_eq!(policy.told_until(), Some(now + 34 * SECOND));
         policy.succeeded();
         assert_eq!((policy.standing_failures(), policy.told_until()), (0, None));
     }
@@ -344,5 +358,31 @@ mod tests {
         assert_eq!(policy.allowance(now + SECOND), Ok(1));
         policy.launched(now + SECOND);
         assert_eq!(policy.allowance(now + SECOND), Err(Wait::Rate(half + SECOND)));
+    }
+
+    #[test]
+    fn failures_are_reported_for_the_shorter_run_and_thirty_seconds_after_their_pause() {
+        for (runs, seconds) in
+            [([0, 0], 30), ([35, 35], 65), ([500, 2], 32), ([2, 500], 32), ([590, 590], 600)]
+        {
+            let (mut policy, mut now) = (policy(None), Instant::now());
+            for run in runs {
+                policy.failed(Some(run * SECOND), now + run * SECOND, 0.0);
+                now = policy.pause_until().unwrap();
+            }
+            assert_eq!(policy.told_until(), Some(now + seconds * SECOND), "{runs:?}");
+        }
+    }
+
+    #[test]
+    fn a_pause_that_a_second_outage_ends_early_ends_the_report_early_too() {
+        let (mut policy, mut now) = (policy(None), Instant::now());
+        policy.recovered(now);
+        for _ in 0..7 {
+            now += 60 * SECOND;
+            policy.failed(Some(Duration::ZERO), now, 0.0);
+        }
+        policy.recovered(now);
+        assert_eq!((policy.standing_failures(), policy.told_until()), (7, Some(now + 30 * SECOND)));
     }
 }

@@ -231,7 +231,7 @@ impl AppBoard {
         self.has_given_up = count.has_given_up;
         (self.failures, self.failures_until) = (count.failures, count.failures_until);
         self.next_launch = count.next_launch.map(|next| now + next.saturating_duration_since(at));
-        self.warn(now);
+        self.pass(now, at);
         true
     }
 
