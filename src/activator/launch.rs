@@ -133,6 +133,11 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    /// Whether the process is known not to have exited with 0.
+    pub(crate) fn is_failure(self) -> bool {
+        !matches!(self, Self::Code(0) | Self::Unknown)
+    }
+
     /// A short form for a table cell.
     pub(crate) fn in_brief(self) -> String {
         match self {

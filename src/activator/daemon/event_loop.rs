@@ -238,8 +238,9 @@ impl EventLoop {
                 return Some(Entry::Failed { launch: *launch, reason: reason.clone() });
             }
             Event::Notified { listener, notice } if notice.event == QueueEvent::QueueDisabled => {
-                let server = self.board.server_of(*listener);
-                self.reenabling.told(&server, &Target::from(notice), Instant::now());
+                let (server, queue) = (self.board.server_of(*listener), Target::from(notice));
+                self.reenabling.told(&server, &queue, Instant::now());
+                self.board.begin_outage(&server, &queue);
             }
             // Only the check for hangs sends this while the feed of the process is running.
             Event::Unfit { launch, reason } => self.children.note_hang(*launch, reason),

@@ -63,6 +63,7 @@ impl Children {
 
     /// Monitors a newly started process. The receipt is passed on with the event that reports its start.
     pub(crate) fn watch(&mut self, order: &LaunchOrder, mut started: Started, receipt: Receipt) {
+        self.board.launched_for(&order.app.name, started.launch(), order.listener);
         let feed = started.take_feed();
         let control = feed.as_ref().map(|_| FeedControl::default());
         if let Some((assignment, _)) = &feed {
@@ -317,8 +318,7 @@ impl Watcher {
         }
         // If the info level is enabled, these lines have already been logged one by one.
         let is_told = tracing::enabled!(target: "activator", tracing::Level::INFO);
-        let has_failed = !matches!(outcome, Outcome::Code(0) | Outcome::Unknown);
-        if has_failed && !is_told && !last_lines.is_empty() {
+        if outcome.is_failure() && !is_told && !last_lines.is_empty() {
             // Prefix each line, so that it cannot be mistaken for one of the activator's own log lines.
             let marked = last_lines.replace('\n', "\n  | ");
             tracing::warn!(

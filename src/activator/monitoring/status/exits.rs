@@ -2,11 +2,14 @@
 //! in.
 
 use crate::activator::launch::Outcome;
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::time::{Duration, Instant};
 
-/// The time within which failures are counted.
+/// The time within which failures are counted. The latest one must lie within it.
 const WINDOW: Duration = Duration::from_secs(600);
+/// On a quiet queue, the window widens until it holds this many exits, up to [`WIDEST_WINDOW`].
+const ENOUGH_EXITS: u32 = 50;
+const WIDEST_WINDOW: Duration = Duration::from_secs(24 * 3600);
 /// More failures than this within the window raise the warning, if they are also one in [`EXITS_PER_FAILURE`] exits.
 const TOLERATED_FAILURES: u32 = 5;
 const EXITS_PER_FAILURE: u32 = 10;
@@ -19,13 +22,15 @@ const AFTER_OUTAGE: Duration = Duration::from_secs(30);
 
 /// One exit.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Exit {
+pub(super) struct Exit<'a> {
     pub(super) outcome: Outcome,
     /// Whether the activator had asked for it.
     pub(super) was_asked: bool,
     /// Whether it is a legacy handler's exit code, which starts no backoff.
     pub(super) is_ignored: bool,
     pub(super) started: Option<Instant>,
+    /// The address of the server for whose queue it was launched.
+    pub(super) server: &'a str,
 }
 
 /// Why the warning is raised.
@@ -45,42 +50,50 @@ pub(super) struct Exits {
     last_failure: Option<Outcome>,
     /// Whether a poll has reached the queue. An outage that is found before that may have lasted from the start.
     pub(super) was_polled: bool,
-    is_in_outage: bool,
-    outage_ended: Option<Instant>,
+    /// The latest outage of the queue on each server.
+    outages: HashMap<String, Outage>,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Outage {
+    Lasting,
+    Ended(Instant),
+}
+
+/// The exits within one second, of the processes for one server.
 #[derive(Debug)]
 struct Second {
     start: Instant,
+    server: String,
     exits: u32,
     failures: u32,
 }
 
 impl Exits {
-    /// Records whether the server and the queue can be used. The failures just before an outage belong to it.
-    pub(super) fn set_outage(&mut self, is_in_outage: bool, now: Instant) {
-        if std::mem::replace(&mut self.is_in_outage, is_in_outage) == is_in_outage {
+    /// Records whether a server and its queue can be used. The failures just before an outage belong to it.
+    pub(super) fn set_outage(&mut self, server: &str, is_in_outage: bool, now: Instant) {
+        if (self.outages.get(server) == Some(&Outage::Lasting)) == is_in_outage {
             return;
         }
         if !is_in_outage {
-            self.outage_ended = Some(now);
+            self.outages.insert(server.to_owned(), Outage::Ended(now));
             return;
         }
 
-        let was_polled = self.was_polled;
-        for second in
-            self.seconds.iter_mut().filter(|second| !was_polled || now < second.start + BEFORE_OUTAGE)
-        {
-            let failures = std::mem::take(&mut second.failures);
-            second.exits -= failures;
-            self.in_a_row = self.in_a_row.saturating_sub(failures);
+        self.outages.insert(server.to_owned(), Outage::Lasting);
+        for second in self.seconds.iter_mut().filter(|second| second.server == server) {
+            if !self.was_polled || now < second.start + BEFORE_OUTAGE {
+                let failures = std::mem::take(&mut second.failures);
+                second.exits -= failures;
+                self.in_a_row = self.in_a_row.saturating_sub(failures);
+            }
         }
+        self.seconds.retain(|second| second.exits > 0);
     }
 
-    pub(super) fn record(&mut self, exit: Exit, now: Instant) {
-        let has_failed = !exit.was_asked && !matches!(exit.outcome, Outcome::Code(0) | Outcome::Unknown);
-        let was_running = |end: Instant| now < end + AFTER_OUTAGE && exit.started.is_some_and(|at| at < end);
-        if has_failed && (self.is_in_outage || self.outage_ended.is_some_and(was_running)) {
+    pub(super) fn record(&mut self, exit: Exit<'_>, now: Instant) {
+        let has_failed = !exit.was_asked && exit.outcome.is_failure();
+        if has_failed && self.is_excused(exit, now) {
             return;
         }
 
@@ -91,14 +104,29 @@ impl Exits {
             self.in_a_row = 0;
         }
 
-        while self.seconds.front().is_some_and(|second| second.start + WINDOW <= now) {
-            self.seconds.pop_front();
+        // Each entry has at least one exit, so these old ones are enough to widen the window.
+        let old = self.seconds.partition_point(|second| second.start + WINDOW <= now);
+        self.seconds.drain(..old.saturating_sub(ENOUGH_EXITS as usize));
+
+        let failures = u32::from(has_failed);
+        let mut current =
+            self.seconds.iter_mut().rev().take_while(|it| now < it.start + Duration::from_secs(1));
+        match current.find(|second| second.server == exit.server) {
+            Some(second) => (second.exits, second.failures) = (second.exits + 1, second.failures + failures),
+            None => self.seconds.push_back(Second {
+                start: now,
+                server: exit.server.to_owned(),
+                exits: 1,
+                failures,
+            }),
         }
-        match self.seconds.back_mut().filter(|second| now < second.start + Duration::from_secs(1)) {
-            Some(second) => {
-                (second.exits, second.failures) = (second.exits + 1, second.failures + u32::from(has_failed))
-            }
-            None => self.seconds.push_back(Second { start: now, exits: 1, failures: u32::from(has_failed) }),
+    }
+
+    fn is_excused(&self, exit: Exit<'_>, now: Instant) -> bool {
+        match self.outages.get(exit.server) {
+            Some(Outage::Lasting) => true,
+            Some(&Outage::Ended(end)) => now < end + AFTER_OUTAGE && exit.started.is_some_and(|at| at < end),
+            None => false,
         }
     }
 
@@ -109,14 +137,28 @@ impl Exits {
             return Some(Failing::InARow { count: self.in_a_row, last });
         }
 
-        // The latest failures may yet turn out to belong to an outage.
-        let counts = |second: &&Second| second.start + BEFORE_OUTAGE <= now && now < second.start + WINDOW;
-        let add = |(failures, exits): (u32, u32), second: &Second| {
-            (failures + second.failures, exits + second.exits)
-        };
-        let (failures, exits) = self.seconds.iter().filter(counts).fold((0, 0), add);
+        let (failures, exits) = self.count_in_window(now);
         let is_often = failures > TOLERATED_FAILURES && failures * EXITS_PER_FAILURE >= exits;
         is_often.then_some(Failing::Often { failures, exits, last })
+    }
+
+    /// Returns the number of failures and of all exits. The window widens only if it has a failure.
+    fn count_in_window(&self, now: Instant) -> (u32, u32) {
+        let (mut failures, mut exits) = (0, 0);
+        // The latest failures may yet turn out to belong to an outage.
+        for second in self.seconds.iter().rev().filter(|second| second.start + BEFORE_OUTAGE <= now) {
+            let counted = match now - second.start {
+                age if age < WINDOW => second.exits,
+                age if age < WIDEST_WINDOW && failures > 0 => {
+                    second.exits.min(ENOUGH_EXITS.saturating_sub(exits))
+                }
+                _ => break,
+            };
+            exits += counted;
+            // The order within a second is not known, so a part of it has as few failures as possible.
+            failures += second.failures.saturating_sub(second.exits - counted);
+        }
+        (failures, exits)
     }
 }
 
@@ -126,11 +168,16 @@ mod tests {
     use std::time::{Duration, Instant};
 
     const SECOND: Duration = Duration::from_secs(1);
-    const CRASH: Exit =
-        Exit { outcome: Outcome::Signal(11), was_asked: false, is_ignored: false, started: None };
-    const SUCCESS: Exit = Exit { outcome: Outcome::Code(0), ..CRASH };
+    const CRASH: Exit<'_> = Exit {
+        outcome: Outcome::Signal(11),
+        was_asked: false,
+        is_ignored: false,
+        started: None,
+        server: "a",
+    };
+    const SUCCESS: Exit<'_> = Exit { outcome: Outcome::Code(0), ..CRASH };
 
-    fn record(exits: &mut Exits, times: u32, exit: Exit, now: Instant) {
+    fn record(exits: &mut Exits, times: u32, exit: Exit<'_>, now: Instant) {
         (0..times).for_each(|_| exits.record(exit, now));
     }
 
@@ -147,7 +194,7 @@ mod tests {
             let all = failures * (1 + successes_after_each);
             let expected = warns.then_some(Failing::Often { failures, exits: all, last: CRASH.outcome });
             assert_eq!(exits.failing(false, start + 599 * SECOND), expected);
-            assert_eq!(exits.failing(false, start + 600 * SECOND), None);
+            assert_eq!(exits.failing(false, start + 900 * SECOND), None);
         }
     }
 
@@ -163,7 +210,7 @@ mod tests {
     fn an_outage_that_the_first_poll_finds_explains_all_earlier_failures() {
         let (mut exits, start) = (Exits::default(), Instant::now());
         record(&mut exits, 8, CRASH, start);
-        exits.set_outage(true, start + 20 * SECOND);
+        exits.set_outage("a", true, start + 20 * SECOND);
         assert_eq!(exits.failing(false, start + 30 * SECOND), None);
     }
 
@@ -175,9 +222,9 @@ mod tests {
         record(&mut exits, 8, CRASH, at(10));
         assert_eq!(exits.failing(false, at(11)), None);
 
-        exits.set_outage(true, at(11));
+        exits.set_outage("a", true, at(11));
         record(&mut exits, 8, CRASH, at(20));
-        exits.set_outage(false, at(30));
+        exits.set_outage("a", false, at(30));
         record(&mut exits, 8, Exit { started: Some(at(25)), ..CRASH }, at(45));
         assert_eq!(exits.failing(false, at(50)), None);
 
@@ -186,5 +233,34 @@ mod tests {
             exits.failing(false, at(60)),
             Some(Failing::Often { failures: 6, exits: 6, last: CRASH.outcome })
         );
+    }
+
+    #[test]
+    fn on_a_quiet_queue_failures_count_for_a_day_while_the_latest_is_recent() {
+        for (minutes_apart, successes, warns) in
+            [(3, 1, true), (240, 1, true), (300, 1, false), (30, 8, true), (30, 9, false)]
+        {
+            let (mut exits, mut now) = (Exits::default(), Instant::now());
+            for _ in 0..60 {
+                now += minutes_apart * 60 * SECOND;
+                record(&mut exits, successes, SUCCESS, now - SECOND);
+                exits.record(CRASH, now);
+            }
+            assert_eq!(
+                exits.failing(false, now + 599 * SECOND).is_some(),
+                warns,
+                "{minutes_apart}, {successes}"
+            );
+            assert_eq!(exits.failing(false, now + 600 * SECOND), None);
+        }
+    }
+
+    #[test]
+    fn an_earlier_burst_of_successes_hides_no_failures() {
+        let (mut exits, start) = (Exits::default(), Instant::now());
+        record(&mut exits, 500, SUCCESS, start);
+        record(&mut exits, 6, CRASH, start + 700 * SECOND);
+        let expected = Failing::Often { failures: 6, exits: 50, last: CRASH.outcome };
+        assert_eq!(exits.failing(false, start + 710 * SECOND), Some(expected));
     }
 }

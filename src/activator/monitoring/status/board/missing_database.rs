@@ -21,6 +21,7 @@ impl Board {
         let before = board.places.insert(listener, place);
 
         let mut changes = state.update_database_warning(app);
+        state.follow_outage(app);
         changes.went.extend(before.iter().flat_map(|place| place.warnings.list()).cloned());
         let is_missing = state.app(app).is_some_and(|board| !board.database_warning.list().is_empty());
         drop(state);

@@ -130,7 +130,6 @@ impl Board {
             state.apps.iter_mut().filter(|board| board.app.enabled && board.app.on.is_queue_of(target))
         {
             board.handlers.times_disabled += 1;
-            board.set_outage(true, SystemTime::now(), Instant::now());
             (board.revision, is_read) = (revision, true);
         }
         drop(state);
@@ -431,6 +430,8 @@ mod feed_tests;
 mod legacy_tests;
 #[cfg(test)]
 mod public_tests;
+#[cfg(test)]
+mod two_server_tests;
 
 #[cfg(test)]
 mod tests {

@@ -1,11 +1,31 @@
 //! Derives from the listeners and the polls whether an application's handlers cannot work, through no fault of theirs.
 
-use super::State;
 use super::app::AppBoard;
 use super::listener::ListenerBoard;
-use crate::activator::monitoring::status::view::ListenerState;
-use crate::activator::monitoring::status::{Property, WarningId};
+use super::{Board, State};
+use crate::activator::launch::{LaunchId, Target};
+use crate::activator::monitoring::status::warnings::Warnings;
+use crate::activator::monitoring::status::{ListenerState, Property, WarningId};
+use std::collections::HashMap;
 use std::time::{Instant, SystemTime};
+
+/// Stands for the server of a process that this activator has not launched.
+pub(super) const UNKNOWN_SERVER: &str = "";
+
+impl Board {
+    /// Records on which listener's server a process has its queue. Only an outage there excuses its failure.
+    pub(crate) fn launched_for(&self, app: &str, launch: LaunchId, listener: usize) {
+        let server = self.server_of(listener);
+        self.lock().with(app, |board| drop(board.servers.insert(launch, server)));
+    }
+
+    /// Records an outage that the server at this address has reported before a poll could find it.
+    pub(crate) fn begin_outage(&self, server: &str, queue: &Target) {
+        for board in self.lock().apps.iter_mut().filter(|board| board.app.on.is_queue_of(queue)) {
+            board.exits.set_outage(server, true, Instant::now());
+        }
+    }
+}
 
 impl State {
     /// Updates all applications, after a server has stopped or begun to answer.
@@ -22,16 +42,41 @@ impl State {
 }
 
 fn follow(app: &mut AppBoard, listeners: &[ListenerBoard]) {
-    // A queue that has not been found yet may be on any server.
-    let is_found = app.places.values().any(|place| place.target.is_some());
-    let has_queue =
-        |index: usize| !is_found || app.places.get(&index).is_some_and(|place| place.target.is_some());
-    let is_unreachable =
-        |listener: &ListenerBoard| listener.is_out_of_sight && listener.state != ListenerState::Disabled;
-    let lacks_server = listeners.iter().enumerate().any(|(index, it)| is_unreachable(it) && has_queue(index));
+    let outages = outages_by_server(app, listeners);
+    let has_any = outages.values().any(|is_in_outage| *is_in_outage);
+    let is_everywhere = has_outage(&app.database_warning) || (has_any && outages.values().all(|it| *it));
 
-    let mut warnings = app.places.values().flat_map(|place| place.warnings.list());
-    let is_in_outage = lacks_server
-        || warnings.any(|warning| WarningId::parse(&warning.id).is_some_and(|id| id.is(Property::Outage)));
-    app.set_outage(is_in_outage, SystemTime::now(), Instant::now());
+    // If a process was launched through an address at which no queue is known, it may work on any of the queues.
+    let now = Instant::now();
+    for server in listeners.iter().map(|it| it.server.as_str()).chain([UNKNOWN_SERVER]) {
+        app.exits.set_outage(server, outages.get(server).copied().unwrap_or(is_everywhere), now);
+    }
+    if has_any {
+        app.pass(SystemTime::now(), now);
+    }
+}
+
+/// The addresses of the servers that may have the application's queue, and whether each has an outage.
+fn outages_by_server<'a>(app: &AppBoard, listeners: &'a [ListenerBoard]) -> HashMap<&'a str, bool> {
+    // An unreachable server may have the queue, unless a poll has shown otherwise.
+    let unreachable = listeners.iter().filter(|it| it.is_out_of_sight && it.state != ListenerState::Disabled);
+    let mut outages: HashMap<&str, bool> = unreachable.map(|it| (it.server.as_str(), true)).collect();
+
+    for (index, listener) in listeners.iter().enumerate() {
+        let Some(place) = app.places.get(&index) else { continue };
+        if place.lacks_database {
+            outages.remove(listener.server.as_str());
+        } else {
+            outages.insert(&listener.server, listener.is_out_of_sight || has_outage(&place.warnings));
+        }
+    }
+    outages
+}
+
+fn has_outage(warnings: &Warnings) -> bool {
+    warnings
+        .list()
+        .iter()
+        .filter_map(|warning| WarningId::parse(&warning.id))
+        .any(|id| id.is(Property::Outage))
 }

@@ -8,6 +8,7 @@ use super::super::progress::{FeedProgress, Owner};
 use super::super::quotes::Audience;
 use super::super::view::{AppDetails, AppStatus, ChildStatus, LastExit, QueueStatus, Warning};
 use super::super::warnings::{Changes, Found, Warnings};
+use super::outages::UNKNOWN_SERVER;
 use super::standstill::{Observation, Standstill};
 use crate::activator::config::Application;
 use crate::activator::launch::{LaunchId, Outcome, Target};
@@ -66,6 +67,8 @@ pub(super) struct AppBoard {
     pub(super) tails: HashMap<LaunchId, String>,
     /// When each process was started or adopted.
     pub(super) started: HashMap<LaunchId, Instant>,
+    /// The address of the server for whose queue each process was launched.
+    pub(super) servers: HashMap<LaunchId, String>,
     /// When each process last wrote output, or when it started if it has written nothing.
     wrote: HashMap<LaunchId, Instant>,
     /// The progress of the feed of each process.
@@ -183,6 +186,7 @@ impl AppBoard {
             places: HashMap::new(),
             tails: HashMap::new(),
             started: HashMap::new(),
+            servers: HashMap::new(),
             wrote: HashMap::new(),
             feeds: HashMap::new(),
             totals: Arc::default(),
@@ -206,6 +210,7 @@ impl AppBoard {
             missing_program: before.missing_program,
             tails: before.tails,
             started: before.started,
+            servers: before.servers,
             wrote: before.wrote,
             feeds: before.feeds,
             totals: before.totals,
@@ -410,6 +415,7 @@ impl AppBoard {
     pub(super) fn end(&mut self, launch: LaunchId, outcome: Outcome, was_asked: bool, now: SystemTime) {
         let is_excused = self.feeds.get(&launch).is_some_and(|feed| feed.has_lost_job());
         let started = self.started.get(&launch).copied();
+        let server = self.servers.remove(&launch);
         self.forget(launch);
         if outcome != Outcome::Code(0) && !is_excused {
             self.failed_exits += 1;
@@ -420,23 +426,17 @@ impl AppBoard {
         let is_ignored = self.app.ignores_exit_code() && matches!(outcome, Outcome::Code(code) if code != 0);
         self.handlers.has_ignored_exit_code = is_ignored;
         if self.app.kind.feed().is_none() {
-            self.exits.record(Exit { outcome, was_asked, is_ignored, started }, Instant::now());
+            let server = server.as_deref().unwrap_or(UNKNOWN_SERVER);
+            self.exits.record(Exit { outcome, was_asked, is_ignored, started, server }, Instant::now());
         }
         self.warn(now);
-    }
-
-    /// Records whether its server or its queue is known to be unusable. `at` is the same moment as `now`.
-    pub(super) fn set_outage(&mut self, is_in_outage: bool, now: SystemTime, at: Instant) {
-        self.exits.set_outage(is_in_outage, at);
-        if is_in_outage {
-            self.warn(now);
-        }
     }
 
     /// Removes a launch from the processes of this application.
     pub(super) fn forget(&mut self, launch: LaunchId) {
         self.children.retain(|child| child.launch_id != launch);
         self.started.remove(&launch);
+        self.servers.remove(&launch);
         self.wrote.remove(&launch);
         self.feeds.remove(&launch);
         self.totals().feed_ended(launch);

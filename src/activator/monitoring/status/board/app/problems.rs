@@ -86,7 +86,7 @@ impl AppBoard {
                 )
             }
             Failing::Often { failures, exits, last } => format!(
-                "the handler of {name} failed in {failures} of {exits} runs within ten minutes, most recently with {last}"
+                "the handler of {name} failed in {failures} of its last {exits} runs, most recently with {last}"
             ),
         };
         self.app.enabled.then(|| Found {
