@@ -131,7 +131,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "An open transaction has held messages of {{ $labels.app }} for {{ $value | humanizeDuration }}."
-          description: The server may still have the session of a lost connection. Find it with `ssbroker doctor` and KILL it.
+          description: The server may still have the session of a lost connection. Find it with `ssbroker doctor`, under a login with VIEW SERVER STATE.
 
       - alert: ConfigurationRejected
         expr: ssbroker_activator_daemon_warning{id="config-rejected"} > 0

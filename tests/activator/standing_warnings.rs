@@ -58,3 +58,26 @@ async fn a_message_that_a_lost_session_holds_has_a_warning_and_an_age_and_a_reta
     until(activator.state(), "Orders", |app| (app.held == Some(0) && app.depth == Some(0)).then_some(()))
         .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_login_that_cannot_see_sessions_gets_no_advice_to_kill() {
+    let site = Site::new(&["Orders"]).await;
+    let connection = super::site::login(&site).await;
+    site.run(
+        "GRANT SELECT ON dbo.Orders TO ea; GRANT VIEW DEFINITION TO ea; GRANT VIEW DATABASE STATE TO ea;",
+    )
+    .await;
+    site.send("Orders", 1).await;
+    let mut reader = site.owner.receive(QueueName::new("dbo.Orders").unwrap()).open().await.unwrap();
+    let _held = reader.next().await.unwrap();
+
+    let keys = "kind = \"resident\"\nhang = { after = \"1s\" }";
+    let mut activator = Process::started(&connection, &shell("Orders", "exec sleep 300", keys));
+    let found = warning(activator.state(), "Orders", "message-held").await;
+    assert!(found.cure.starts_with("find the session with `ssbroker doctor`"), "{found:?}");
+    assert!(
+        found.cure.contains("VIEW SERVER STATE") && !found.cure.to_lowercase().contains("kill"),
+        "{found:?}"
+    );
+    activator.terminate().await;
+}

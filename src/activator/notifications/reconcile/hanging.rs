@@ -165,7 +165,7 @@ pub(super) fn found_beside_readers(
 }
 
 /// The advice if it is open which process holds the messages. `pid` is that of the oldest one.
-pub(super) fn stop_the_holder(on: &QueueAddress, pid: &str) -> String {
+fn stop_the_holder(on: &QueueAddress, pid: &str) -> String {
     format!(
         "find the session that holds the messages with `ssbroker doctor` in database {}, and KILL it; also stop \
          the process that hangs, as in `kill {pid}`",

@@ -6,7 +6,7 @@
 //!
 //! Without the queue monitor, a handler that hangs looks like one that works. [`Undrained`] covers that case.
 
-use super::hanging::{hanging, stop_the_holder};
+use super::hanging::hanging;
 use super::undrained::Undrained;
 use crate::activator::config::{Application, write_duration};
 use crate::activator::monitoring::status::warnings::Found;
@@ -65,17 +65,15 @@ impl Held {
         let now = Instant::now();
         self.see(locked, is_idle, now);
 
-        if let Some(((rows, locked), after)) =
-            state.depth.known().zip(locked.filter(|locked| *locked > 0)).zip(app.hang.after)
-        {
+        if let Some((rows, after)) = state.depth.known().filter(|_| locked > Some(0)).zip(app.hang.after) {
             self.undrained.see(rows, after, now);
             if is_blind && state.ready.known() == Some(false) {
-                self.undrained.suspect(rows, locked, now);
+                self.undrained.suspect(rows, now);
             }
         } else {
             self.undrained = Undrained::default();
         }
-        Ok(self.warning(app).or_else(|| self.warning_about_handlers(board, app, now)))
+        Ok(self.warning(app, state).or_else(|| self.warning_about_handlers(board, app, now)))
     }
 
     /// Reads the row count of the queue with this `object_id` between two inspections, while it may not drain.
@@ -115,31 +113,32 @@ impl Held {
         }
     }
 
-    /// The warning about messages that stay locked beside silent handlers. It stops no process.
+    /// The warning about a queue that always has locked messages, beside silent handlers. It stops no process.
     fn warning_about_handlers(&mut self, board: &Board, app: &Application, now: Instant) -> Option<Found> {
         let after = app.hang.after?;
-        let (messages, age) = self.undrained.held(after)?;
+        let age = self.undrained.held(after)?;
         let silent = hanging(app.hang, &board.silences(&app.name), now.checked_sub(age), now);
         let pids: Vec<String> = silent.iter().map(|(process, _)| process.pid.to_string()).collect();
-        let cure = stop_the_holder(&app.on, pids.first()?);
+        if pids.is_empty() {
+            return None;
+        }
 
         self.undrained_for = age;
         Some(Found {
             id: WarningId::MessageHeld,
             text: format!(
-                "{} of {} stayed locked for more than {}, so a handler of {} may hang in its transaction; these \
-                 processes have written no output in that time: {}",
-                counted(messages, "message"),
+                "{} has had locked messages at every poll for more than {}; these processes of {} have written no \
+                 output in that time: {}",
                 app.on,
                 write_duration(after),
                 app.name,
                 pids.join(", ")
             ),
-            cure,
+            cure: ask_doctor(app),
         })
     }
 
-    fn warning(&self, app: &Application) -> Option<Found> {
+    fn warning(&self, app: &Application, state: &QueueState) -> Option<Found> {
         let after = app.hang.after.filter(|after| self.age() >= *after)?;
         let messages = counted(self.suspicion?.messages, "message");
         Some(Found {
@@ -151,13 +150,25 @@ impl Held {
                 write_duration(after),
                 app.name
             ),
-            cure: format!(
-                "find the session with `ssbroker doctor` in database {} and KILL it; that returns the messages to \
-                 the queue",
-                app.on.database
-            ),
+            cure: match state.monitor.missing() {
+                Some(_) => ask_doctor(app),
+                None => format!(
+                    "find the session with `ssbroker doctor` in database {} and KILL it; that returns the messages \
+                     to the queue",
+                    app.on.database
+                ),
+            },
         })
     }
+}
+
+/// The advice for a login that cannot see sessions, to which busy readers can look like one that hangs.
+fn ask_doctor(app: &Application) -> String {
+    format!(
+        "find the session with `ssbroker doctor` in database {}, under a login with VIEW SERVER STATE; the \
+         activator's login cannot tell a reader that hangs from busy ones",
+        app.on.database
+    )
 }
 
 /// Whether no handler runs, or all of them wait in RECEIVE. Only the queue monitor shows the latter.

@@ -2,7 +2,8 @@
 //!
 //! Such a login does not see whether a handler works or waits, and no query shows which message is locked. But the
 //! server's row count shows that a queue never drains: it keeps returning to the same number, and never falls below it.
-//! The count of a queue whose readers are only busy falls below any such number, or stays above it for a while.
+//! The count of a queue whose readers are only busy usually falls below any such number, or stays above it for a while.
+//! Evenly paced work that overlaps does neither, so the result is only a suspicion.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +17,6 @@ pub(super) struct Undrained(Option<Floor>);
 #[derive(Debug, Clone, Copy)]
 struct Floor {
     rows: u64,
-    locked: u64,
     since: Instant,
     /// When the count last had this value.
     confirmed: Instant,
@@ -28,9 +28,9 @@ impl Undrained {
         self.0.is_some()
     }
 
-    /// Records an inspection that has found `locked` of `rows` messages locked, and none ready.
-    pub(super) fn suspect(&mut self, rows: u64, locked: u64, now: Instant) {
-        self.0.get_or_insert(Floor { rows, locked, since: now, confirmed: now });
+    /// Records an inspection that has found some of `rows` messages locked, and none ready.
+    pub(super) fn suspect(&mut self, rows: u64, now: Instant) {
+        self.0.get_or_insert(Floor { rows, since: now, confirmed: now });
     }
 
     /// Records a row count. After `limit`, only a lower count ends the suspicion.
@@ -44,9 +44,9 @@ impl Undrained {
         }
     }
 
-    /// How many messages have stayed locked and for how long, once that is at least `limit`.
-    pub(super) fn held(&self, limit: Duration) -> Option<(u64, Duration)> {
-        self.0.map(|floor| (floor.locked, floor.confirmed - floor.since)).filter(|(_, age)| *age >= limit)
+    /// How long the queue has not drained, once that is at least `limit`.
+    pub(super) fn held(&self, limit: Duration) -> Option<Duration> {
+        self.0.map(|floor| floor.confirmed - floor.since).filter(|age| *age >= limit)
     }
 }
 
@@ -59,7 +59,7 @@ mod tests {
     /// Whether a message counts as held after 15 minutes that begin with one locked message.
     fn is_held(rows_at: impl Fn(u64) -> u64) -> bool {
         let (mut undrained, start) = (Undrained::default(), Instant::now());
-        undrained.suspect(1, 1, start);
+        undrained.suspect(1, start);
         for second in 1..=900 {
             undrained.see(rows_at(second), LIMIT, start + Duration::from_secs(second));
         }
@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn the_same_count_before_and_after_an_outage_proves_nothing() {
         let (mut undrained, start) = (Undrained::default(), Instant::now());
-        undrained.suspect(1, 1, start);
+        undrained.suspect(1, start);
         undrained.see(1, LIMIT, start + LIMIT);
         assert_eq!(undrained.held(LIMIT), None);
     }
