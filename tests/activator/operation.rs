@@ -216,6 +216,9 @@ async fn a_crash_loop_stands_in_status_metrics_and_readiness_with_the_time_of_th
     })
     .await;
     assert!(told.text.contains("times in a row") && told.text.contains("next launch at"), "{told:?}");
+    let suggested = shlex::split(told.cure.split('`').nth(1).unwrap()).unwrap();
+    let history = tokio::process::Command::new(program()).args(&suggested[1..]).output().await.unwrap();
+    assert!(String::from_utf8_lossy(&history.stdout).contains("exit 5"), "{suggested:?}: {history:?}");
     assert!(next.starts_with("20") && next.ends_with('Z'), "{next}");
     let unready = get(port, "/readyz").await;
     assert!(unready.starts_with("HTTP/1.1 503") && unready.contains("orders failed"), "{unready}");

@@ -223,7 +223,7 @@ async fn a_pause_keeps_the_event_until_resume() {
     until(state.path(), "Orders", |app| app.notification.clone()).await;
     order(state.path(), Request::Pause { app: None }).await;
     poison(&site).await;
-    plans(state.path(), "after `ssbroker activator resume Orders`").await;
+    plans(state.path(), "after `ssbroker activator resume Orders --state ").await;
     assert!(!is_on(&site).await);
     order(state.path(), Request::Resume { app: None }).await;
     switched_on(&site).await;

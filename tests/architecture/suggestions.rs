@@ -29,6 +29,7 @@ const OTHER_VALUES: [(&str, &str); 12] = [
 /// Texts that name a command without suggesting that the user run it. Warnings and findings have none.
 const MENTIONS: &[(&str, &str)] = &[
     ("src/activator/monitoring/page.rs", "ssbroker activator"),
+    ("src/activator/text/address.rs", "ssbroker activator"),
     ("src/cli/activator/init/objects.rs", "ssbroker activator init --add"),
     ("src/cli/console/pages/find.rs", "ssbroker find"),
     ("src/cli/doctor/report.rs", "activator check --live"),

@@ -378,7 +378,7 @@ impl EventLoop {
     }
 
     fn log(&self, record: &Record) {
-        log_lines::write(record);
+        log_lines::write(record, self.board.own_address());
         self.board.record(record);
         if let Record::QueueDisabled { target } = record
             && !self.board.queue_disabled(target)

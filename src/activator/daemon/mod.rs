@@ -35,6 +35,7 @@ use crate::activator::state::journal_writer::JournalWriter;
 use crate::activator::state::pauses::Pauses;
 use crate::activator::state::run_table::RunTable;
 use crate::activator::supervisor::{Record, Supervisor};
+use crate::activator::text::address::Address;
 use event_loop::{EventLoop, Observer, Phase};
 use milestone::{Milestone, Milestones};
 use reload::Reloader;
@@ -185,6 +186,7 @@ impl Activator {
     /// Dropping the future leaves handlers running, as a crash would. The next activator with the same state folder
     /// adopts them. They remain children of this process, which must reap those that exit.
     pub async fn run(mut self, shutdown: mpsc::Receiver<()>) -> Result<(), ActivatorError> {
+        let address = Address::new(&self.config.state.dir, self.file.as_ref().map(ConfigFile::path));
         let (reloading, milestones) = (self.take_reloading(), self.milestones.clone());
         let (events, reload) = (self.event_sender(), self.reload_handle());
         let (state_dir, metrics) = (self.config.state.dir.clone(), bind(self.config.metrics.listen).await?);
@@ -195,7 +197,7 @@ impl Activator {
             helpers.spawn(reaper.clone().reap_strangers());
         }
         let hooks = Hook::all(&self.config.alerts, &self.config.secret_variables, reaper.clone());
-        let mut event_loop = self.prepare(reaper).await?;
+        let mut event_loop = self.prepare(address, reaper).await?;
         event_loop.listen_to_all();
         if let Some((file, requests)) = reloading {
             let (config, board) = (Arc::clone(&event_loop.config), event_loop.board.clone());
@@ -231,10 +233,10 @@ impl Activator {
     }
 
     /// Builds the event loop, and recovers the state that an earlier daemon left.
-    async fn prepare(self, reaper: Reaper) -> Result<EventLoop, ActivatorError> {
+    async fn prepare(self, address: Address, reaper: Reaper) -> Result<EventLoop, ActivatorError> {
         let links = startable(&self.config)?;
         let addresses: Vec<String> = links.iter().map(Link::address).collect();
-        let board = Board::new(&self.config, &addresses, SystemTime::now());
+        let board = Board::at(address, &self.config, &addresses, SystemTime::now());
         let has_keeper = self.program.is_some();
         // Only the trampoline can restore the limit for a handler, and another program may not have it.
         let file_limit = has_keeper.then(|| FileLimit::fitted_to(&self.config));

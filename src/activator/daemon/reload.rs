@@ -15,7 +15,6 @@ use crate::activator::monitoring::status::{Board, WarningId};
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::blocking::blocking;
 use crate::activator::text::errors;
-use crate::printable::shell_word;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
@@ -110,7 +109,7 @@ impl Reloader {
             Cause::Changed => ATTEMPTS,
         };
         let read = self.read(attempts).await;
-        self.board.set_config_warning(read.as_ref().err().map(|errors| self.rejected(errors)));
+        self.board.set_config_warning(read.as_ref().err().map(|errors| Self::rejected(errors)));
         match read {
             Ok(loaded) if loaded.config == *self.current => {
                 self.reported.clear();
@@ -121,8 +120,7 @@ impl Reloader {
         }
     }
 
-    fn rejected(&self, errors: &[String]) -> Found {
-        let path = self.file.path().display();
+    fn rejected(errors: &[String]) -> Found {
         let mut shown = errors[..errors.len().min(SHOWN_ERRORS)].join("; ");
         if errors.len() > SHOWN_ERRORS {
             shown += &format!("; and {} more", errors.len() - SHOWN_ERRORS);
@@ -133,7 +131,7 @@ impl Reloader {
                 "the configuration was rejected, so the previous one stays in effect and the next start may \
                  fail: {shown}"
             ),
-            cure: format!("fix the file; `ssbroker activator check {}` lists every error", shell_word(path)),
+            cure: "fix the file; `ssbroker activator check` lists every error".to_owned(),
         }
     }
 

@@ -150,7 +150,7 @@ impl Run {
         }
         self.signals.stop.cancel();
         let app = self.app.name.clone();
-        let resume = commands::resume(&app);
+        let resume = self.resources.board.own_address().complete(&commands::resume(&app));
         tracing::warn!(target: "activator", app, "pausing {app} until `{resume}` because {reason}");
         progress.set_gone(Some(reason.to_owned()));
         self.resources.events.report(Event::Paused { app }, Receipt::none()).await;

@@ -6,6 +6,7 @@ use crate::activator::config::LogLevel;
 use crate::activator::launch::LaunchId;
 use crate::activator::state::journal::Entry;
 use crate::activator::supervisor::{OperatorRecord, Record};
+use crate::activator::text::address::Address;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Mutex, PoisonError};
 use tracing::field::display;
@@ -26,13 +27,13 @@ pub(super) fn log_failure() -> Option<String> {
     LOG_FAILURE.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
-/// Writes one record.
-pub(crate) fn write(record: &Record) {
+/// Writes one record of the activator at `address`.
+pub(crate) fn write(record: &Record, address: &Address) {
     let Fields { app, launch, pid } = Fields::of(record);
     let launch = launch.map(display);
     macro_rules! line {
         ($level:ident) => {
-            tracing::$level!(target: "activator", app, launch, pid, "{record}")
+            tracing::$level!(target: "activator", app, launch, pid, "{}", address.complete(&record.to_string()))
         };
     }
     match record.level() {

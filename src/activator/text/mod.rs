@@ -2,6 +2,7 @@
 //!
 //! They are independent of the rest of the activator.
 
+pub(crate) mod address;
 pub(crate) mod command_line;
 pub(crate) mod commands;
 pub(crate) mod errors;

@@ -5,6 +5,7 @@
 
 use super::view::Warning;
 use super::warning_table::{Property, WarningId};
+use crate::activator::text::address::Address;
 use crate::diagnosis::CHECKS;
 
 /// Begins the description of a response, and is followed by its status.
@@ -34,12 +35,17 @@ impl Audience {
         }
     }
 
-    /// The warning as this audience may read it.
-    pub(super) fn warning(self, warning: Warning) -> Warning {
-        match public_substitute(&warning.id).filter(|_| self == Self::Public) {
-            Some(text) => Warning { text, cure: String::new(), ..warning },
-            None => warning,
-        }
+    /// The warning as this audience may read it, with commands that reach the activator at `address`.
+    pub(super) fn warning(self, warning: Warning, address: &Address) -> Warning {
+        let (text, cure) = match self {
+            // This text may quote a message, which must stay as it is.
+            Self::Operator => (warning.text, warning.cure),
+            Self::Public => match public_substitute(&warning.id) {
+                Some(text) => (address.complete(&text), String::new()),
+                None => (address.complete(&warning.text), warning.cure),
+            },
+        };
+        Warning { text, cure: address.complete(&cure), ..warning }
     }
 }
 

@@ -103,7 +103,7 @@ impl Watched {
         if let Some(plan) = attended.plan
             && let Some(disabled) = found.iter_mut().find(|found| found.id == WarningId::QueueDisabled)
         {
-            disabled.text = format!("{}; {plan}", disabled.text);
+            disabled.text = format!("{}; {}", disabled.text, parts.board.own_address().complete(&plan));
         }
         found.extend(attended.found);
         found.extend(self.app.reenable.and_then(|settings| recently(parts, &target, settings)));

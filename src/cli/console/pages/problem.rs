@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::parts::{class, copyable, post_button};
+use crate::activator::text::address::Address;
 use crate::cli::console::advice;
 use crate::cli::console::problems::{Health, Page, Problem, Remedy};
 use crate::cli::console::stored::Store;
@@ -16,7 +17,9 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
         Health::Unknown => (class(problem.health), "Unknown"),
         Health::Good => ("info", "Note"),
     };
-    let advice = advice::split(&problem.cure);
+    let completed =
+        visit.console.state_dir.as_ref().map(|dir| Address::new(dir, None).complete(&problem.cure));
+    let advice = advice::split(completed.as_ref().unwrap_or(&problem.cure));
     let remedy = problem.remedy.as_ref().filter(|_| visit.can_change()).map(|it| remedy(visit, it));
     let link = problem.page.as_ref().and_then(|page| link(visit, page));
     html! {

@@ -77,6 +77,6 @@ impl Board {
         let Some(place) = state.app(app).and_then(|board| board.places.get_mut(&listener)) else { return };
         let changes = place.delivery_warnings.replace(found, SystemTime::now());
         drop(state);
-        super::polls::log_app_warnings(app, changes);
+        super::polls::log_app_warnings(self.own_address(), app, changes);
     }
 }

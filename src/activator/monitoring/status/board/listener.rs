@@ -5,6 +5,7 @@ use super::super::view::{ListenerState, ListenerStatus, Warning};
 use super::super::warnings::{Changes, Found, Warnings};
 use super::Board;
 use crate::activator::monitoring::status::WarningId;
+use crate::activator::text::address::Address;
 use crate::activator::text::moments::rfc3339;
 use std::time::SystemTime;
 
@@ -41,7 +42,7 @@ impl ListenerBoard {
         }
     }
 
-    pub(super) fn status(&self, audience: Audience) -> ListenerStatus {
+    pub(super) fn status(&self, audience: Audience, address: &Address) -> ListenerStatus {
         let warnings = self.warnings.list().iter().chain(self.shared_queue.list());
         ListenerStatus {
             service: self.service.clone(),
@@ -51,7 +52,7 @@ impl ListenerBoard {
             last_event: self.last_event.map(rfc3339),
             error: self.error.clone(),
             depth: self.depth,
-            warnings: warnings.map(|warning| audience.warning(warning.clone())).collect(),
+            warnings: warnings.map(|warning| audience.warning(warning.clone(), address)).collect(),
         }
     }
 }
@@ -69,7 +70,7 @@ impl Board {
         let changes = board.warnings.replace(found, SystemTime::now());
         let service = board.service.clone();
         drop(state);
-        log_service_warnings(&service, changes);
+        log_service_warnings(self.own_address(), &service, changes);
     }
 
     /// Raises or clears the warning that a listener's queue holds messages for another reader.
@@ -79,7 +80,7 @@ impl Board {
         let changes = board.shared_queue.replace(found.into_iter().collect(), SystemTime::now());
         let service = board.service.clone();
         drop(state);
-        log_service_warnings(&service, changes);
+        log_service_warnings(self.own_address(), &service, changes);
     }
 
     /// The names of all configured notification services.
@@ -151,8 +152,9 @@ impl Board {
     }
 }
 
-fn log_service_warnings(service: &str, changes: Changes) {
+fn log_service_warnings(address: &Address, service: &str, changes: Changes) {
     for Warning { id, text, cure, .. } in changes.came {
+        let cure = address.complete(&cure);
         tracing::warn!(target: "activator", service, warning = id, "{text}; to fix it: {cure}");
     }
     for Warning { id, text, .. } in changes.went {

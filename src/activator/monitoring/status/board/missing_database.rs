@@ -25,7 +25,7 @@ impl Board {
         changes.went.extend(before.iter().flat_map(|place| place.warnings.list()).cloned());
         let is_missing = state.app(app).is_some_and(|board| !board.database_warning.list().is_empty());
         drop(state);
-        log_app_warnings(app, changes);
+        log_app_warnings(self.own_address(), app, changes);
         is_missing
     }
 }

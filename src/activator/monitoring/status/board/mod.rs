@@ -26,6 +26,7 @@ use crate::activator::config::{Config, QueueAddress};
 use crate::activator::launch::{LaunchId, Target};
 use crate::activator::monitoring::readiness::Problem;
 use crate::activator::supervisor::{Record, Supervisor};
+use crate::activator::text::address::Address;
 use crate::activator::text::moments::rfc3339;
 use app::AppBoard;
 use listener::ListenerBoard;
@@ -41,6 +42,7 @@ pub(crate) struct Board(Arc<BoardState>);
 #[derive(Debug)]
 struct BoardState {
     started: SystemTime,
+    address: Arc<Address>,
     state: Mutex<State>,
     /// Incremented when processes or listeners change, to wake waiting tasks.
     changes: watch::Sender<u64>,
@@ -79,10 +81,25 @@ pub(crate) struct AppCounts {
 
 impl Board {
     /// A board for `config`; `servers` are the addresses of its notification services.
+    pub(crate) fn at(address: Address, config: &Config, servers: &[String], now: SystemTime) -> Self {
+        let (mut state, address) = (State::default(), Arc::new(address));
+        state.configure(config, servers, &address, now);
+        Self(Arc::new(BoardState {
+            started: now,
+            address,
+            state: Mutex::new(state),
+            changes: watch::channel(0).0,
+        }))
+    }
+
+    #[cfg(test)]
     pub(crate) fn new(config: &Config, servers: &[String], now: SystemTime) -> Self {
-        let mut state = State::default();
-        state.configure(config, servers, now);
-        Self(Arc::new(BoardState { started: now, state: Mutex::new(state), changes: watch::channel(0).0 }))
+        Self::at(Address::new(&config.state.dir, None), config, servers, now)
+    }
+
+    /// How commands reach this activator.
+    pub(crate) fn own_address(&self) -> &Address {
+        &self.0.address
     }
 
     /// A receiver that is notified when process counts change, and when a listener starts listening.
@@ -92,7 +109,7 @@ impl Board {
 
     /// Applies a new configuration. Applications and services that remain keep their state.
     pub(crate) fn configure(&self, config: &Config, servers: &[String]) {
-        self.lock().configure(config, servers, SystemTime::now());
+        self.lock().configure(config, servers, &self.0.address, SystemTime::now());
     }
 
     /// Records a decision of the supervisor.
@@ -310,9 +327,13 @@ impl Board {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             started: rfc3339(self.0.started),
             apps: state.apps.iter().map(|app| app.status(audience)).collect(),
-            listeners: state.listeners.iter().map(|listener| listener.status(audience)).collect(),
+            listeners: state
+                .listeners
+                .iter()
+                .map(|listener| listener.status(audience, self.own_address()))
+                .collect(),
             pair: state.pair.clone(),
-            warnings: warnings.map(|warning| audience.warning(warning.clone())).collect(),
+            warnings: warnings.map(|warning| audience.warning(warning.clone(), self.own_address())).collect(),
         }
     }
 
@@ -346,11 +367,11 @@ impl Board {
 }
 
 impl State {
-    fn configure(&mut self, config: &Config, servers: &[String], now: SystemTime) {
+    fn configure(&mut self, config: &Config, servers: &[String], address: &Arc<Address>, now: SystemTime) {
         let mut before = std::mem::take(&mut self.apps);
         for app in &config.applications {
             let known = before.iter().position(|board| board.app.name == app.name);
-            let mut board = known.map_or_else(|| AppBoard::new(app), |at| before.swap_remove(at));
+            let mut board = known.map_or_else(|| AppBoard::new(app, address), |at| before.swap_remove(at));
             board.app = Arc::clone(app);
             // No launch would end the warning about a failed one.
             board.obstacle.take_if(|_| !app.enabled);

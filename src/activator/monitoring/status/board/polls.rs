@@ -5,6 +5,7 @@ use super::app::AppBoard;
 use crate::activator::launch::Target;
 use crate::activator::monitoring::status::view::{QueueStatus, Warning};
 use crate::activator::monitoring::status::warnings::{Changes, Found};
+use crate::activator::text::address::Address;
 use crate::client::inspect::snapshot::Jobs;
 use std::collections::HashMap;
 use std::time::{Instant, SystemTime};
@@ -33,8 +34,8 @@ impl Board {
         state.follow_outage(app);
         state.with(app, |board| board.exits.was_polled = true);
         drop(state);
-        log_app_warnings(app, of_database);
-        log_app_warnings(app, changes);
+        log_app_warnings(self.own_address(), app, of_database);
+        log_app_warnings(self.own_address(), app, changes);
     }
 
     /// Forgets what a listener has seen of an application's queue, because another one of its server polls that.
@@ -47,7 +48,7 @@ impl Board {
     pub(crate) fn set_dead_letters(&self, listener: usize, app: &str, count: Option<u64>) {
         let now = SystemTime::now();
         let changes = self.lock().app(app).map(|board| board.set_dead_letters(listener, count, now));
-        log_app_warnings(app, changes.unwrap_or_default());
+        log_app_warnings(self.own_address(), app, changes.unwrap_or_default());
     }
 
     /// Records how many retries and requeued dead letters a listener's server has for an application's queue.
@@ -93,7 +94,7 @@ impl Board {
     /// Records the jobs that a listener's server has for an application's queue; `None` if they cannot be read.
     pub(crate) fn set_jobs(&self, listener: usize, app: &str, jobs: Option<Jobs>) {
         let changes = self.lock().app(app).map(|board| board.set_jobs(listener, jobs, SystemTime::now()));
-        log_app_warnings(app, changes.unwrap_or_default());
+        log_app_warnings(self.own_address(), app, changes.unwrap_or_default());
     }
 
     /// Updates the depth of an application's queue, and the age in seconds of its oldest ready message.
@@ -104,8 +105,9 @@ impl Board {
     }
 }
 
-pub(super) fn log_app_warnings(app: &str, changes: Changes) {
+pub(super) fn log_app_warnings(address: &Address, app: &str, changes: Changes) {
     for Warning { id, text, cure, .. } in changes.came {
+        let cure = address.complete(&cure);
         tracing::warn!(target: "activator", app, warning = id, "{text}; to fix it: {cure}");
     }
     for Warning { id, text, .. } in changes.went {

@@ -14,6 +14,7 @@ use crate::activator::config::Application;
 use crate::activator::launch::{LaunchId, Outcome, Target};
 use crate::activator::monitoring::status::{Blocks, WarningId};
 use crate::activator::supervisor::AppCount;
+use crate::activator::text::address::Address;
 use crate::activator::text::moments::rfc3339;
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::{counted, quote};
@@ -31,6 +32,7 @@ const RECENT_SUCCESS: Duration = Duration::from_secs(15);
 #[derive(Debug)]
 pub(super) struct AppBoard {
     pub(super) app: Arc<Application>,
+    address: Arc<Address>,
     pub(super) handlers: Handlers,
     /// The board's revision when `handlers` last changed.
     pub(super) revision: u64,
@@ -161,9 +163,10 @@ pub(crate) struct Handlers {
 }
 
 impl AppBoard {
-    pub(super) fn new(app: &Arc<Application>) -> Self {
+    pub(super) fn new(app: &Arc<Application>, address: &Arc<Address>) -> Self {
         Self {
             app: Arc::clone(app),
+            address: Arc::clone(address),
             handlers: Handlers::default(),
             revision: 0,
             last_count: None,
@@ -195,7 +198,7 @@ impl AppBoard {
 
     /// Forgets everything but its counters, its processes, and the check of its program, which a standby continues.
     pub(super) fn stand_by(&mut self, now: SystemTime) {
-        let before = std::mem::replace(self, Self::new(&self.app));
+        let before = std::mem::replace(self, Self::new(&self.app, &self.address));
         *self = Self {
             is_standby: true,
             handlers: before.handlers,
@@ -216,7 +219,7 @@ impl AppBoard {
             totals: before.totals,
             // These are found again below, and keep their time if they still apply.
             own_warnings: before.own_warnings,
-            ..Self::new(&before.app)
+            ..Self::new(&before.app, &before.address)
         };
         self.totals().stand_by();
         self.warn(now);
@@ -518,7 +521,7 @@ impl AppBoard {
             .into_iter()
             .chain(self.database_warning.list().iter().cloned())
             .chain(of_places.chain(dead_letters).chain(jobs).chain(delivery).cloned())
-            .map(|warning| audience.warning(warning))
+            .map(|warning| audience.warning(warning, &self.address))
             .collect();
         let (is_http, running) = (self.app.kind.http().is_some(), self.current_handlers().running);
         let knows_retries = places.iter().any(|(_, place)| place.knows_retries);

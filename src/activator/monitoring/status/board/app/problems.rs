@@ -25,7 +25,7 @@ impl AppBoard {
             warning.id == WarningId::ExitsWithError
                 || (warning.id == WarningId::ConsumerFailing && self.totals().failures.is_none())
         });
-        log_app_warnings(&self.app.name, changes);
+        log_app_warnings(&self.address, &self.app.name, changes);
     }
 
     fn problems_of_processes(&self, audience: Audience) -> Vec<Found> {
