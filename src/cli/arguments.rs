@@ -8,6 +8,7 @@ use std::ffi::OsString;
 use clap::CommandFactory;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
+use super::{guesses, help};
 use crate::client::may_contain_secret;
 
 const HIDDEN: &str = "(hidden)";
@@ -32,11 +33,21 @@ impl Words {
         values.filter(|value| may_contain_secret(value)).fold(text, |text, value| text.replace(value, HIDDEN))
     }
 
-    /// The parser's message, without passwords.
+    /// The message for an invalid command line. For an unknown command, it lists the known ones after any tip.
     pub(super) fn explain(&self, error: &clap::Error) -> String {
-        if let Some(correction) = super::guesses::correction(&self.0) {
-            return correction;
+        let correction = guesses::correction(&self.0);
+        let is_unknown = correction.is_some() || error.kind() == ErrorKind::InvalidSubcommand;
+        let mut message = correction.unwrap_or_else(|| self.parser_message(error));
+
+        if is_unknown && !self.0.is_empty() {
+            let after_tips = message.find("\n\nUsage:").unwrap_or(message.len());
+            message.insert_str(after_tips, &format!("\n\n{}", help::commands_of_level(&self.0)));
         }
+        message
+    }
+
+    /// The parser's message, without passwords.
+    fn parser_message(&self, error: &clap::Error) -> String {
         let text = |kind| match error.get(kind) {
             Some(ContextValue::String(text)) => Some(text.as_str()),
             _ => None,
@@ -62,7 +73,7 @@ impl Words {
 
         let message = self.hide_in(error.render().to_string().trim_end().to_owned());
         let is_positional = argument.is_some_and(|name| !name.starts_with('-'));
-        match value.filter(|_| is_positional).and_then(|word| super::guesses::queue_tip(&self.0, word)) {
+        match value.filter(|_| is_positional).and_then(|word| guesses::queue_tip(&self.0, word)) {
             Some(tip) => format!("{}\n\n  tip: {tip}", message.lines().next().unwrap_or_default()),
             None => message,
         }

@@ -2,6 +2,10 @@
 
 use std::fmt::Write;
 
+use clap::CommandFactory;
+
+const NAMES_PER_LINE: usize = 8;
+
 const FIRST_JOB: &str = "  ssbroker init mail --jobs --language python
   ssbroker setup run setup.sql
   ssbroker jobs add mail ann@example.com
@@ -42,10 +46,25 @@ pub(super) fn with_groups(program: clap::Command) -> clap::Command {
     program.help_template(text)
 }
 
+/// Lists the commands of the last level that a command line reaches.
+pub(super) fn commands_of_level(words: &[String]) -> String {
+    let program = super::Arguments::command();
+    let (mut level, mut path) = (&program, vec![program.get_name()]);
+    for word in words.iter().filter(|word| *word != "help") {
+        let Some(next) = level.find_subcommand(word).filter(|next| next.has_subcommands()) else { break };
+        path.push(next.get_name());
+        level = next;
+    }
+
+    let visible = level.get_subcommands().filter(|command| !command.is_hide_set());
+    let mut names: Vec<&str> = visible.map(clap::Command::get_name).collect();
+    names.sort_unstable();
+    let lines: Vec<String> = names.chunks(NAMES_PER_LINE).map(|names| names.join(", ")).collect();
+    format!("The commands of '{}' are:\n  {}", path.join(" "), lines.join(",\n  "))
+}
+
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]

@@ -229,3 +229,22 @@ async fn the_activator_commands_find_the_same_configuration() {
         }
     }
 }
+
+#[tokio::test]
+async fn an_unknown_command_lists_those_of_its_level_after_any_tip() {
+    let program = <ssbroker::cli::Arguments as clap::CommandFactory>::command();
+    let groups = program.get_subcommands().filter(|command| command.has_subcommands());
+    let mut cases = Vec::from_iter(groups.map(|group| (vec![group.get_name(), "nonsense"], group)));
+    cases.extend([vec!["nonsense", "jobs"], vec!["migrate"], vec!["docter"]].map(|words| (words, &program)));
+
+    for (words, level) in cases {
+        let ended = Ended::from(without_server(&words).output().await.unwrap());
+        let (_, rest) = ended.err.split_once("' are:").unwrap_or_else(|| panic!("{ended:?}"));
+        assert!(ended.code == Some(2) && !rest.contains("tip:"), "{ended:?}");
+
+        let listed = Vec::from_iter(rest.split("Usage:").next().unwrap().split(',').map(str::trim));
+        for command in level.get_subcommands() {
+            assert_eq!(listed.contains(&command.get_name()), !command.is_hide_set(), "{ended:?}");
+        }
+    }
+}
