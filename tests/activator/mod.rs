@@ -17,6 +17,8 @@ pub(crate) mod endpoint;
 mod feed;
 #[cfg(target_os = "linux")]
 mod file_limit;
+#[cfg(target_os = "linux")]
+mod full_disk;
 mod growth;
 #[cfg(unix)]
 mod handlers;

@@ -9,7 +9,7 @@
 use crate::activator::launch::{LaunchId, Process};
 use crate::activator::platform;
 use crate::activator::process::reaper::Reaper;
-use crate::activator::state::journal::{Journal, JournalError, Replay};
+use crate::activator::state::journal::{self, FolderLock, JournalError, Replay};
 use crate::activator::tasks::blocking::blocking;
 use std::fs::File;
 use std::io::{self, BufRead, Write};
@@ -139,7 +139,7 @@ fn end_handlers(
     activator: Option<&Process>,
     until: Option<Duration>,
 ) -> Result<usize, JournalError> {
-    let (_journal, replay) = take_journal(state, activator, until)?;
+    let (_lock, replay) = take_journal(state, activator, until)?;
     let processes = processes(replay);
     let running = processes.iter().filter(|(_, process)| platform::is_running(process)).count();
     // Kill the groups first, which is quick, and then the processes that have left them.
@@ -154,17 +154,17 @@ fn end_handlers(
     Ok(running)
 }
 
-/// Opens the journal as soon as it is unlocked. A process that was starting when the activator died holds the lock
+/// Reads the journal as soon as it is unlocked. A process that was starting when the activator died holds the lock
 /// until its program runs, so every process can be found afterwards. An activator that still holds the lock at its
 /// deadline is stuck, and is killed.
 fn take_journal(
     state: &Path,
     activator: Option<&Process>,
     until: Option<Duration>,
-) -> Result<(Journal, Replay), JournalError> {
+) -> Result<(FolderLock, Replay), JournalError> {
     let (begun, mut is_killed) = (Instant::now(), false);
     loop {
-        match Journal::open(state) {
+        match journal::lock_and_read(state) {
             Err(JournalError::InUse(_)) => {}
             opened => return opened,
         }

@@ -260,6 +260,10 @@ impl Watcher {
     /// Follows the output until the process exits. It does not wait for the end of the files, because a child of the
     /// process may keep them open.
     async fn follow_until(&self, ended: impl Future<Output = Outcome>, mut tail: Tail) -> Exit {
+        if !tail.has_pipes() {
+            self.board.note_lack_of_pipes(&self.app, self.launch);
+        }
+
         let mut ended = std::pin::pin!(ended);
         let mut next_look = Instant::now();
         loop {
@@ -267,6 +271,9 @@ impl Watcher {
                 biased;
                 outcome = &mut ended => return Exit { outcome, stderr: blocking(move || tail.finish()).await },
                 () = sleep_until(next_look) => {}
+            }
+            if tail.take_dropped() {
+                self.board.wrote(&self.app, self.launch);
             }
             if tail.is_quiet() {
                 next_look = Tail::next_in_silence(Instant::now().into_std()).into();

@@ -29,6 +29,17 @@ pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     platform::sync_folder(path.parent().unwrap_or(Path::new("/")))
 }
 
+/// Whether the folder lacks the space for one more block. It finds that out with a file that it removes again.
+pub(crate) fn is_disk_full(dir: &Path) -> bool {
+    use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
+
+    let path = dir.join("space.tmp");
+    let written = fs::write(&path, [b'.'; 4096]);
+    // The next call replaces a file that is left.
+    let _ = fs::remove_file(path);
+    written.is_err_and(|error| matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge))
+}
+
 #[cfg(test)]
 mod tests {
     use super::{make_folder, replace};

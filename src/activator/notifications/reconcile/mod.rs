@@ -23,6 +23,7 @@ mod availability;
 mod depths;
 mod due_rows;
 pub(crate) mod findings;
+mod full_disk;
 mod hanging;
 mod held;
 mod missing_handler;

@@ -2,7 +2,6 @@
 
 use super::availability::Availability;
 use super::due_rows::NewRows;
-use super::findings;
 use super::hanging::{self, Backlog, Unread};
 use super::held::{Held, count_locked, handlers_are_idle};
 use super::missing_handler::{Look, MissingHandler};
@@ -10,6 +9,7 @@ use super::scaling::Scaling;
 use super::stall::{QueueProgress, StallCheck};
 use super::switching::Switching;
 use super::{FULL, Parts, RETRY, concerns_only, nothing};
+use super::{findings, full_disk};
 use crate::activator::config::Application;
 use crate::activator::inbox::Until;
 use crate::activator::launch::Target;
@@ -340,6 +340,7 @@ impl Watched {
 
     /// Finds hanging processes, and asks the supervisor to stop them if `hang.end` is set.
     async fn attend_to_hanging(&self, parts: &Parts, unread: Unread) -> Option<Found> {
+        full_disk::excuse_silence(&parts.board, &self.app.name, unread).await;
         let now = Instant::now();
         let processes = parts.board.silences(&self.app.name);
         let hanging = hanging::hanging(self.app.hang, &processes, unread.since, now);

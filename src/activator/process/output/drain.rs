@@ -5,7 +5,7 @@ use crate::activator::platform;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// How many bytes at the end of a full file are kept when it is shortened.
@@ -23,6 +23,8 @@ pub(super) struct Drain {
     file: Mutex<Option<File>>,
     /// Bytes that were removed from the start of the file since the last [`Drain::flush`].
     removed: AtomicU64,
+    /// Whether output could not be stored since the last [`Drain::take_dropped`].
+    has_dropped: AtomicBool,
 }
 
 /// The file does not change until this is dropped.
@@ -47,6 +49,7 @@ impl Drain {
             pipe: platform::open_without_waiting(pipe)?,
             file: Mutex::new(OpenOptions::new().read(true).append(true).open(file).ok()),
             removed: AtomicU64::new(0),
+            has_dropped: AtomicBool::new(false),
         })
     }
 
@@ -83,6 +86,11 @@ impl Drain {
         self.removed.load(Ordering::Relaxed) > 0
     }
 
+    /// Whether the handler has written output since the last call that is missing from its file.
+    pub(super) fn take_dropped(&self) -> bool {
+        self.has_dropped.swap(false, Ordering::Relaxed)
+    }
+
     fn copy(&self, file: &mut Option<File>) -> io::Result<Copied> {
         // On the stack, this memory would stay in use for each waiting thread.
         let mut chunk = vec![0; CHUNK];
@@ -94,9 +102,10 @@ impl Drain {
             }
             Err(error) => return Err(error),
         };
-        if let Some(file) = file {
-            // If the disk is full, drop the output, because the handler must not block on it.
-            let _ = self.append(file, &chunk[..length]);
+
+        // If the disk is full, drop the output, because the handler must not block on it.
+        if file.as_mut().is_none_or(|file| self.append(file, &chunk[..length]).is_err()) {
+            self.has_dropped.store(true, Ordering::Relaxed);
         }
         Ok(Copied::Some)
     }

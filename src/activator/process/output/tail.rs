@@ -88,6 +88,17 @@ impl Tail {
         self.streams.iter().all(Stream::is_quiet)
     }
 
+    /// Whether this process reads the output from pipes, and so notices it even if the disk is full.
+    pub(crate) fn has_pipes(&self) -> bool {
+        self.streams.iter().any(|stream| stream.drain.is_some())
+    }
+
+    /// Whether the pipes have had output since the last call that could not be stored.
+    pub(crate) fn take_dropped(&self) -> bool {
+        let drains = self.streams.iter().filter_map(|stream| stream.drain.as_ref());
+        drains.filter(|drain| drain.take_dropped()).count() > 0
+    }
+
     /// The time of the next poll, if there is no new output at `now`.
     pub(crate) fn next_in_silence(now: Instant) -> Instant {
         beat::after(now, SILENCE)

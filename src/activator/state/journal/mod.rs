@@ -51,7 +51,7 @@ pub struct Journal {
 
 /// The lock of a state folder, which is released when this is dropped.
 #[derive(Debug)]
-struct FolderLock(File);
+pub(crate) struct FolderLock(File);
 
 impl Drop for FolderLock {
     fn drop(&mut self) {
@@ -106,12 +106,7 @@ impl Journal {
     pub fn open(dir: &Path) -> Result<(Self, Replay), JournalError> {
         state_file::make_folder(dir).map_err(failed("create the state folder", dir))?;
         let lock = lock(dir)?;
-        let path = dir.join(FILE_NAME);
-        let bytes = match fs::read(&path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-            Err(error) => return Err(failed("read the journal", &path)(error)),
-        };
+        let bytes = read(dir)?;
         let (state, damaged) = State::replay(&bytes);
         if !damaged.is_empty() {
             let copy = dir.join("journal.damaged");
@@ -194,6 +189,21 @@ impl Journal {
         (self.file, self.length, self.torn) = (Arc::new(file), length, false);
         self.compact_at = COMPACT_ABOVE.max(4 * length);
         sync_folder(&self.dir)
+    }
+}
+
+/// Locks the folder and returns the journal's contents. It writes nothing, so it works on a full disk.
+pub(crate) fn lock_and_read(dir: &Path) -> Result<(FolderLock, Replay), JournalError> {
+    let lock = lock(dir)?;
+    let (state, damaged) = State::replay(&read(dir)?);
+    Ok((lock, state.report(damaged)))
+}
+
+fn read(dir: &Path) -> Result<Vec<u8>, JournalError> {
+    let path = dir.join(FILE_NAME);
+    match fs::read(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        read => read.map_err(failed("read the journal", &path)),
     }
 }
 

@@ -218,6 +218,16 @@ impl Board {
         self.lock().with(app, |board| board.wrote(launch, Instant::now()));
     }
 
+    /// Records that only its files show the output of a process: it was adopted, or the system has no named pipes.
+    pub(crate) fn note_lack_of_pipes(&self, app: &str, launch: LaunchId) {
+        self.lock().with(app, |board| board.without_pipes.push(launch));
+    }
+
+    /// The processes of an application whose output a full disk would hide.
+    pub(crate) fn without_pipes(&self, app: &str) -> Vec<LaunchId> {
+        self.lock().app(app).map(|board| board.without_pipes.clone()).unwrap_or_default()
+    }
+
     /// How long each process of an application has shown no sign of work.
     pub(crate) fn silences(&self, app: &str) -> Vec<Silence> {
         self.lock().app(app).map(|app| app.silences()).unwrap_or_default()

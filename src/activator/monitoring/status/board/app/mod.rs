@@ -73,6 +73,8 @@ pub(super) struct AppBoard {
     pub(super) servers: HashMap<LaunchId, String>,
     /// When each process last wrote output, or when it started if it has written nothing.
     wrote: HashMap<LaunchId, Instant>,
+    /// The processes whose output shows only in their files.
+    pub(super) without_pipes: Vec<LaunchId>,
     /// The progress of the feed of each process.
     pub(super) feeds: HashMap<LaunchId, Arc<FeedProgress>>,
     /// The totals of its feeds, including those that have ended.
@@ -191,6 +193,7 @@ impl AppBoard {
             started: HashMap::new(),
             servers: HashMap::new(),
             wrote: HashMap::new(),
+            without_pipes: Vec::new(),
             feeds: HashMap::new(),
             totals: Arc::default(),
         }
@@ -215,6 +218,7 @@ impl AppBoard {
             started: before.started,
             servers: before.servers,
             wrote: before.wrote,
+            without_pipes: before.without_pipes,
             feeds: before.feeds,
             totals: before.totals,
             // These are found again below, and keep their time if they still apply.
@@ -441,6 +445,7 @@ impl AppBoard {
         self.started.remove(&launch);
         self.servers.remove(&launch);
         self.wrote.remove(&launch);
+        self.without_pipes.retain(|other| *other != launch);
         self.feeds.remove(&launch);
         self.totals().feed_ended(launch);
     }
