@@ -6,7 +6,7 @@ use super::facts::{Facts, age, typed_name};
 use super::finding::Sightings;
 use super::sessions::is_stalled;
 use super::{fix, summary};
-use crate::client::inspect::snapshot::{Jobs, Queue, Snapshot};
+use crate::client::inspect::snapshot::{Failures, Jobs, Queue, Snapshot};
 use crate::client::{JobNames, counted};
 use crate::printable::shell_word;
 
@@ -86,16 +86,16 @@ fn waiting_work(facts: &Facts<'_>, jobs: &Jobs) -> Option<String> {
     due.into_iter().chain(backlog).reduce(|due, backlog| format!("{due}, and {backlog}"))
 }
 
-fn common_error<'a>(seen: &'a Snapshot, jobs: &Jobs) -> Option<&'a str> {
-    let failures =
-        seen.job_failures.iter().find(|it| it.queue.to_lowercase() == jobs.queue.to_lowercase())?;
-    Some(failures.reason.as_str()).filter(|reason| !reason.trim().is_empty())
+/// The failures of the queue's jobs, if their most common error is known.
+fn failures<'a>(seen: &'a Snapshot, jobs: &Jobs) -> Option<&'a Failures> {
+    let failures = seen.job_failures.iter().find(|it| it.queue.to_lowercase() == jobs.queue.to_lowercase());
+    failures.filter(|it| !it.reason.trim().is_empty())
 }
 
 /// Adds the most common error of the queue's jobs to a text, if the login may read it.
 fn with_error(facts: &Facts<'_>, jobs: &Jobs, text: String) -> String {
-    match common_error(facts.seen, jobs) {
-        Some(error) => format!("{text}; the most common error: {}", summary(error)),
+    match failures(facts.seen, jobs) {
+        Some(it) => format!("{text}; the most common error: {}", summary(&it.reason)),
         None => text,
     }
 }
@@ -294,9 +294,11 @@ pub(super) fn stored(facts: &Facts<'_>, found: &mut Sightings) {
     for it in all(facts).filter(|it| it.running + it.waiting > 0) {
         let seen =
             format!("jobs: {} running, {} waiting for a retry, {} due", it.running, it.waiting, it.due);
+        let host = failures(facts.seen, it).map(|it| &it.host).filter(|host| !host.is_empty());
+        let host = host.map(|host| format!(" (most often on host {host})")).unwrap_or_default();
         found.add(
             facts.queue_by_name(&it.queue),
-            with_error(facts, it, seen),
+            with_error(facts, it, seen) + &host,
             "the rows of ssbroker.work_items",
             list(facts, it, "", "This lists them, with their last errors."),
         );

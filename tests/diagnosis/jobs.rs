@@ -211,3 +211,25 @@ async fn a_queue_that_is_only_hidden_is_not_called_missing() {
         assert_eq!(of_jobs, ["jobs-overdue"], "{grants}: {found:#?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_host_that_has_the_most_common_error_most_often_is_named() {
+    let street = Street::open().await;
+    let shop = shop_with_tables(&street, "").await;
+    // The jobs on host `e` are running again, so their error is from another host.
+    for (count, error, host) in
+        [(2, "SMTP", "a"), (3, "SMTP", "b"), (1, "SMTP", "c"), (5, "Timeout", "d"), (4, "SMTP", "e")]
+    {
+        add_jobs(&shop, count, &format!("N'{error}'")).await;
+        shop.batch(&format!("UPDATE ssbroker.work_items SET host = N'{host}' WHERE host IS NULL"))
+            .await
+            .unwrap();
+    }
+    let lease = "UPDATE ssbroker.work_items SET lease = NEWID(), leased_until = DATEADD(hour, 1, due) WHERE host = N'e'";
+    shop.batch(lease).await.unwrap();
+
+    let findings =
+        ssbroker::diagnosis::judge(&shop.snapshot(None).await.unwrap(), &Default::default()).findings;
+    let stored = findings.iter().find(|it| it.id == "jobs-stored").unwrap();
+    assert!(stored.seen.ends_with("the most common error: SMTP (most often on host b)"), "{stored:?}");
+}

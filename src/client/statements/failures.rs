@@ -1,6 +1,6 @@
 //! The queries that count failed messages and find their most common error.
 //!
-//! Each returns a row with `queue`, `count` and `reason` for every queue that has such messages.
+//! Each returns a row with `queue`, `count`, `reason` and `host` for every queue that has such messages.
 
 use super::template::template;
 
@@ -10,32 +10,42 @@ const SKIPPING: &str = "ROWLOCK, READPAST, READCOMMITTEDLOCK";
 /// How the reason of a cancelled job begins. A job that is requeued afterwards keeps it, but has not failed.
 const CANCELLED: &str = "an operator has cancelled it";
 
+/// A job that is running again has the host of its new attempt, which has not failed.
+const HOST_OF_FAILURE: &str = "CASE WHEN lease IS NULL THEN host END";
+const NO_HOST: &str = "CAST(NULL AS nvarchar(128))";
+
 /// The jobs that have failed or whose lease has run out, including those that are running again. It returns no result
 /// set if the table has no columns for jobs, or if the login may not read it.
 pub(crate) fn of_jobs() -> String {
     let has_failed = format!(
         "lost_leases IS NOT NULL AND (last_reason NOT LIKE N'{CANCELLED}%' OR leased_until <= SYSUTCDATETIME())"
     );
+    let query = |host| {
+        super::quoted_text(&count("[ssbroker].[work_items]", "NOLOCK", "last_reason", host, &has_failed))
+    };
     format!(
-        "IF HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'SELECT') = 1 AND COL_LENGTH(N'ssbroker.work_items', \
-         N'lost_leases') IS NOT NULL EXEC sp_executesql {};",
-        super::quoted_text(&count("[ssbroker].[work_items]", "NOLOCK", "last_reason", &has_failed))
+        "IF HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'SELECT') = 1 BEGIN \
+         IF COL_LENGTH(N'ssbroker.work_items', N'host') IS NOT NULL EXEC sp_executesql {}; \
+         ELSE IF COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NOT NULL EXEC sp_executesql {}; \
+         END;",
+        query(HOST_OF_FAILURE),
+        query(NO_HOST)
     )
 }
 
 /// The failed rows of `ssbroker.retries`.
 pub(crate) fn of_retries() -> String {
     let has_failed = format!("ISNULL(last_reason, N'') NOT LIKE N'{CANCELLED}%'");
-    count("[ssbroker].[retries]", SKIPPING, "last_reason", &has_failed)
+    count("[ssbroker].[retries]", SKIPPING, "last_reason", NO_HOST, &has_failed)
 }
 
 /// The requeued letters that wait in the dead-letter table.
 pub(crate) fn of_requeued() -> String {
     let has_failed = format!("cause = N'requeued' AND reason NOT LIKE N'{CANCELLED}%'");
-    count("[ssbroker].[dead_letters]", SKIPPING, "reason", &has_failed)
+    count("[ssbroker].[dead_letters]", SKIPPING, "reason", NO_HOST, &has_failed)
 }
 
-fn count(table: &str, hints: &str, reason: &str, has_failed: &str) -> String {
+fn count(table: &str, hints: &str, reason: &str, host: &str, has_failed: &str) -> String {
     let without_digits = "0123456789abcdef"
         .chars()
         .fold("LOWER(s.reason)".to_owned(), |text, digit| format!("REPLACE({text}, N'{digit}', N'')"));
@@ -43,6 +53,7 @@ fn count(table: &str, hints: &str, reason: &str, has_failed: &str) -> String {
         ("table", table),
         ("hints", hints),
         ("reason", reason),
+        ("host", host),
         ("has_failed", has_failed),
         ("without_digits", &without_digits),
     ])

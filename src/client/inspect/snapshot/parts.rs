@@ -320,8 +320,8 @@ parts! {
         finished_last_minute: Option<i64>,
     }
 
-    /// The jobs of one queue that have failed, and their most common error.
-    Failures { queue: String, count: i64, reason: String, }
+    /// The jobs of one queue that have failed, their most common error, and the host that has it most often.
+    Failures { queue: String, count: i64, reason: String, host: String, }
 
     /// The rows of one service in one of ssbroker's tables, if the login does not see their queue.
     Stranded {
