@@ -85,7 +85,7 @@ pub use platform::trampoline;
 pub(crate) use platform::{output_pipe, own_program, unbuffered_output};
 pub use process::accounts::AccountError;
 #[cfg(feature = "cli")]
-pub(crate) use process::output::keep_output;
+pub(crate) use process::output::{keep_output, kept_output, last_lines_of};
 pub(crate) use process::programs;
 pub use state::history::Run;
 #[doc(hidden)]

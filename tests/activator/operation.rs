@@ -375,3 +375,18 @@ fn the_unit_file_is_for_the_systemd_that_servers_have_and_leaves_handlers_their_
     }
     assert!(!settings.iter().any(|line| line.starts_with("PrivateTmp") || line.starts_with("ReloadSignal")));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_history_prints_the_output_of_a_crash_and_names_its_files() {
+    let state = TempDir::new().unwrap();
+    let crash = "echo loading; echo no price list >&2; echo at Main >&2; exit 3";
+    let daemon = Daemon::start(config(state.path(), &shell("orders", crash, NO_RELAUNCH)));
+    daemon.notify("orders").await.unwrap();
+    until(state.path(), "orders", |app| app.last_exit.clone()).await;
+
+    let text = String::from_utf8(cli(state.path(), &["status", "--history", "orders"]).await.stdout).unwrap();
+    assert!(text.contains("  | loading\n") && text.contains("  | no price list\n  | at Main"), "{text}");
+    let files = text.lines().filter_map(|line| line.split_once("from the end of "));
+    let contents = Vec::from_iter(files.map(|(_, path)| std::fs::read_to_string(path).unwrap()));
+    assert_eq!(contents, ["loading\n", "no price list\nat Main\n"]);
+}

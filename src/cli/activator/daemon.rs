@@ -3,11 +3,11 @@
 
 use super::super::block_on_until_interrupted;
 use super::super::exit::{CliError, ExitStatus};
-use super::super::listing::{Listing, to_fetch};
+use super::super::listing::Listing;
 use super::super::terminal;
-use super::{configuration, status_table};
+use super::{configuration, failed_run, status_table};
 use crate::activator::config::{self, LoadError};
-use crate::activator::control::{Answer, ControlError, Request, ask};
+use crate::activator::control::{self, Answer, ControlError, Request};
 use crate::activator::platform::STATE_FOLDER;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -36,7 +36,7 @@ pub(in crate::cli) struct StatusArguments {
     /// Print one JSON object
     #[arg(long)]
     json: bool,
-    /// Show the latest runs of this application instead
+    /// Show this application's latest runs and the output of its newest failure instead
     #[arg(long, value_name = "APP")]
     history: Option<String>,
     /// Number of runs to show
@@ -66,54 +66,67 @@ pub(in crate::cli) struct ReloadArguments {
     daemon: Daemon,
 }
 
+/// How an answer is printed.
+#[derive(Clone, Copy, Default)]
+struct Shown {
+    json: bool,
+    /// The maximum number of runs.
+    runs: u32,
+}
+
+/// An answer, and the state folder of the activator that gave it.
+struct Answered {
+    answer: Answer,
+    state_dir: PathBuf,
+}
+
 pub(super) fn status(arguments: StatusArguments) -> Result<ExitStatus, CliError> {
     let request = match arguments.history {
-        Some(app) => Request::History { app, count: to_fetch(arguments.count) as usize },
+        // The newest failure may be older than the runs that are shown.
+        Some(app) => Request::History { app, count: u32::MAX as usize },
         None => Request::Status,
     };
-    let json = arguments.json;
-    answer(&arguments.daemon, request, json)
+    answer(&arguments.daemon, request, Shown { json: arguments.json, runs: arguments.count })
 }
 
 pub(super) fn kick(arguments: AppArguments) -> Result<ExitStatus, CliError> {
     let request = Request::Kick { app: arguments.app };
-    answer(&arguments.daemon, request, false)
+    answer(&arguments.daemon, request, Shown::default())
 }
 
 pub(super) fn pause(arguments: OptionalAppArguments) -> Result<ExitStatus, CliError> {
-    answer(&arguments.daemon, Request::Pause { app: arguments.app }, false)
+    answer(&arguments.daemon, Request::Pause { app: arguments.app }, Shown::default())
 }
 
 pub(super) fn resume(arguments: OptionalAppArguments) -> Result<ExitStatus, CliError> {
-    answer(&arguments.daemon, Request::Resume { app: arguments.app }, false)
+    answer(&arguments.daemon, Request::Resume { app: arguments.app }, Shown::default())
 }
 
 pub(super) fn restart(arguments: OptionalAppArguments) -> Result<ExitStatus, CliError> {
-    answer(&arguments.daemon, Request::Restart { app: arguments.app }, false)
+    answer(&arguments.daemon, Request::Restart { app: arguments.app }, Shown::default())
 }
 
 pub(super) fn reload(arguments: &ReloadArguments) -> Result<ExitStatus, CliError> {
-    answer(&arguments.daemon, Request::Reload, false)
+    answer(&arguments.daemon, Request::Reload, Shown::default())
 }
 
 /// Sends the request to the daemon and prints its answer. A rejected request is an error.
-fn answer(daemon: &Daemon, request: Request, json: bool) -> Result<ExitStatus, CliError> {
-    // The request asks for one more run than is shown, to detect whether there are more.
-    let shown_runs = match &request {
-        Request::History { count, .. } => u32::try_from(count.saturating_sub(1)).unwrap_or(u32::MAX),
-        _ => 0,
-    };
-    let Some(answer) = block_on_until_interrupted(daemon.ask(request))? else {
+fn answer(daemon: &Daemon, request: Request, shown: Shown) -> Result<ExitStatus, CliError> {
+    let Some(Answered { answer, state_dir }) = block_on_until_interrupted(daemon.ask(request))? else {
         return Ok(ExitStatus::NotWell);
     };
     match answer {
         Answer::Done(text) => terminal::say(text),
-        Answer::Status(status) if json => terminal::say(as_json(&*status)),
+        Answer::Status(status) if shown.json => terminal::say(as_json(&*status)),
         Answer::Status(status) => terminal::say(status_table::status(&status)),
         Answer::History(runs) => {
-            let runs = Listing::new(runs, shown_runs);
-            terminal::say(if json { as_json(&runs.items) } else { status_table::history(&runs.items) });
+            let failure = if shown.json { None } else { failed_run::newest_failure(&runs, &state_dir) };
+            let runs = Listing::new(runs, shown.runs);
+            terminal::say(if shown.json { as_json(&runs.items) } else { status_table::history(&runs.items) });
             runs.note_more("runs", "a larger --count");
+            if let Some(failure) = failure {
+                terminal::say(format_args!("\n{failure}"));
+            }
         }
         Answer::Error(reason) => return Err(CliError::failed(reason)),
     }
@@ -122,7 +135,7 @@ fn answer(daemon: &Daemon, request: Request, json: bool) -> Result<ExitStatus, C
 
 impl Daemon {
     /// Returns `None` if an invalid configuration hides the activator, which is reported.
-    async fn ask(&self, request: Request) -> Result<Option<Answer>, CliError> {
+    async fn ask(&self, request: Request) -> Result<Option<Answered>, CliError> {
         let answer = match (&self.state, &self.config) {
             (Some(state), _) => ask(state, request).await,
             (None, Some(file)) => match config::state_dir(file) {
@@ -140,7 +153,7 @@ impl Daemon {
 }
 
 /// Asks the activator of a configuration that has become invalid.
-async fn ask_despite_errors(file: &Path, request: Request) -> Result<Option<Answer>, CliError> {
+async fn ask_despite_errors(file: &Path, request: Request) -> Result<Option<Answered>, CliError> {
     if let Some(state) = config::state_dir_despite_errors(file) {
         let answer = ask(&state, request).await;
         if !is_absent(&answer) {
@@ -155,7 +168,7 @@ async fn ask_despite_errors(file: &Path, request: Request) -> Result<Option<Answ
 
 /// Asks the activator of the configuration in the current folder. If that one is not running, it asks the one with
 /// the default state folder, which scripts reach from any folder.
-async fn ask_nearest(request: Request) -> Result<Answer, ControlError> {
+async fn ask_nearest(request: Request) -> Result<Answered, ControlError> {
     let default = Path::new(STATE_FOLDER);
     let Ok(file) = configuration::find(None) else { return ask(default, request).await };
     let (local, faults) = match config::state_dir(file) {
@@ -182,7 +195,11 @@ async fn ask_nearest(request: Request) -> Result<Answer, ControlError> {
     first
 }
 
-fn is_absent(answer: &Result<Answer, ControlError>) -> bool {
+async fn ask(state_dir: &Path, request: Request) -> Result<Answered, ControlError> {
+    Ok(Answered { answer: control::ask(state_dir, request).await?, state_dir: state_dir.to_owned() })
+}
+
+fn is_absent(answer: &Result<Answered, ControlError>) -> bool {
     matches!(answer, Err(ControlError::NotReached { source, .. })
         if matches!(source.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused))
 }

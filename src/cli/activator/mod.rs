@@ -4,6 +4,7 @@ mod check;
 mod configuration;
 mod convert;
 mod daemon;
+mod failed_run;
 mod init;
 mod launch;
 mod run;

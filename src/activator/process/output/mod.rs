@@ -15,6 +15,8 @@ mod tail;
 #[cfg(feature = "cli")]
 pub(crate) use pipes::keep_output;
 pub(crate) use tail::Tail;
+#[cfg(feature = "cli")]
+pub(crate) use tail::last_lines_of;
 
 use crate::activator::launch::LaunchId;
 use crate::activator::platform;
@@ -200,7 +202,7 @@ impl Runs {
     }
 
     fn path(&self, launch: LaunchId, extension: &str) -> PathBuf {
-        self.dir.join(format!("{launch}.{extension}"))
+        path(&self.dir, launch, extension)
     }
 
     fn stock(&self) -> std::sync::MutexGuard<'_, VecDeque<LaunchId>> {
@@ -210,6 +212,18 @@ impl Runs {
     fn live(&self) -> std::sync::MutexGuard<'_, HashSet<LaunchId>> {
         self.live.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// The files with the standard output and the standard error of a launch that has ended. Each is `None` if it was empty,
+/// or is no longer kept.
+#[cfg(feature = "cli")]
+pub(crate) fn kept_output(state_dir: &Path, launch: LaunchId) -> [Option<PathBuf>; 2] {
+    ["out", "err"]
+        .map(|extension| Some(path(&state_dir.join(FOLDER), launch, extension)).filter(|file| file.exists()))
+}
+
+fn path(dir: &Path, launch: LaunchId, extension: &str) -> PathBuf {
+    dir.join(format!("{launch}.{extension}"))
 }
 
 /// Opens an output file in append mode, so that truncating it while the handler writes does not leave a hole.

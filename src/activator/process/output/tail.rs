@@ -235,7 +235,16 @@ impl Stream {
     }
 }
 
-/// Converts the end of standard error to printable lines. If the buffer is full, its first line is probably incomplete
+/// Reads as much of the end of an output file as the history keeps of standard error.
+#[cfg(feature = "cli")]
+pub(crate) fn last_lines_of(path: &Path) -> io::Result<String> {
+    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(RECENT as u64)))?;
+    file.take(RECENT as u64).read_to_end(&mut bytes)?;
+    Ok(last_lines(&bytes))
+}
+
+/// Converts the end of a stream to printable lines. If the buffer is full, its first line is probably incomplete
 /// and is dropped, unless it is the only line.
 fn last_lines(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
