@@ -39,11 +39,29 @@ PAGES = {
     "watch": "watch?name=Prices",
     "applications": "applications",
     "application": "application?name=checkout",
+    "launched": "application?name=billing",
     "other-database": "?database=master",
     "missing": "nothing/here",
 }
 DESKTOP, PHONE = {"width": 1280, "height": 860}, {"width": 390, "height": 844}
 LOOKS = {"light": ("light", DESKTOP), "dark": ("dark", DESKTOP), "phone": ("light", PHONE)}
+
+# Its first process crashes. The others stay busy until the stage removes its folder.
+LAUNCHED = """
+[[app]]
+name = "billing"
+on = {{ database = "Shop", schema = "dbo", queue = "BillingNotificationsTargetQueue" }}
+min = 2
+max = 2
+command = "sh"
+args = ["-c", '''
+if mkdir {folder}/crashed; then
+    echo "Unhandled exception. System.InvalidOperationException: no price list" >&2
+    echo "   at Billing.Main(String[] args)" >&2
+    exit 1
+fi
+while [ -d {folder} ]; do sleep 1; done''']
+"""
 
 # The second location has nginx's default Host header, which names the console's own address.
 NGINX = """
@@ -103,9 +121,11 @@ def cause_trouble(stage: Stage) -> None:
         VALUES (SYSUTCDATETIME(), N'web', N'archive', N'DEFAULT', N'DEFAULT', 8408, N'the contract is not supported');""",
     )
     stage.status_for = lambda _body: 503
-    stage.start_activator()
+    stage.start_activator(other_applications=LAUNCHED.format(folder=stage.folder))
     stage.sql(dialogs(8))
     until("the endpoint has failed", lambda: stage.count("ssbroker.attempts WITH (NOLOCK)") >= 5)
+    history = ("activator", "status", "--config", str(stage.config), "--history", "billing")
+    until("the launched program has crashed", lambda: "no price list" in stage.run(*history))
 
 
 def start_nginx(stage: Stage, nginx: str, console: str) -> int:
@@ -145,7 +165,7 @@ def links_and_actions_work_under_a_prefix(browser: Browser, port: int, token: st
         assert page.url.startswith(f"{root}dead-letters?")
 
         page.goto(f"http://127.0.0.1:{port}/careless/applications?{token}")
-        page.get_by_role("button", name="Pause").click()
+        page.get_by_role("button", name="Pause").first.click()
         expect(page.locator("body")).to_contain_text("proxy_set_header Host $http_host")
 
 

@@ -101,7 +101,7 @@ class Stage(ExitStack):
         printed = self.sql(f"SELECT CONCAT('count=', COUNT(*), ';') FROM {rows};")
         return int(printed.split("count=")[1].split(";")[0])
 
-    def start_activator(self, settings: str = "") -> subprocess.Popen[str]:
+    def start_activator(self, settings: str = "", other_applications: str = "") -> subprocess.Popen[str]:
         """Runs the application `checkout`, whose endpoint answers as `status_for` says."""
         stage = self
 
@@ -135,6 +135,7 @@ class Stage(ExitStack):
             on = {{ database = "Shop", schema = "dbo", queue = "Orders" }}
             {settings}
             http.url = "http://127.0.0.1:{endpoint.server_port}/"
+            {other_applications}
         """)
         activator = self.start("activator", "run", "--config", str(self.config))
         status = [self.program, "activator", "status", "--config", str(self.config)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::problems::{self, Health, Problem};
 use super::visit::Loaded;
 use super::waiting::{Counts, Source};
-use crate::activator::status::Status;
+use crate::activator::status::{AppStatus, Status};
 use crate::admin::repairs::RetryCount;
 use crate::cli::inspect::view::{self, DialogRow, OutboxRow, QueueRow, TRANSMISSION_QUEUE};
 use crate::cli::terminal;
@@ -48,6 +48,8 @@ pub(super) struct QueueView {
     pub(super) is_internal: bool,
     /// Whether it belongs to SQL Server.
     pub(super) is_shipped: bool,
+    /// The application of the console's activator that serves it.
+    pub(super) application: Option<AppStatus>,
 }
 
 impl QueueView {
@@ -56,6 +58,16 @@ impl QueueView {
         let is_in_use =
             |it: &&Jobs| it.consumer_seconds.is_some() || it.paused_seconds.is_some() || it.stored() > 0;
         self.row.job_counts.as_ref().filter(is_in_use)
+    }
+
+    /// Its application, if that has a handler running.
+    pub(super) fn running_application(&self) -> Option<&AppStatus> {
+        self.application.as_ref().filter(|app| app.running > 0)
+    }
+
+    /// The server counts an external reader only while that waits in RECEIVE, whereas the activator knows its busy ones.
+    pub(super) fn readers(&self) -> Option<i64> {
+        self.row.readers().map(i64::from).max(self.running_application().map(|app| app.running.into()))
     }
 
     pub(super) fn is_paused(&self) -> bool {
@@ -95,6 +107,13 @@ impl Observation {
             snapshot,
             waiting,
         };
+        for app in activator.into_iter().flatten().flat_map(|status| &status.apps) {
+            let id = seen.queue_of_application(&app.queue).map(|queue| queue.id);
+            if let Some(queue) = seen.queues.iter_mut().find(|queue| Some(queue.id) == id) {
+                queue.application = Some(app.clone());
+            }
+        }
+
         seen.problems = problems::find(&seen, activator);
         for queue in &mut seen.queues {
             queue.health = seen.problems.iter().map(|it| it.health_of(queue)).fold(queue.health, Health::min);
@@ -234,6 +253,7 @@ fn queues(snapshot: &Snapshot) -> Vec<QueueView> {
             health: if is_seen { Health::Good } else { Health::Unknown },
             is_internal: queue.schema == INTERNAL_SCHEMA,
             is_shipped: queue.is_shipped,
+            application: None,
             row,
         })
     };

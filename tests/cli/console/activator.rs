@@ -4,22 +4,26 @@ use super::{AtServer, Console};
 use crate::activator::daemon::{Daemon, shell};
 use crate::activator::site::until;
 use crate::support::eventually;
+use std::path::{Path, PathBuf};
 
 const OBJECTS: &str = "CREATE QUEUE dbo.Orders; CREATE QUEUE dbo.Notifications;
     CREATE SERVICE [//notify] ON QUEUE dbo.Notifications ([http://schemas.microsoft.com/SQL/Notifications/PostEventNotification]);";
+
+/// Writes the configuration of an activator with these applications, and returns its path.
+fn configure(server: &AtServer, state: &Path, apps: &str) -> PathBuf {
+    let (file, connection) = (state.join("activator.toml"), server.connection_of("sa", server.password()));
+    let config = format!(
+        "[state]\ndir = {state:?}\n[[notification]]\nname = '//notify'\nconnection = '{connection}'\n{apps}"
+    );
+    std::fs::write(&file, config).unwrap();
+    file
+}
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn an_open_page_causes_no_inspection_and_shows_the_age_of_the_last_one() {
     let (server, state) = (AtServer::start(OBJECTS).await, tempfile::tempdir().unwrap());
-    let file = state.path().join("activator.toml");
-    let config = format!(
-        "[state]\ndir = {:?}\n[[notification]]\nname = '//notify'\nconnection = '{}'\n{}",
-        state.path(),
-        server.connection_of("sa", server.password()),
-        shell("Orders", "exit 0", "")
-    );
-    std::fs::write(&file, config).unwrap();
+    let file = configure(&server, state.path(), &shell("Orders", "exit 0", ""));
     let _daemon = Daemon::of_file(&file);
     until(state.path(), "Orders", |app| app.depth).await;
 
@@ -34,4 +38,33 @@ async fn an_open_page_causes_no_inspection_and_shows_the_age_of_the_last_one() {
     })
     .await;
     console.shows("/application?name=Orders", &["last inspected all its queues"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_pages_show_the_processes_of_a_launched_program_and_the_output_of_its_crash() {
+    let (server, state) = (AtServer::start(OBJECTS).await, tempfile::tempdir().unwrap());
+    let crashes_once = format!(
+        "mkdir {}/crashed || exec sleep 300; echo '<b>no price list' >&2; echo at Main >&2; exit 3",
+        state.path().display()
+    );
+    let keys = "kind = \"resident\"\nmin = 2\nmax = 7\nbackoff = { first = \"10ms\" }";
+    let file = configure(&server, state.path(), &shell("Orders", &crashes_once, keys));
+    let (daemon, _reload) = Daemon::of_file(&file);
+    let children =
+        until(state.path(), "Orders", |app| (app.launches == 3).then(|| app.children.clone())).await;
+
+    let console = Console::run(server.command(&["console", "--config", file.to_str().unwrap()]), "").await;
+    let [first, second] = [0, 1].map(|index| format!(">{}</th>", children[index].pid));
+    let tiles = ["min 2, max 7", "Launches</dt><dd>3<", "Failures</dt><dd>1<"];
+    console.shows("/application?name=Orders", &tiles).await;
+    console
+        .shows(
+            "/application?name=Orders",
+            &[&first, &second, "<details open>", "&lt;b&gt;no price list", ".err<"],
+        )
+        .await;
+    console
+        .shows("/queue?name=%5Bdbo%5D.%5BOrders%5D", &["application?name=Orders", "Readers</dt><dd>2<"])
+        .await;
+    daemon.stop().await;
 }

@@ -3,13 +3,11 @@
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::parts::{
-    self, badge, empty, first_line, known, loaded, number, paged_table, post_button, properties, table, tiles,
-};
-use super::{frame, missing, problem, queue};
+use super::parts::{self, badge, empty, known, loaded, number, paged_table, post_button, properties, tiles};
+use super::{frame, missing, problem, processes, queue};
 use crate::activator::control::{Answer, Request};
+use crate::activator::moment;
 use crate::activator::status::{AppStatus, Status};
-use crate::activator::{Run, moment};
 use crate::cli::console::actions::application::ask_activator;
 use crate::cli::console::problems::{Health, Page, Problem, health_of_application};
 use crate::cli::console::visit::Visit;
@@ -130,7 +128,7 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     };
     let request = Request::History { app: app.name.clone(), count: parts::PAGE };
     let history = visit.read(ask_activator(visit.console.state_dir.as_deref(), request)).await;
-    let ((health, text), [handled, failed]) = (state(app), rates(&visit, status, app));
+    let (health, text) = state(app);
     let (own, queue) = (Page::Application(app.name.clone()), visit.seen().queue_of_application(&app.queue));
     let content = html! {
         div #application data-live {
@@ -139,13 +137,9 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
                 @if let Some(link) = pause_of_queue(&visit, app) { (link) }
                 p { "A handler of kind " code { (app.kind) } " for " (queue_link(&visit, app)) "." }
             }
-            (tiles([
-                ("Running", html! { (app.running) " of " (app.max) }),
-                ("Waiting", known(app.depth)),
-                ("Handled per minute", handled),
-                ("Failed per minute", failed),
-            ]))
+            (summary(&visit, status, app))
             (cards(&visit, |it| it.page.as_ref() == Some(&own) || queue.is_some_and(|queue| it.concerns(queue))))
+            (processes::running(&visit, app))
             h2 { "Since the activator started" }
             div.card { (counters(app)) }
             (age_of_status(&visit))
@@ -154,24 +148,33 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
         @if app.requests.is_none() {
             header.section { h2 { "Last runs" } a.button href=(address(&visit, app)) { "Reload" } }
             (loaded(&history, |answer| match answer {
-                Answer::History(runs) if !runs.is_empty() => {
-                    table(&["Ended (UTC)", "#Process", "#Took", "Outcome", "Last line on standard error"], runs.iter().map(run))
-                }
-                _ => empty("No runs yet", &html! { "A run appears here when a handler process has exited." }),
+                Answer::History(runs) => processes::ended(&visit, runs),
+                _ => processes::ended(&visit, &[]),
             }))
         }
     };
     frame(&visit, "/applications", &app.name, &content)
 }
 
-fn run(run: &Run) -> Markup {
-    html! {
-        td { (moment(&run.ended)) }
-        td.number { @if let Some(pid) = run.pid { (pid) } }
-        td.number { @if let Some(seconds) = run.seconds { (format!("{seconds:.1} s")) } }
-        td { (run.outcome.in_brief()) }
-        td.wide { (first_line(run.stderr_tail.lines().last().unwrap_or_default())) }
-    }
+fn summary(visit: &Visit, status: &Status, app: &AppStatus) -> Markup {
+    let [work, failures] = if app.handled.is_some() {
+        let [handled, failed] = rates(visit, status, app);
+        [("Handled per minute", handled), ("Failed per minute", failed)]
+    } else {
+        let total = |count: u64| html! { (number(count)) small { "since the activator started" } };
+        let failures = match app.details.failed_runs {
+            Some(count) => total(count),
+            None => html! { (app.failures) small { "in a row" } },
+        };
+        [("Launches", total(app.launches)), ("Failures", failures)]
+    };
+
+    // An endpoint has no processes, and so no `min`.
+    let running = html! {
+        (app.running) " of " (app.max)
+        @if app.requests.is_none() { small { "min " (app.min) ", max " (app.max) } }
+    };
+    tiles([("Running", running), ("Waiting", known(app.depth)), work, failures])
 }
 
 fn queue_link(visit: &Visit, app: &AppStatus) -> Markup {

@@ -13,6 +13,7 @@ pub(super) mod map;
 pub(super) mod overview;
 mod parts;
 mod problem;
+mod processes;
 pub(super) mod queue;
 mod queue_table;
 pub(super) mod retries;

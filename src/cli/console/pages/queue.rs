@@ -7,7 +7,7 @@ use super::parts::{
     self, SAMPLE, age_or_dash, attachment, badge, empty, first_line, hidden_fields, known, loaded,
     message_body, moment, number, paged_table, post_button, properties, reason, table, tiles,
 };
-use super::{chart, frame, missing, problem, retries};
+use super::{applications, chart, frame, missing, problem, retries};
 use crate::cli::console::actions::queue::MAX_FREED;
 use crate::cli::console::observation::QueueView;
 use crate::cli::console::problems::Health;
@@ -91,8 +91,8 @@ pub(super) fn state(queue: &QueueView) -> &'static str {
 }
 
 pub(super) fn readers(queue: &QueueView) -> Markup {
-    match queue.row.readers() {
-        Some(_) if queue.row.monitor.is_none() => html! {
+    match queue.readers() {
+        Some(_) if queue.row.monitor.is_none() && queue.running_application().is_none() => html! {
             span.muted title="The server counts readers only for a queue with activation or an event notification" { "–" }
         },
         readers => known(readers),
@@ -153,6 +153,11 @@ fn summary(visit: &Visit, queue: &QueueView) -> Markup {
         row.notifies.iter().map(|service| format!("an event notification to the service {service}"));
     let activation: Vec<String> = row.activation.iter().cloned().chain(notified).collect();
     let mut facts = vec![("Services", or_none(&queue.services)), ("Activation", or_none(&activation))];
+    if let Some(app) = &queue.application {
+        let link = html! { a href=(applications::address(visit, app)) { (app.name) } };
+        facts.push(("Application", link));
+        facts.push(("Running handlers", html! { (app.running) " of " (app.max) }));
+    }
     if let Some(jobs) = queue.jobs() {
         let counts = format!("{} running, {} waiting", number(jobs.running), number(jobs.waiting + jobs.due));
         facts

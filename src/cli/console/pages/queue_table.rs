@@ -27,7 +27,7 @@ const COLUMNS: [Column; 9] = [
     ("finished", "Finished/min", Some(|(queue, _)| queue.jobs()?.finished_last_minute)),
     ("change", "Change/min", Some(|(_, rate)| *rate)),
     ("empty", "Empty in", Some(|(queue, rate)| seconds_until_empty(queue.unfinished()?, (*rate)?))),
-    ("readers", "Readers", Some(|(queue, _)| queue.row.readers().map(i64::from))),
+    ("readers", "Readers", Some(|(queue, _)| queue.readers())),
 ];
 
 /// The columns that appear only if the database has a job queue.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::{Health, Page, Problem, Remedy};
+use crate::activator::status::AppStatus;
 use crate::admin::repairs::RetryCount;
 use crate::cli::console::observation::{Observation, QueueView};
 use crate::cli::console::reasons;
@@ -22,6 +23,8 @@ const CAUSES: [&str; 2] = ["paused", "poison-suspected"];
 const CAUSES_FOR_JOBS: [&str; 3] = ["jobs-paused", "jobs-slowed", "jobs-busy"];
 
 pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation) {
+    name_running_handlers(problems, seen);
+
     // The problems of a queue that the login cannot see have only their subject in common.
     let is_explained = |waiting: &Problem, more_causes: &[&str]| {
         let is_of_queue = |it: &&Problem| {
@@ -93,19 +96,23 @@ fn backlog(
         (Some(_), _) => Page::Queue(name.to_owned()),
         (None, Some(_)) => Page::Retries(Some(name.to_owned())),
     };
-    let (cause, cure) = match progress {
-        Progress::Limited => {
+    let of_application = |app: &AppStatus| (Some(running_handlers(app)), advice_for_backlog(app));
+    let running = queue.and_then(QueueView::running_application);
+    let (cause, cure) = match (progress, running) {
+        (Progress::Limited, _) => {
             (jobs.and_then(Jobs::limits).map(|limits| format!("its jobs have a limit of {limits}")), raise_limit(&seen.snapshot, name))
         }
-        Progress::Absent(seconds) => (
+        (Progress::Unknown | Progress::Absent(_), Some(app)) => of_application(app),
+        (Progress::Busy, Some(app)) if app.running >= app.max => of_application(app),
+        (Progress::Absent(seconds), None) => (
             Some(format!("no consumer of jobs has been seen for {}", age(seconds))),
             "Start or resume the queue's worker or application.".to_owned(),
         ),
-        Progress::Paused | Progress::Busy | Progress::Idle => (
+        (Progress::Paused | Progress::Busy | Progress::Idle, _) => (
             None,
             "The queue has a consumer. If its jobs fail, fix their error. If they succeed, run more jobs at once.".to_owned(),
         ),
-        Progress::Unknown => (
+        (Progress::Unknown, None) => (
             None,
             "Check that the queue's consumer is running. If it is and the queue does not shrink, add readers.".to_owned(),
         ),
@@ -123,6 +130,36 @@ fn backlog(
         queues: queue.iter().map(|queue| queue.id).collect(),
         ..Problem::default()
     })
+}
+
+fn running_handlers(app: &AppStatus) -> String {
+    let limit = if app.running >= app.max { "and is at its max" } else { "below its max" };
+    format!("application {} runs {}, {limit} of {}", app.name, counted(app.running, "handler"), app.max)
+}
+
+fn advice_for_backlog(app: &AppStatus) -> String {
+    let advice = match app.running >= app.max {
+        true => {
+            "The application is at `max`. If its handlers succeed and the queue does not shrink, raise `max` or make them faster."
+        }
+        false => {
+            "If the queue does not shrink, make the handlers faster, or spread the messages over more conversations."
+        }
+    };
+    advice.to_owned()
+}
+
+/// `doctor` does not see busy external readers, so its findings about an old backlog lack them.
+fn name_running_handlers(problems: &mut [Problem], seen: &Observation) {
+    for problem in problems.iter_mut().filter(|it| matches!(&*it.id, "queue-unread" | "poison-suspected")) {
+        let Some(queue) = seen.queues.iter().find(|queue| problem.queues == [queue.id]) else { continue };
+        let Some(app) = queue.running_application() else { continue };
+        problem.seen.push(running_handlers(app));
+        if problem.id == "queue-unread" {
+            problem.cure =
+                format!("Find out what the running handlers are waiting for. {}", advice_for_backlog(app));
+        }
+    }
 }
 
 fn waiting_to_be_sent(row: &OutboxRow) -> Problem {
@@ -219,5 +256,28 @@ mod tests {
         let of_reply = backlog_with(3, Some(40)).unwrap();
         assert!(of_reply.ends_with("of 1 message, and the oldest has waited for 40 s"), "{of_reply}");
         assert!(backlog_with(0, None).unwrap().contains("of 3 messages"));
+    }
+
+    #[test]
+    fn the_advice_for_a_backlog_knows_how_many_handlers_run() {
+        for (running, advice) in
+            [(0, "consumer is running"), (2, "make the handlers faster"), (3, "raise `max`")]
+        {
+            let document = json!({
+                "ssbroker_snapshot": 1,
+                "queues": [{ "id": 1, "schema": "dbo", "name": "Orders", "depth": 9, "is_receive_enabled": true }],
+                "contents": [{ "queue": 1, "seen": 9, "ready": 9, "seconds": 40 }],
+            });
+            let app = json!({
+                "name": "orders", "kind": "launch", "queue": "Shop.dbo.Orders", "running": running, "min": 1, "max": 3,
+                "pending": false, "paused": false, "children": [], "notifications": 0, "launches": 0, "warnings": [],
+            });
+            let snapshot = Snapshot::from_json(&document.to_string()).unwrap();
+            let mut seen = Observation::new(Reading { snapshot, waiting: Default::default() }, None);
+            seen.queues[0].application = Some(serde_json::from_value(app).unwrap());
+
+            let problem = backlog(&seen, "[dbo].[Orders]", seen.queues.first(), None).unwrap();
+            assert!(problem.cure.contains(advice), "{problem:?}");
+        }
     }
 }
