@@ -28,7 +28,7 @@ impl Audit<'_> {
             describe("sent on another dialog than its key", self.on_another_dialog()),
             describe("dead-lettered without a failure", self.wrongly_dead_lettered()),
             describe("not delivered", self.undelivered()),
-            describe("confirmed before its delivery", &self.ledger.falsely_confirmed),
+            describe("wrong results of flush or close", &self.ledger.wrong_results),
             describe("taken from a waiting request by a worker", self.taken_from_requests()),
             describe("conversations left open", self.left_open()),
             describe("sends that failed without a fault", self.unexplained_send_errors()),

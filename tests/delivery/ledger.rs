@@ -30,10 +30,8 @@ pub(super) struct Ledger {
     pub(super) excused: BTreeSet<MessageId>,
     /// Messages that were pending when their dialog failed. Another server may have them, so they can arrive twice.
     pub(super) in_doubt: BTreeSet<MessageId>,
-    /// Orders that were still missing at the target when `flush` or `close` reported success.
-    pub(super) falsely_confirmed: BTreeSet<MessageId>,
-    /// Producers whose `flush` or `retire_idle` has not succeeded. A pool reports an unsent message only once.
-    pub(super) warned: BTreeSet<usize>,
+    /// Why results of `flush` or `close` were wrong.
+    pub(super) wrong_results: BTreeSet<String>,
     /// What the producers know about Error messages.
     pub(super) errors: Testimony,
     /// Producers that closed successfully while no reply could be unread.

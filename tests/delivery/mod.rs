@@ -3,7 +3,7 @@
 //! A seed selects a scenario (`scenario`): producers, consumers, handler behaviour, tables and faults. `run` plays it
 //! with `producers`, `consumers` and `faults` in a `world` of its own, and then lets healthy workers drain the queues.
 //! `checks` compares the `ledger` of sent messages with a `census` of where they are. `errors` accounts for every
-//! Error message.
+//! Error message. `flushing` judges every `flush` and `close`, and has further scenarios for them.
 //!
 //! `isolation` has scenarios of its own for the second invariant, that one message's trouble does not spread. `sharing` has
 //! scenarios for the third, that the users of a shared dialog cannot harm each other. `jobs` and `leases` have those for
@@ -33,6 +33,7 @@ mod consumers;
 mod errors;
 mod examples;
 mod faults;
+mod flushing;
 mod isolation;
 mod job_control;
 mod jobs;

@@ -9,23 +9,19 @@ use futures_util::future::join_all;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::census::{Census, Place};
+use super::census::Census;
 use super::checks::Audit;
 use super::consumers::{self, Consumer, Stop};
 use super::errors::{Evidence, Fate};
 use super::faults::{self, excuse_future_replies};
-use super::producers::{Producer, replicas};
-use super::scenario::{
-    ConsumerKind, Fault, MessageId, Mode, Order, ProducerKind, Queue, Scenario, Step, Tables,
-};
+use super::producers::Producer;
+use super::scenario::{ConsumerKind, Fault, Mode, Order, ProducerKind, Queue, Scenario, Step, Tables};
 use super::world::{PUMP_LOG, Site, World, poll, queue_name};
 use crate::support::{Embedded, Log, Transfer};
 
 /// A run that takes longer than this is stuck.
 const STUCK: Duration = Duration::from_secs(300);
 const STUCK_IN_VIRTUAL_TIME: Duration = Duration::from_secs(4 * 3600);
-/// How long `close` may wait for pending messages before its caller gives up.
-const LONGEST_CLOSE: Duration = Duration::from_secs(3);
 /// How long the consumers of the scenario may work before healthy workers take over.
 const LONGEST_SETTLE: Duration = Duration::from_secs(15);
 /// How long a healthy worker may go without progress in one round of draining.
@@ -166,13 +162,9 @@ impl Run {
             let orders: Vec<&Order> = scenario.orders_of(index).filter(|order| order.wave == wave).collect();
             producer.send(&orders).await;
             if scenario.retires_dialogs() {
-                if tokio::time::timeout(LONGEST_CLOSE, producer.retire_idle()).await != Ok(true) {
-                    world.ledger().warned.insert(index);
-                }
-            } else if scenario.seed % 4 == 0 && wave == 0 {
-                let flushed = tokio::time::timeout(LONGEST_CLOSE, producer.flush()).await == Ok(true);
-                check_confirmed(world, index, flushed).await;
+                producer.retire_idle().await;
             }
+            producer.flush(scenario.flushes_after(wave)).await;
         });
         join_all(sends).await;
     }
@@ -184,8 +176,7 @@ impl Run {
                 continue;
             }
             excuse_future_replies(world, scenario.orders_of(index).collect(), self.started).await;
-            let closed = tokio::time::timeout(LONGEST_CLOSE, producer.close()).await == Ok(true);
-            check_confirmed(world, index, closed).await;
+            let closed = producer.close().await;
             let may_have_unread =
                 self.started && scenario.orders_of(index).any(|order| order.reply.is_some());
             if closed && !may_have_unread {
@@ -238,29 +229,6 @@ impl Run {
         })
         .await;
     }
-}
-
-/// Once `flush` or `close` of a pool has succeeded, none of the accepted orders may be only on their way or unsent.
-async fn check_confirmed(world: &World, producer: usize, is_confirmed: bool) {
-    let (scenario, kind) = (&world.scenario, world.scenario.producers[producer].kind);
-    if !is_confirmed {
-        world.ledger().warned.insert(producer);
-        return;
-    }
-    // A process that has replaced another one does not know all of its dialogs.
-    if !kind.uses_pool() || kind == ProducerKind::Delayed || replicas::restart(scenario) {
-        return;
-    }
-    let census = Census::take(world).await;
-    let mut ledger = world.ledger();
-    let accepted = ledger.accepted().filter(|number| scenario.orders[*number].producer == producer);
-    let is_missing = |id: &MessageId| match census.places_of(*id).collect::<Vec<_>>()[..] {
-        [Place::TransmissionQueue] => true,
-        [Place::Unsent] => !ledger.warned.contains(&producer),
-        _ => false,
-    };
-    let missing: Vec<MessageId> = accepted.map(MessageId::Order).filter(is_missing).collect();
-    ledger.falsely_confirmed.extend(missing);
 }
 
 /// Waits until the servers have exchanged all that they can, which may take a retry.

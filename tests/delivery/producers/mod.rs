@@ -1,5 +1,6 @@
 //! The ways to send orders. Each producer notes the outcome of every send in the ledger.
 
+mod closing;
 mod dialog;
 mod pool;
 mod procedure;
@@ -8,13 +9,13 @@ mod request;
 mod transaction;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::join_all;
 use ssbroker::client::{Broker, Dialog, DialogPool, MessageTypeName, OutgoingMessage, SendOutcome, Sender};
 
+use super::flushing::judge::Judge;
 use super::ledger::Sent;
-use super::scenario::{Order, ProducerKind};
+use super::scenario::{Mode, Order, ProducerKind};
 use super::world::{CONTRACT, ORDER, REJECTED_CONTRACT, World, service};
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -28,6 +29,7 @@ pub(super) struct Producer {
 struct Process {
     origin: Origin,
     state: State,
+    judge: Judge,
 }
 
 enum State {
@@ -87,14 +89,13 @@ impl Producer {
         }
     }
 
-    /// Returns whether all processes succeeded.
-    pub(super) async fn retire_idle(&self) -> bool {
-        join_all(self.processes.iter().map(Process::retire_idle)).await.into_iter().all(|retired| retired)
+    pub(super) async fn retire_idle(&self) {
+        join_all(self.processes.iter().map(Process::retire_idle)).await;
     }
 
-    /// Returns whether all processes have confirmed the delivery of their messages.
-    pub(super) async fn flush(&self) -> bool {
-        join_all(self.processes.iter().map(Process::flush)).await.into_iter().all(|flushed| flushed)
+    /// Each process makes this many calls at once.
+    pub(super) async fn flush(&self, calls: usize) {
+        join_all(self.processes.iter().map(|process| process.flush(calls))).await;
     }
 
     /// Returns whether all processes succeeded. The last one ends the dialogs that they share.
@@ -120,7 +121,9 @@ impl Process {
             ProducerKind::Command => State::Command(Vec::new()),
             ProducerKind::Request { replicas } => State::Request(request::replicas(world, replicas).await),
         };
-        Self { origin, state }
+        // On real time, a busy machine can make any call time out.
+        let judge = Judge::new(world.scenario.interruptions() > 0 || world.scenario.mode == Mode::Real);
+        Self { origin, state, judge }
     }
 
     async fn send(&mut self, orders: &[&Order]) {
@@ -139,41 +142,7 @@ impl Process {
             }
             State::Request(replicas) => request::send(origin, replicas, orders).await,
         }
-    }
-
-    /// Retires the dialogs of the producer's pool, if it has one.
-    async fn retire_idle(&self) -> bool {
-        let pool = match &self.state {
-            State::Sender(sender) | State::Transaction(sender) | State::Handler(sender) => sender.pool(),
-            State::Outbox(pool) | State::Delayed(pool) => pool,
-            _ => return true,
-        };
-        // A dialog that cannot be retired stays open, which the audit allows.
-        pool.retire_idle(Duration::ZERO).await.is_ok()
-    }
-
-    async fn flush(&self) -> bool {
-        match &self.state {
-            State::Sender(sender) | State::Transaction(sender) | State::Handler(sender) => {
-                sender.flush().await.is_ok()
-            }
-            State::Outbox(pool) => pool.flush().await.is_ok(),
-            _ => false,
-        }
-    }
-
-    /// Ends the producer's dialogs. Returns whether that succeeded.
-    async fn close(&mut self) -> bool {
-        match &mut self.state {
-            State::Sender(sender) | State::Transaction(sender) | State::Handler(sender) => {
-                sender.close().await.is_ok()
-            }
-            State::Outbox(pool) | State::Delayed(pool) => pool.close().await.is_ok(),
-            State::Dialog(dialog) => dialog::end(&self.origin, dialog.take()).await,
-            State::Command(handles) => dialog::end_by_command(&self.origin, handles).await,
-            State::Script | State::Request(_) => true,
-            State::Procedure => false,
-        }
+        self.note_accepted(orders);
     }
 }
 

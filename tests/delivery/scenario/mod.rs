@@ -219,6 +219,16 @@ impl Scenario {
         self.settings.is_some_and(|settings| settings.retire_idle)
     }
 
+    /// How many overlapping calls of `flush` each process makes after a wave. They repair dialogs, so half of the seeds
+    /// leave that to other code. On real time they are rarer, because each may wait for seconds.
+    pub(crate) fn flushes_after(&self, wave: usize) -> usize {
+        match (self.seed % 4, self.mode) {
+            (0, _) if wave == 0 => 2,
+            (0 | 3, Mode::Virtual) => 1 + wave,
+            _ => 0,
+        }
+    }
+
     /// Whether the workers and the command that read orders have only the documented grants. Such a login could not
     /// end the dialogs that a producer has begun from that queue.
     pub(crate) fn restricts_consumers(&self) -> bool {
