@@ -28,9 +28,29 @@ impl Broker {
     /// # Ok(()) }
     /// ```
     pub async fn connect(connection_string: &str) -> Result<Self> {
+        Self::connect_lazy(connection_string)?.proved().await
+    }
+
+    /// Like [`connect`](Self::connect), but connects only at the first use, so that a service can start while its server
+    /// is down. It needs no runtime.
+    ///
+    /// Workers wait for the server, and their [health](crate::client::WorkerHandle::health) is not connected meanwhile.
+    /// Other calls, including [`install`](Self::install), fail after the
+    /// [acquire timeout](BrokerOptions::with_acquire_timeout) (default 30 seconds) at the latest, and can be repeated.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Config`](crate::ErrorKind::Config) for an invalid string. A wrong server, password or certificate
+    /// shows only at the first use.
+    ///
+    /// # Examples
+    /// ```
+    /// let broker = ssbroker::Broker::connect_lazy("Server=db1;Database=Shop;User ID=shop;Password=secret")?;
+    /// # Ok::<_, ssbroker::Error>(())
+    /// ```
+    pub fn connect_lazy(connection_string: &str) -> Result<Self> {
         let options = BrokerOptions::from_connection_string(connection_string)?;
         options.remarks().iter().for_each(|remark| tracing::warn!("{remark}"));
-        Self::with_options(options).await
+        Self::unconnected(options)
     }
 
     /// Connects with options made field by field.
@@ -40,9 +60,16 @@ impl Broker {
     ///
     /// Dropping the future closes the connection that is being opened.
     pub async fn with_options(options: BrokerOptions) -> Result<Self> {
-        let sessions = SessionPool::new(options.check()?.check_login()?);
-        sessions.prove().await?;
-        Ok(Self { sessions, opened: Arc::default() })
+        Self::unconnected(options)?.proved().await
+    }
+
+    fn unconnected(options: BrokerOptions) -> Result<Self> {
+        Ok(Self { sessions: SessionPool::new(options.check()?.check_login()?), opened: Arc::default() })
+    }
+
+    async fn proved(self) -> Result<Self> {
+        self.sessions.prove().await?;
+        Ok(self)
     }
 
     /// Runs one of the caller's own statements, with the values as `@P1`, `@P2`, ..., on a connection of the

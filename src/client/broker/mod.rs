@@ -32,7 +32,7 @@ pub use job_queue::JobQueue;
 ///
 /// | To | Call |
 /// |---|---|
-/// | connect | [`connect`](Self::connect), [`with_options`](Self::with_options) |
+/// | connect | [`connect`](Self::connect), [`connect_lazy`](Self::connect_lazy), [`with_options`](Self::with_options) |
 /// | create ssbroker's tables, and your queues | [`install`](Self::install), [`ensure_objects`](Self::ensure_objects) |
 /// | add and run background jobs | [`job_queue`](Self::job_queue) |
 /// | send messages | [`sender`](Self::sender) |

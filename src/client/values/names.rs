@@ -81,6 +81,14 @@ macro_rules! object_name {
             }
         }
 
+        impl TryFrom<&String> for $name {
+            type Error = Error;
+
+            fn try_from(name: &String) -> Result<Self> {
+                Self::new(name)
+            }
+        }
+
         impl TryFrom<&$name> for $name {
             type Error = Error;
 
@@ -205,6 +213,14 @@ impl TryFrom<String> for QueueName {
 
     fn try_from(name: String) -> Result<Self> {
         name.as_str().try_into()
+    }
+}
+
+impl TryFrom<&String> for QueueName {
+    type Error = Error;
+
+    fn try_from(text: &String) -> Result<Self> {
+        Self::new(text)
     }
 }
 

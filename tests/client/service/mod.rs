@@ -9,6 +9,7 @@ mod neighbours;
 mod one_way;
 mod outbox;
 mod send_to;
+mod starting;
 mod streams;
 mod test_helpers;
 mod traces;

@@ -28,7 +28,7 @@ impl Body {
     }
 
     /// Reads the body as an XML document. A byte order mark or the first two bytes show UTF-16; otherwise the
-    /// declared encoding counts, UTF-8 if none is declared.
+    /// declared encoding counts, UTF-8 if none is declared. An [envelope](crate::client::Envelope) is unpacked first.
     ///
     /// A document in UTF-16 may declare anything: T-SQL produces such documents from `nvarchar` text. The declaration
     /// stays in the text.
@@ -41,7 +41,10 @@ impl Body {
     /// encoding they are declared or seem to be in, for an encoding other than those of [`xml`](Self::xml),
     /// and for such a character; the text names what is wrong and where.
     pub fn to_xml_text(&self) -> Result<String> {
-        let text = self.decode_xml()?;
+        let text = match self.unpack()? {
+            (Some(_headers), content) => Self::bytes(content).decode_xml()?,
+            (None, _) => self.decode_xml()?,
+        };
         match xml_characters::first_forbidden(&text) {
             Some(forbidden) => Err(Error::unreadable(format!("the body is not xml: {forbidden}"))),
             None => Ok(text),
