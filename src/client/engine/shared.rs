@@ -291,6 +291,18 @@ impl Engine {
         if matches!(rule, EndRule::WithError { .. }) { Err(error) } else { Ok(Ending::Active.into()) }
     }
 
+    /// Logs the error of an end that has to follow the commit of a reply. The peer may end the conversation first, and
+    /// the server then creates no Error message.
+    pub(super) fn note_error_after_reply(&self, conversation: ConversationHandle, rule: &EndRule) {
+        if let EndRule::WithError { code, description } = rule {
+            tracing::warn!(
+                queue = &*self.queue, %conversation, code, text = description,
+                "a conversation is ended with an error after its handler may have replied; a peer that ends it at the \
+                 reply does not get the error"
+            );
+        }
+    }
+
     /// Records the committed result of an attempt to end a conversation.
     pub(super) fn note_ending(&self, conversation: ConversationHandle, report: EndReport) {
         if report.ending == Ending::Ended {

@@ -389,6 +389,7 @@ impl BatchRun<'_> {
             }
             engine.note_ending(*conversation, *report);
             if let Some(wanted) = after_commit {
+                engine.note_error_after_reply(*conversation, &wanted.rule);
                 engine.state().endings.add(*conversation, wanted.clone(), Instant::now());
             }
         }

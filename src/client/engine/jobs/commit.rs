@@ -240,6 +240,9 @@ fn note_results(
         engine.note_ending(conversation, report);
     }
     let is_only_prepared = has_sent && wanted.rule.before_error() != wanted.rule;
+    if is_only_prepared {
+        engine.note_error_after_reply(conversation, &wanted.rule);
+    }
     if is_only_prepared || report.is_none_or(|report| report.ending != Ending::Ended) {
         engine.state().endings.add(conversation, wanted, Instant::now());
         engine.changed.notify_waiters();
