@@ -195,7 +195,8 @@ pub(super) fn sender_has_procedure(facts: &Facts<'_>, found: &mut Sightings) {
                      replies and pending messages are lost"
                 ),
                 "sys.service_queues.activation_procedure",
-                separate(facts, to, "You can also send from a service with a queue of its own."),
+                "Send from a service whose queue that procedure does not read. Separate dialogs are not enough, because \
+                 ending a failed one deletes its undelivered message too.",
             );
         }
     }
