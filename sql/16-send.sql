@@ -276,7 +276,9 @@ END;
 GO
 -- Counts the messages between two services that are pending, and those that have become unsent after the id @after. The pump moves
 -- the message of a failed dialog to the front of the log and sends it again, so the transmission queue is read twice.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[count_undelivered] @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @after bigint
+-- With @since, a time in UTC, it ignores the pending messages that are older.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[count_undelivered]
+    @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @after bigint, @since datetime2(3) = NULL
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
@@ -295,9 +297,10 @@ BEGIN
     BEGIN
         SELECT @pending = COUNT_BIG(*), @reason = MAX(transmission_status) FROM sys.transmission_queue WITH (NOLOCK)
         WHERE from_service_name = @from AND to_service_name = @to AND service_contract_name = @contract
-            AND is_conversation_error = 0 AND is_end_of_dialog = 0;
+            AND is_conversation_error = 0 AND is_end_of_dialog = 0 AND (@since IS NULL OR enqueue_time >= @since);
         SELECT @pending += COUNT_BIG(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
-        WHERE number < 0 AND from_service_name = @from AND to_service_name = @to AND contract_name = @contract;
+        WHERE number < 0 AND from_service_name = @from AND to_service_name = @to AND contract_name = @contract
+            AND (@since IS NULL OR stored >= @since);
         SET @reads += 1;
     END;
     -- The caller waits for the outcome of a failed dialog, but not as long as the pump's timer can take.

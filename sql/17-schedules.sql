@@ -772,6 +772,7 @@ END;
 GO
 -- For the command line and the console. It returns one row, which says where the previous run is, and whether this database knows
 -- the target. The place is NULL if nothing is left of that run. @to is the target of a schedule that may have left already.
+-- The library asks about the target of a sender that cannot see services and routes.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[describe_schedule] @from nvarchar(4000), @name nvarchar(4000), @to nvarchar(256) = NULL
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
@@ -826,8 +827,8 @@ BEGIN
         SELECT @place = 'unknown', @queue = NULL, @id = NULL, @reason = N'Another transaction is changing a queue or table that can hold it.';
     END CATCH;
     SELECT CAST(@place AS nvarchar(20)) AS place, @queue AS queue, @id AS id, NULLIF(@reason, N'') AS reason,
-        @are_jobs_paused AS are_jobs_paused,
-        @is_target_known AS is_target_known;
+        @are_jobs_paused AS are_jobs_paused, @is_target_known AS is_target_known,
+        (SELECT COUNT(*) FROM sys.routes WHERE remote_service_name IS NULL AND UPPER(address) <> N'LOCAL') AS default_routes;
 END;
 GO
 -- The delayed messages without a name: those of ssbroker.send ('sql') and those of the library ('lib').

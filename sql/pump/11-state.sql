@@ -66,12 +66,21 @@ BEGIN
     IF OBJECT_ID(N'ssbroker_internal.schedule_state', N'P') IS NOT NULL EXEC [ssbroker_internal].[schedule_state];
 END;
 GO
--- Counts the dead letters of each queue for a monitor or an activator that may not read them. Cancelled jobs have not failed.
+-- Counts the dead letters of each queue for a monitor or an activator that may not read them. Cancelled jobs and late replies
+-- have not failed. The index has no reason, so that is read only for expired messages.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[dead_letter_state] WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
     SELECT queue_name AS queue, COUNT_BIG(*) AS count, DATEDIFF_BIG(second, MIN(parked), SYSUTCDATETIME()) AS seconds
-    FROM [ssbroker].[dead_letters] WITH (NOLOCK) WHERE cause NOT IN (N'cancelled', N'requeued')
+    FROM (
+        SELECT queue_name, parked
+        FROM [ssbroker].[dead_letters] WITH (NOLOCK)
+        WHERE cause NOT IN (N'cancelled', N'requeued', N'expired')
+        UNION ALL
+        SELECT queue_name, parked
+        FROM [ssbroker].[dead_letters] WITH (NOLOCK)
+        WHERE cause = N'expired' AND reason <> N'nobody was waiting for this reply'
+    ) AS failed
     GROUP BY queue_name;
 END;
 GO

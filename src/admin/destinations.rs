@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::Admin;
 use super::statements::destinations as texts;
-use crate::client::{ConversationHandle, Error, ErrorKind, Result};
+pub(crate) use crate::client::inspect::target::Target;
+use crate::client::statements::precheck;
+use crate::client::{ConversationHandle, Result};
 use crate::diagnosis::nearest::meant_service;
 
 /// Where a dialog leads.
@@ -14,22 +16,6 @@ pub(crate) struct Destination {
     pub(crate) to: String,
     /// `None` for a conversation that exists, whose target may have accepted a contract that it has dropped since.
     pub(crate) contract: Option<String>,
-}
-
-/// A target service, as far as the login sees it from this database.
-#[derive(Debug)]
-pub(crate) struct Target {
-    pub(crate) database: String,
-    /// Whether the login sees all services, contracts and routes.
-    pub(crate) sees_all: bool,
-    /// Whether it is a service of this database, or a route may lead to it.
-    pub(crate) is_known: bool,
-    /// Whether this database has the service, or may have it without the login seeing it.
-    pub(crate) may_be_here: bool,
-    /// The contracts that it accepts, if it is certain to be in this database.
-    pub(crate) contracts: Option<Vec<String>>,
-    /// A setting that holds up its messages.
-    pub(crate) obstacle: Option<&'static str>,
 }
 
 impl Admin<'_> {
@@ -48,34 +34,7 @@ impl Admin<'_> {
     }
 
     pub(crate) async fn target(self, to: &str) -> Result<Target> {
-        let rows = self.rows(&texts::target(to)).await?;
-        let Some((database, service)) = rows.split_first() else {
-            return Err(Error::new(ErrorKind::Protocol, "the server returned no row"));
-        };
-        let sees_all = database.get::<i32>("sees_all")? == 1;
-        let has_own_route = database.get::<i32>("own_routes")? > 0;
-        let is_here = !service.is_empty() && !has_own_route;
-
-        let mut contracts = Vec::new();
-        let mut obstacle = None;
-        for row in service {
-            contracts.extend(row.get::<Option<String>>("contract")?);
-            if is_here && row.get::<Option<bool>>("is_enqueue_enabled")? == Some(false) {
-                obstacle = Some("its queue is disabled");
-            }
-        }
-        if database.get::<Option<bool>>("is_broker_enabled")? == Some(false) {
-            obstacle = Some("Service Broker is disabled in this database");
-        }
-
-        Ok(Target {
-            database: database.get("database_name")?,
-            sees_all,
-            is_known: is_here || has_own_route || database.get::<i32>("default_routes")? > 0,
-            may_be_here: !service.is_empty() || !sees_all,
-            contracts: (is_here && sees_all).then_some(contracts),
-            obstacle,
-        })
+        Target::from_rows(&self.rows(&precheck::target(to)).await?)
     }
 
     /// Whether the login sees this service in another database of the server.

@@ -1,9 +1,12 @@
 //! What applications leave behind: open conversations, unread messages, dead letters and retries.
 
+use std::time::Duration;
+
+use ssbroker::Delivery;
 use ssbroker::diagnosis::{Focus, judge};
 
 use super::shop::{Street, found, ids, problems};
-use crate::support::run_script;
+use crate::support::{Embedded, Log, run_script};
 
 #[tokio::test(start_paused = true)]
 async fn a_missing_end_conversation_is_named_at_once_and_a_backlog_is_not() {
@@ -101,4 +104,35 @@ async fn a_slot_with_two_open_dialogs_is_reported() {
     let found = problems(&shop).await;
     assert_eq!(ids(&found), ["slot-has-two-dialogs"], "{found:#?}");
     assert!(found[0].seen.contains("1 open dialog too many"), "{found:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_reply_is_kept_without_a_warning_unlike_other_expired_messages() {
+    let server = Embedded::start().await;
+    let shop = server.create_database("Shop").await;
+    shop.batch(
+        "CREATE QUEUE Web; CREATE SERVICE web ON QUEUE Web;
+         CREATE QUEUE Prices; CREATE SERVICE prices ON QUEUE Prices ([DEFAULT]);",
+    )
+    .await
+    .unwrap();
+    shop.install().await.unwrap().into_result().unwrap();
+
+    let log = Log::capture();
+    drop(shop.request("web", "prices", "DEFAULT", "teapot").post().await.unwrap());
+    let worker = shop.worker("Prices", async |delivery: Delivery| delivery.reply("DEFAULT", "late").await);
+    worker.run_until(tokio::time::sleep(Duration::from_secs(1))).await.unwrap();
+    let lines = log.lines_with("moved to the dead letters");
+    assert!(lines.len() == 1 && lines[0].contains("INFO"), "{lines:?}");
+
+    for (change, warns) in [
+        ("attempts = 0", false),
+        ("cause = N'refused'", true),
+        ("cause = N'expired', reason = N'it is too old'", true),
+    ] {
+        shop.batch(&format!("UPDATE ssbroker.dead_letters SET {change}")).await.unwrap();
+        assert_eq!(ids(&problems(&shop).await).contains(&"dead-letters"), warns, "{change}");
+        let counts = shop.batch("EXEC ssbroker_internal.dead_letter_state").await.unwrap();
+        assert_eq!(counts.first_row().is_some(), warns, "{change}");
+    }
 }

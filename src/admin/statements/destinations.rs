@@ -32,25 +32,6 @@ pub(crate) fn failed_dialogs(from: &str, to: &str) -> Statement<'static> {
     about(to, query).bind_value("@from", "nvarchar(256)", Some(from))
 }
 
-/// One row about this database and its routes. If the service is here, a row for each of its contracts follows, or one
-/// without a `contract`.
-pub(crate) fn target(to: &str) -> Statement<'static> {
-    let query = format!(
-        "SELECT DB_NAME() AS database_name,
-            (SELECT is_broker_enabled FROM sys.databases WITH (NOLOCK) WHERE name = DB_NAME()) AS is_broker_enabled,
-            ISNULL(HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION'), 0) AS sees_all,
-            COUNT(CASE WHEN remote_service_name = @to THEN 1 END) AS own_routes,
-            COUNT(CASE WHEN remote_service_name IS NULL AND UPPER(address) <> N'LOCAL' THEN 1 END) AS default_routes
-        FROM sys.routes WITH (NOLOCK);
-        SELECT q.is_enqueue_enabled, c.name AS contract
-        FROM {SERVICES}
-        LEFT JOIN sys.service_contract_usages AS u WITH (NOLOCK) ON u.service_id = s.service_id
-        LEFT JOIN sys.service_contracts AS c WITH (NOLOCK) ON c.service_contract_id = u.service_contract_id
-        WHERE s.name = @to ORDER BY c.name;"
-    );
-    about(to, query)
-}
-
 /// The `name` and `queue` of the users' services.
 pub(crate) fn services() -> Statement<'static> {
     Statement::look(format!(
@@ -72,11 +53,10 @@ pub(crate) fn service_in(database: &str, to: &str) -> Statement<'static> {
 }
 
 #[cfg(test)]
-pub(super) fn examples(handle: ConversationHandle) -> [Statement<'static>; 6] {
+pub(super) fn examples(handle: ConversationHandle) -> [Statement<'static>; 5] {
     [
         of_conversation(handle),
         failed_dialogs("a", "b"),
-        target("b"),
         services(),
         other_databases(),
         service_in("a ]b", "b"),

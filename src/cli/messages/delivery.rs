@@ -90,10 +90,7 @@ pub(super) async fn of_destination(
         && !admin.is_in_other_database(to).await?;
     if is_unknown {
         short_name::suggest_adding(broker, &[to.as_str()]).await;
-        parts.push(format!(
-            "the target \"{to}\" was not found among the services and routes of database {}",
-            target.database
-        ));
+        parts.push(target.not_found(to));
     }
     if parts.is_empty() {
         return Ok(None);
@@ -134,7 +131,7 @@ pub(super) async fn rejected_contract(broker: &Broker, destination: &Destination
 
 fn wrong_contract(destination: &Destination, target: &Target) -> Option<String> {
     let contract = destination.contract.as_ref()?;
-    let accepted = target.contracts.as_ref().filter(|accepted| !accepted.contains(contract))?;
+    let accepted = target.contracts.as_ref().filter(|_| target.refuses(contract))?;
     let advice = if accepted.is_empty() {
         "it has no contract, so it can only send".to_owned()
     } else {

@@ -14,6 +14,7 @@ pub(super) mod service;
 #[cfg(feature = "json")]
 pub(crate) mod snapshot;
 pub(crate) mod stored_names;
+pub(crate) mod target;
 mod visible;
 
 pub use super::values::{ConversationFilter, QueueLocation};

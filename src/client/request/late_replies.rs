@@ -41,7 +41,7 @@ pub(super) async fn keep_received(sessions: &SessionPool, queue: &QueueName, rep
 }
 
 fn late(reply: &Message, queue: &str) -> Failed {
-    let reason = "nobody was waiting for this reply".to_owned();
+    let reason = statements::LATE_REPLY.to_owned();
     Failed { message: reply.clone(), queue: queue.to_owned(), attempts: 0, retries: 0, reason }
 }
 
@@ -51,7 +51,11 @@ fn keep(reply: &Failed) -> Statement<'_> {
 
 fn log_kept(reply: &Message, results: &Results) -> Result<()> {
     match results.first_row().map(|row| row.get::<i32>("kept")).transpose()? {
-        Some(1) => log(reply, "a reply that nobody waits for is moved to the dead letters"),
+        // A caller that stops waiting is normal, and nothing is lost.
+        Some(1) => tracing::info!(
+            conversation = %reply.conversation, message_type = reply.message_type, bytes = reply.body.len(),
+            "a reply that nobody waits for is moved to the dead letters"
+        ),
         _ => log(
             reply,
             &format!(

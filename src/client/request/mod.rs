@@ -6,6 +6,7 @@
 //! no caller waits for goes to a recovery handler, in the receiving transaction. Requests that are remembered in a
 //! table (`remembered.rs`) survive a restart.
 
+mod destinations;
 mod dispatch;
 mod from_sender;
 mod late_replies;

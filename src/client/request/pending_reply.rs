@@ -13,11 +13,13 @@ use super::waiters::Notice;
 use crate::client::conversation::guard::{self, EndRule};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::statements;
+use crate::client::statements::{self, DialogSpec};
 use crate::client::values::{ConversationHandle, ErrorBody};
 
 /// How long a caller whose time has run out waits for the server to say whether the reply came first.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(2);
+/// How much of that time it waits for the check of its destination.
+const CAUSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A request that was sent or resumed, and whose reply can be awaited.
 ///
@@ -29,6 +31,8 @@ const DECISION_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct PendingReply {
     subscription: Subscription,
     conversation: ConversationHandle,
+    /// Unknown for a request that was resumed.
+    destination: Option<DialogSpec>,
     wait: Wait,
     /// `None` once the time has run out and the reader decides the outcome.
     deadline: Option<Instant>,
@@ -43,15 +47,16 @@ impl PendingReply {
     pub(super) fn sent(
         subscription: Subscription,
         conversation: ConversationHandle,
+        destination: Option<DialogSpec>,
         wait: Wait,
         started: Instant,
     ) -> Self {
         let deadline = started.checked_add(wait.timeout);
-        Self { subscription, conversation, wait, deadline, may_be_late: false, failure: None }
+        Self { subscription, conversation, destination, wait, deadline, may_be_late: false, failure: None }
     }
 
     pub(super) fn attached(subscription: Subscription, conversation: ConversationHandle, wait: Wait) -> Self {
-        Self { may_be_late: true, ..Self::sent(subscription, conversation, wait, Instant::now()) }
+        Self { may_be_late: true, ..Self::sent(subscription, conversation, None, wait, Instant::now()) }
     }
 
     /// Our side of the request's conversation. Pass it to [`Requester::attach`](super::Requester::attach) to resume the
@@ -91,7 +96,8 @@ impl PendingReply {
         let conversation = self.conversation;
         let time_left =
             self.deadline.map_or(Duration::MAX, |it| it.saturating_duration_since(Instant::now()));
-        let outcome = tokio::time::timeout(time_left.saturating_add(DECISION_TIMEOUT), self.outcome()).await;
+        let (started, limit) = (Instant::now(), time_left.saturating_add(DECISION_TIMEOUT));
+        let outcome = tokio::time::timeout(limit, self.outcome()).await;
         let outcome = outcome.unwrap_or_else(|_elapsed| Err(self.late()));
 
         let error = match outcome.or_else(|error| self.stop_waiting().ok_or(error)) {
@@ -104,9 +110,25 @@ impl PendingReply {
                 forget(&shared, conversation).await;
                 Error::new(ErrorKind::NoReply, "the conversation was ended without a reply")
             }
+            Err(error) if error.kind() == ErrorKind::ReplyTimeout => {
+                Box::pin(self.explain(error, limit.saturating_sub(started.elapsed()))).await
+            }
             Err(error) => error,
         };
         Err(error.on_conversation(conversation))
+    }
+
+    /// Adds to a timeout why the request cannot arrive, if a check finds that out in time.
+    async fn explain(self, late: Error, time_left: Duration) -> Error {
+        let shared = Arc::clone(&self.subscription.shared);
+        drop(self.subscription);
+        let Some(destination) = self.destination else { return late };
+
+        let finding = shared.destinations.find_cause(&shared.sessions, &destination);
+        match tokio::time::timeout(time_left.min(CAUSE_TIMEOUT), finding).await {
+            Ok(Some(cause)) => late.reworded(|text| format!("{text}: {cause}")),
+            Ok(None) | Err(_) => late,
+        }
     }
 
     async fn outcome(&mut self) -> Result<Outcome> {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio_util::sync::DropGuard;
 
+use super::destinations::Destinations;
 use super::pending_reply::PendingReply;
 use super::reader_task::ReaderTask;
 use super::remembered::{self, UnfinishedRequest};
@@ -50,6 +51,7 @@ pub(super) struct RequesterState {
     pub(super) look_every: Option<Duration>,
     pub(super) reader: ReaderTask,
     pub(super) carrier: TraceCarrier,
+    pub(super) destinations: Destinations,
     pub(super) _stop: DropGuard,
 }
 

@@ -135,6 +135,7 @@ impl<H: Handler> RequesterBuilder<H> {
             look_every: self.look_every,
             reader: ReaderTask::new(reader),
             carrier: Default::default(),
+            destinations: Default::default(),
             _stop: stop.drop_guard(),
         };
         Ok(Requester { shared: Arc::new(shared) })

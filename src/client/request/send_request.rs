@@ -179,7 +179,7 @@ impl Request {
     /// 30 seconds.
     ///
     /// Sending always gets at least one second. If the reply is just being received when the time runs out, the call
-    /// waits up to two seconds longer for it.
+    /// waits up to two seconds longer for it. Otherwise it takes up to half a second to look for the cause.
     ///
     /// # Examples
     /// ```no_run
@@ -240,7 +240,7 @@ impl Request {
     /// `MessageRefused` for a wrong type or body; `Timeout` when the request could not be sent in time;
     /// `CommitUnknown` when the response was lost or did not come in time: then the
     /// request may have been sent, and its reply goes to the recovery handler or the table. A missing
-    /// *target* shows as a time-out.
+    /// *target* shows as a time-out, which names it if the login can see that.
     ///
     /// # Cancellation
     /// As for an awaited [`Request`].
@@ -274,11 +274,12 @@ impl Request {
         });
         let conversation = shared
             .transmitter
-            .send(subscription.id, spec, message, remembered, limit)
+            .send(subscription.id, spec.clone(), message, remembered, limit)
             .instrument(span)
             .await?;
         subscription.learn_conversation(conversation);
-        Ok(PendingReply::sent(subscription, conversation, wait, limit.started))
+        shared.destinations.check_once(&shared.sessions, &spec);
+        Ok(PendingReply::sent(subscription, conversation, Some(spec), wait, limit.started))
     }
 
     fn set(mut self, change: impl FnOnce(&mut DialogSpec) -> Result<()>) -> Self {

@@ -7,7 +7,7 @@ use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::slots::targets::{Counted, separate_status};
 use crate::client::statements::{self, DialogSpec, Statement};
-use crate::client::values::{ConversationGroup, ConversationHandle, ConversationState, Row};
+use crate::client::values::{ConversationGroup, ConversationHandle, ConversationState, Row, SqlDateTime};
 
 /// How many conversations one request asks about. A request can have at most 2,100 parameters.
 const MOST_HANDLES: usize = 500;
@@ -67,17 +67,45 @@ pub(crate) async fn undelivered(
     read_status(session, &statements::undelivered(conversation)).await
 }
 
-/// How many of the messages that were sent on a dialog have not reached its target, if the catalog shows that.
-pub(crate) async fn not_arrived(session: &mut Session, dialog: ConversationHandle) -> Result<Option<u64>> {
-    session.execute(&statements::slots::not_arrived(dialog)).await?.first_row().map_or(Ok(None), read_pending)
+/// One of several dialogs that were read together.
+pub(crate) struct DialogStatus {
+    pub(crate) dialog: ConversationHandle,
+    pub(crate) status: DeliveryStatus,
+    /// How many of its messages have not reached its target, if the catalog shows that.
+    pub(crate) not_arrived: Option<u64>,
+}
+
+/// Like [`undelivered`], for many dialogs. With `compares`, a login that cannot see pending messages looks for the
+/// target's endpoints instead.
+pub(crate) async fn of_each(
+    session: &mut Session,
+    dialogs: &[ConversationHandle],
+    compares: bool,
+) -> Result<Vec<DialogStatus>> {
+    let mut found = Vec::new();
+    for some in dialogs.chunks(MOST_HANDLES) {
+        for row in session.execute(&statements::undelivered_of_each(some, compares)).await?.into_rows() {
+            let not_arrived = read_count(&row, "not_arrived")?;
+            found.push(DialogStatus { dialog: row.get("handle")?, status: status_in(&row)?, not_arrived });
+        }
+    }
+    if found.len() != dialogs.len() {
+        return Err(no_status());
+    }
+    Ok(found)
 }
 
 /// Runs a statement that returns the status of a conversation.
 pub(crate) async fn read_status(session: &mut Session, statement: &Statement<'_>) -> Result<DeliveryStatus> {
     let results = session.execute(statement).await?;
-    let row = results.first_row().ok_or_else(|| {
-        Error::new(ErrorKind::Protocol, "the server did not return the status of a conversation")
-    })?;
+    status_in(results.first_row().ok_or_else(no_status)?)
+}
+
+fn no_status() -> Error {
+    Error::new(ErrorKind::Protocol, "the server did not return the status of a conversation")
+}
+
+fn status_in(row: &Row) -> Result<DeliveryStatus> {
     let state = row.get::<Option<String>>("state")?;
     let reason: Option<String> = row.get("transmission_status")?;
     Ok(DeliveryStatus {
@@ -147,14 +175,19 @@ pub(crate) struct SeparateStatus {
     pub(crate) last_unsent: i64,
 }
 
-/// Counts only the unsent messages after the id `after_unsent`.
+/// Counts only the unsent messages after the id `after_unsent`, and may ignore pending ones from before `since`.
 pub(crate) async fn of_separate(
     session: &mut Session,
     spec: &DialogSpec,
     after_unsent: i64,
+    since: Option<SqlDateTime>,
     sees_dialogs: bool,
 ) -> Result<SeparateStatus> {
-    read_separate_status(session, &separate_status(spec, Counted::Separate, after_unsent, sees_dialogs)).await
+    read_separate_status(
+        session,
+        &separate_status(spec, Counted::Separate, after_unsent, since, sees_dialogs),
+    )
+    .await
 }
 
 /// Like [`of_separate`], but every login also counts the pending messages of shared dialogs.
@@ -162,9 +195,11 @@ pub(crate) async fn of_destination(
     session: &mut Session,
     spec: &DialogSpec,
     after_unsent: i64,
+    since: Option<SqlDateTime>,
     sees_dialogs: bool,
 ) -> Result<SeparateStatus> {
-    read_separate_status(session, &separate_status(spec, Counted::All, after_unsent, sees_dialogs)).await
+    read_separate_status(session, &separate_status(spec, Counted::All, after_unsent, since, sees_dialogs))
+        .await
 }
 
 async fn read_separate_status(session: &mut Session, statement: &Statement<'_>) -> Result<SeparateStatus> {
@@ -181,8 +216,11 @@ async fn read_separate_status(session: &mut Session, statement: &Statement<'_>) 
 }
 
 fn read_pending(row: &Row) -> Result<Option<u64>> {
-    let pending: Option<i64> = row.get("pending")?;
-    Ok(pending.map(|count| u64::try_from(count).unwrap_or(0)))
+    read_count(row, "pending")
+}
+
+fn read_count(row: &Row, column: &str) -> Result<Option<u64>> {
+    Ok(row.get::<Option<i64>>(column)?.map(|count| u64::try_from(count).unwrap_or(0)))
 }
 
 #[cfg(test)]

@@ -142,7 +142,8 @@ impl DialogBuilder {
     pub(crate) async fn status_of_all(&self) -> Result<super::DeliveryStatus> {
         let mut session = self.sessions.get().await?;
         let status =
-            super::delivery_status::of_separate(&mut session, &self.spec.clone()?, i64::MAX, true).await?;
+            super::delivery_status::of_separate(&mut session, &self.spec.clone()?, i64::MAX, None, true)
+                .await?;
         Ok(status.delivery)
     }
 

@@ -6,6 +6,7 @@
 
 mod delayed;
 pub(crate) mod delivery_status;
+pub(crate) mod destination_check;
 mod dialog;
 pub(crate) mod dialog_pool;
 mod executor;

@@ -11,6 +11,7 @@ use crate::client::connect::{Connection, Session};
 use crate::client::conversation::validation::Rejections;
 use crate::client::conversation::{self, outcome};
 use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::runtime::continue_in_task;
 use crate::client::statements::{self, Opening, SEND_SIZES, Scope};
 use crate::client::values::OutgoingMessage;
 
@@ -47,7 +48,11 @@ impl DialogPool {
         if messages.is_empty() {
             return Ok(Vec::new());
         }
-        self.borrow_in_order(destination).await?.send_with(&Identified(messages)).await
+        let (pool, destination, messages) = (self.clone(), destination.clone(), messages.to_vec());
+        continue_in_task(|_| async move {
+            pool.borrow_in_order(&destination).await?.send_with(&Identified(&messages)).await
+        })
+        .await
     }
 }
 

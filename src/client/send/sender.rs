@@ -6,13 +6,14 @@ use std::time::Duration;
 use tracing::{Instrument as _, Span};
 
 use super::delayed::due_after;
-use super::dialog_pool::{Destination, DialogPool};
+use super::dialog_pool::{Destination, DialogPool, SendContinuation};
 use super::schedule::Schedule;
 use super::staged::Staged;
 use crate::client::conversation::check_body_sizes;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::conversation::trace_carrier::TraceCarrier;
 use crate::client::error::{Error, Result};
+use crate::client::runtime::continue_in_task;
 use crate::client::statements::DialogSpec;
 use crate::client::telemetry::{self, Publishing};
 use crate::client::values::{Body, ContractName, MessageTypeName, OutgoingMessage, ServiceName};
@@ -182,7 +183,7 @@ impl Sender {
     /// Sends the current OpenTelemetry trace context with each message, so that its handler and its replies
     /// continue the trace. Feature `opentelemetry`. Default: off.
     ///
-    /// The context travels in an [`Envelope`](crate::client::Envelope), which `Body::to_text` and `Body::to_json`
+    /// The context travels in an [`Envelope`](crate::client::Envelope), which `Body::to_text`, `to_json` and `to_xml_text`
     /// unpack. T-SQL and `Body::as_bytes` do not. A message type that has a validation is sent without it.
     #[cfg(feature = "opentelemetry")]
     #[must_use]
@@ -196,6 +197,9 @@ impl Sender {
     ///
     /// Concurrent calls with a message of up to 64 KiB share a round trip and a commit, unless the pool is
     /// [shared](crate::client::sending::PoolOptions::shared). A call that is alone waits for nothing.
+    ///
+    /// A call takes its place among those of its key when it is first polled. It then continues even if it is not polled
+    /// again, so it holds up no other.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name; why the server rejected
@@ -262,10 +266,18 @@ impl Sender {
         B: Into<Body>,
     {
         let read = |(message_type, body): (M, B)| Ok(OutgoingMessage::new(message_type.try_into()?, body));
-        let mut messages = messages.into_iter().map(read).collect::<Result<Vec<_>>>()?;
+        let messages = messages.into_iter().map(read).collect::<Result<Vec<_>>>()?;
+        continue_in_task(|continuation| self.clone().publish(messages, continuation)).await
+    }
+
+    async fn publish(
+        self,
+        mut messages: Vec<OutgoingMessage>,
+        continuation: SendContinuation,
+    ) -> Result<Vec<SendOutcome>> {
         let (destination, span) = self.begin_publishing(Publishing::Now, &mut messages).await?;
         let sent = match self.delay.is_zero() {
-            true => self.pool.send_now(destination, &messages).instrument(span.clone()).await,
+            true => self.pool.send_now(destination, &messages, &continuation).instrument(span.clone()).await,
             false => Box::pin(self.send_later(destination, messages).instrument(span.clone())).await,
         };
         let failure = match &sent {

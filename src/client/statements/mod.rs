@@ -56,8 +56,8 @@ pub(crate) use attempts::{
     schedule_retry, uncount_attempt,
 };
 pub(crate) use dead_letters::{
-    delete_dead_letter, discard_dead_letter, get_dead_letter, hand_back_dead_letter, list_dead_letters,
-    purge_dead_letters, replace_dead_letter_body,
+    LATE_REPLY, delete_dead_letter, discard_dead_letter, get_dead_letter, hand_back_dead_letter,
+    list_dead_letters, purge_dead_letters, replace_dead_letter_body,
 };
 pub(crate) use delayed::{
     DelayedRow, Due, DuePage, NEXT_DUE, delay, delay_support, delete_delayed, due_messages,
@@ -74,7 +74,7 @@ pub(crate) use once::{prune_sent, send_once, send_once_separately};
 pub(crate) use pending::{
     BEFORE_CAUSE, CAUSE_MESSAGES, PENDING_RIGHTS, RECEIVABLE_QUEUES, contract_lent, count_pending,
     delivery_status, endpoint, group_of, has_message, note_unsent, pending_messages, pending_messages_lent,
-    take_cause, undelivered, waiting_error,
+    take_cause, undelivered, undelivered_of_each, waiting_error,
 };
 pub(crate) use receiving::{
     BEFORE_HANDLING, BEGIN_RECEIVING, Bodies, COMMIT, RECENT_FAILURES, ROLL_BACK, ReceiveSpec, Selection,

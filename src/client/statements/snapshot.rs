@@ -313,13 +313,10 @@ pub(crate) fn blockers(id: i32, queue: &str, limit: u32) -> String {
 /// Before version 6, `dead_letter_state` counted only this many rows. So did the snapshots of those versions.
 pub(crate) const FORMER_DEAD_LETTER_LIMIT: i64 = 1_000;
 
-/// The one count of each queue's dead letters, without requeued ones and cancelled jobs. `ix_dead_letters_cause` covers
-/// it. The procedure `dead_letter_state` returns the same to a login that may not read the table.
+/// The one count of each queue's dead letters, without requeued ones, cancelled jobs and late replies. The procedure
+/// `dead_letter_state` returns the same to a login that may not read the table.
 pub(crate) fn count_dead_letters(table: &str) -> String {
-    format!(
-        "SELECT queue_name AS queue, COUNT_BIG(*) AS count, DATEDIFF_BIG(second, MIN(parked), SYSUTCDATETIME()) AS \
-         seconds FROM {table} WITH (NOLOCK) WHERE cause NOT IN (N'cancelled', N'requeued') GROUP BY queue_name;"
-    )
+    template!("sql/count_dead_letters.sql", late_reply = super::LATE_REPLY).fill(&[("table", table)])
 }
 
 /// Counts the dead letters in the table, unless that shows the login less than the procedure does.

@@ -124,7 +124,7 @@ impl Route {
     }
 
     /// The route of dialogs with this spec.
-    pub(super) fn of(spec: &DialogSpec) -> Self {
+    pub(crate) fn of(spec: &DialogSpec) -> Self {
         let DialogSpec { from, to, contract, broker_instance, .. } = spec.clone();
         Self { from, to, contract, broker_instance }
     }

@@ -8,6 +8,8 @@
 //! - `choice.rs` decides whether messages share a dialog.
 //! - `separate.rs` gives each message a dialog of its own, for targets that cannot share one.
 //! - `own_dialog.rs` applies both to a dialog that is in no slot.
+//! - `first_send.rs` checks a new destination.
+//! - `pace.rs` keeps to the rate limit.
 //! - `lifetime.rs` warns if expiring dialogs can lose messages.
 //! - `state` is all that the pool knows: one record for each route, and one for each dialog.
 //! - `slots` chooses a slot, and begins, finds or retires its dialog.
@@ -28,8 +30,10 @@
 mod choice;
 mod closing;
 mod destination;
+mod first_send;
 mod lifetime;
 mod own_dialog;
+mod pace;
 mod queue;
 mod repair;
 mod send;
@@ -50,12 +54,12 @@ use crate::client::connect::SessionPool;
 use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::Instant;
+use crate::client::runtime::{Continuation, Instant, SharedTasks, continue_in_task};
 use crate::client::statements::DialogSpec;
 use crate::client::values::{Backoff, ConversationHandle, MessageTypeName, OutgoingMessage};
 
 pub(crate) use choice::{Choice, Sharing};
-pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_SLOT_TIMEOUT};
+pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_SLOT_TIMEOUT, Route};
 pub use destination::{Destination, PoolOptions};
 pub(crate) use own_dialog::OwnDialog;
 pub use repair::Repair;
@@ -63,14 +67,13 @@ pub(crate) use repair::report_received_ends;
 pub(crate) use send::MAX_ATTEMPTS;
 pub(crate) use slots::BorrowedSlot;
 pub(crate) use slots::groups::DialogOptions;
-pub(crate) use state::MAX_RETIRING;
 pub use state::PoolStats;
+pub(crate) use state::{Cache, MAX_RETIRING};
 pub(crate) use transaction::{
     Attempt, DialogHold, LockOrder, NotSent, RowWork, SlotMessages, TransactionSession, commit_with,
 };
 
 use closing::{Goal, Presence, Selection, close};
-use destination::Route;
 use queue::{Admission, CallQueue};
 use send::{Sent, pause};
 use slots::{Lease, SharedTable, Slot, SlotInUse, SlotLock, Slots, groups};
@@ -84,6 +87,9 @@ const LAST_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Type-erased data that a higher layer of the broker stores with its pools. That layer knows the type.
 pub(crate) type Attachment = Arc<dyn Any + Send + Sync>;
+
+/// Controls the task in which a send continues.
+pub(crate) type SendContinuation = Continuation<Result<Vec<SendOutcome>>>;
 
 /// A pool of dialogs; clones share it. Made by [`Broker::dialog_pool`](crate::Broker::dialog_pool).
 ///
@@ -112,6 +118,10 @@ pub(crate) struct Pool {
     errors: ErrorKeeper,
     /// Held by the call that forgets unused routes.
     forgetting: tokio::sync::Mutex<()>,
+    /// Held by the first of the calls that wait for the rate limit.
+    pacing: tokio::sync::Mutex<()>,
+    /// The running trials of a message type. Each returns the error of a wrong type as a value.
+    prechecks: SharedTasks<(Route, MessageTypeName), Result<Option<Error>>>,
     /// Notified when the peer has ended a dialog.
     ended: Notify,
     attachment: Attachment,
@@ -152,6 +162,8 @@ impl DialogPool {
             state: Mutex::new(State::new(&options, Instant::now())),
             options,
             forgetting: tokio::sync::Mutex::default(),
+            pacing: tokio::sync::Mutex::default(),
+            prechecks: SharedTasks::default(),
             ended: Notify::new(),
             attachment,
         };
@@ -169,30 +181,48 @@ impl DialogPool {
         destination: &Destination,
         messages: &[OutgoingMessage],
     ) -> Result<Vec<SendOutcome>> {
-        self.send_now(destination, messages).await
+        let (pool, destination, messages) = (self.clone(), destination.clone(), messages.to_vec());
+        continue_in_task(
+            |continuation| async move { pool.send_now(&destination, &messages, &continuation).await },
+        )
+        .await
     }
 
     pub(super) async fn send_now(
         &self,
         destination: &Destination,
         messages: &[OutgoingMessage],
+        continuation: &SendContinuation,
     ) -> Result<Vec<SendOutcome>> {
         if messages.is_empty() {
             return Ok(Vec::new());
         }
-        self.inner.keep_pace(messages.len()).await;
-        let send_alone =
-            async |slot| self.inner.send_alone(destination, slot, &Vec::from_iter(messages)).await;
+        let send = || self.send_in_turn(destination, messages, continuation);
+        if self.inner.options.rate.is_some() {
+            return Box::pin(self.inner.paced(messages.len(), send())).await;
+        }
+        send().await
+    }
+
+    async fn send_in_turn(
+        &self,
+        destination: &Destination,
+        messages: &[OutgoingMessage],
+        continuation: &SendContinuation,
+    ) -> Result<Vec<SendOutcome>> {
+        // The futures that send are boxed, so that a call that waits in the queue takes little memory.
+        let send_alone = |slot| {
+            Box::pin(async move { self.inner.send_alone(destination, slot, &Vec::from_iter(messages)).await })
+        };
         let sharing = self.inner.sharing(destination);
         loop {
             let is_separate = self.inner.is_known_separate(&destination.route, sharing);
-            // The futures that send are boxed, so that a call that waits in the queue takes little memory.
             if self.inner.options.shared.is_some() && !is_separate {
-                return Box::pin(send_alone(None)).await;
+                return send_alone(None).await;
             }
-            match queue::admit(&self.inner, destination, is_separate, messages).await? {
+            match queue::admit(&self.inner, destination, is_separate, messages, continuation).await? {
                 Admission::Shared(outcome) => return Ok(vec![outcome]),
-                Admission::Turn(turn) => return Box::pin(send_alone(turn.slot)).await,
+                Admission::Turn(turn) => return send_alone(turn.slot).await,
                 Admission::ChooseAgain => {}
             }
         }
@@ -309,11 +339,12 @@ impl DialogPool {
     /// The dialogs that were not closed stay in the pool, so it can be called again. Dropping the future does the same.
     ///
     /// Each unsent message of a dialog that this pool has sent on is reported once, also if a worker or another process
-    /// has moved it. That needs SELECT on `ssbroker.unsent`, or the pump and the role `ssbroker_sender`. The pool
-    /// remembers the last 1,000 dialogs that it no longer uses.
+    /// has moved it. That needs SELECT on `ssbroker.unsent`, or the pump and the role `ssbroker_sender`. Calls that
+    /// overlap all report it.
     ///
     /// A session that ends one of those dialogs may send its messages again on another one. Unless they are known to
-    /// have arrived, the pool then counts all pending and newly unsent messages to that destination.
+    /// have arrived, the pool then counts all pending and newly unsent messages to that destination. It does the
+    /// same once it has forgotten a dialog; it remembers the last 1,000 that it no longer uses.
     pub async fn close(&self) -> Result<()> {
         close(&self.inner, Selection::All, Goal::End).await
     }
@@ -332,7 +363,8 @@ impl DialogPool {
     /// pool stay.
     ///
     /// # Errors
-    /// As [`close`](Self::close). Dropping the future stops between two dialogs.
+    /// As [`close`](Self::close), but it repeats its report of unsent messages until `flush` or `close` has reported them.
+    /// Dropping the future stops between two dialogs.
     pub async fn retire_idle(&self, idle: Duration) -> Result<()> {
         close(&self.inner, Selection::Idle(idle), Goal::End).await
     }
@@ -370,17 +402,6 @@ impl fmt::Debug for DialogPool {
 }
 
 impl Pool {
-    /// Waits until this many messages may be sent.
-    async fn keep_pace(&self, messages: usize) {
-        if self.options.rate.is_none() {
-            return;
-        }
-        let wait = self.state().bucket.as_mut().map(|bucket| bucket.take(messages, Instant::now()));
-        if let Some(wait) = wait.filter(|wait| !wait.is_zero()) {
-            tokio::time::sleep(wait).await;
-        }
-    }
-
     /// Do not call it again while the guard lives, for example within the same expression.
     fn state(&self) -> MutexGuard<'_, State> {
         held(&self.state)

@@ -8,7 +8,7 @@
 //!
 //! | Loop | It repeats when | Limit |
 //! |---|---|---|
-//! | `DialogPool::send_now` | the rule for the target has changed while the call waited in a queue | none |
+//! | `DialogPool::send_in_turn` | the rule for the target has changed while the call waited in a queue | none |
 //! | `send_alone` | an old primary has rejected the call, and nothing was sent | `MAX_ATTEMPTS` |
 //! | `send_in_process` | a failed dialog has unread replies, whose reader may need the slot | `MAX_ATTEMPTS` |
 //! | `send_in_slot`, outer | the dialog is locked, so a message without a key tries another slot | the number of slots |

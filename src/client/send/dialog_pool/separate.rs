@@ -23,7 +23,8 @@ impl Pool {
         let reading = self.state().routes.target(route, |target| Arc::clone(&target.reading_unsent));
         let _only_caller = reading.lock().await;
         if !self.has_sent_separately(route) {
-            let before = delivery_status::of_separate(session, &route.spec(&self.options), 0, false).await?;
+            let before =
+                delivery_status::of_separate(session, &route.spec(&self.options), 0, None, false).await?;
             self.state().routes.target(route, |target| {
                 target.first_unsent = Some(*target.last_unsent.get_or_insert(before.last_unsent));
             });
@@ -53,14 +54,24 @@ impl Pool {
         self.state().routes.target(route, |target| target.last_unsent.is_some())
     }
 
-    /// The messages of a route that are not delivered. Each unsent message is reported once.
+    /// The messages of a route that are not delivered. Each unsent message is counted once, and recorded for `flush`.
     pub(super) async fn separate_status(&self, route: &Route) -> Result<SeparateStatus> {
-        let after = self.state().routes.target(route, |target| target.last_unsent.unwrap_or(0));
-        let sees_dialogs = !self.state().hides_dialogs;
         let mut session = self.sessions.get().await?;
         let spec = route.spec(&self.options);
-        let status = delivery_status::of_separate(&mut session, &spec, after, sees_dialogs).await?;
-        self.state().routes.target(route, |target| target.last_unsent = Some(status.last_unsent));
-        Ok(status)
+        loop {
+            let after = self.state().routes.target(route, |target| target.last_unsent.unwrap_or(0));
+            let sees_dialogs = !self.state().hides_dialogs;
+            let since = self.state().since;
+            let status =
+                delivery_status::of_separate(&mut session, &spec, after, since, sees_dialogs).await?;
+
+            // Otherwise a concurrent call has counted some of these rows.
+            let state = &mut *self.state();
+            if state.routes.target(route, |target| target.last_unsent.unwrap_or(0)) == after {
+                state.routes.target(route, |target| target.last_unsent = Some(status.last_unsent));
+                state.reports.add(route.number(), status.unsent, |counts| &mut counts.of_route);
+                return Ok(status);
+            }
+        }
     }
 }

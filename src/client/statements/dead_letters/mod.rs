@@ -6,6 +6,10 @@ use super::template::template;
 use super::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
 
+/// The reason by which a late reply is told from other expired messages. It is a stored format, which the procedure
+/// `dead_letter_state` reads too.
+pub(crate) const LATE_REPLY: &str = "nobody was waiting for this reply";
+
 /// A page of dead letters without their bodies, oldest first. `@queue` NULL means every queue.
 pub(crate) fn list_dead_letters(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
     Statement::look(template!("sql/list_dead_letters.sql"))

@@ -30,6 +30,14 @@ pub(crate) fn undelivered(handle: ConversationHandle) -> Statement<'static> {
         .bind_handle("@handle", handle)
 }
 
+/// Like [`undelivered`], with a row for each dialog. `sql/undelivered_of_each.sql` describes the rows.
+pub(crate) fn undelivered_of_each(dialogs: &[ConversationHandle], compares: bool) -> Statement<'static> {
+    let handles = dialogs.iter().flat_map(|dialog| dialog.as_uuid().to_bytes_le());
+    Statement::look(template!("sql/undelivered_of_each.sql", count_pending = COUNT_PENDING))
+        .bind_binary("@handles", handles.collect())
+        .bind_int("@compares", compares.into())
+}
+
 /// The conversation group of a conversation; no row when there is none.
 pub(crate) fn group_of(handle: ConversationHandle) -> Statement<'static> {
     Statement::look(

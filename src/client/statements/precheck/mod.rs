@@ -1,10 +1,13 @@
 //! Statements that find out whether a message would be rejected. None of them delivers anything.
 
 use super::sending::bind_dialog;
-use super::template::template;
+use super::template::{Template, template};
 use super::unsent::READ_LAST_UNSENT;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ContractName, MessageTypeName, SqlValue};
+
+static TARGET: &Template = template!("sql/target.sql");
+static CHECK_DESTINATION: &Template = template!("sql/check_destination.sql", target = TARGET);
 
 /// Fails with the same error as a real send of this type. Without a type it only tries to begin the dialog. Returns
 /// one row: `is_visible`.
@@ -17,14 +20,14 @@ pub(crate) fn try_send<'a>(spec: &'a DialogSpec, message_type: Option<&'a Messag
     )
 }
 
-/// Returns one row (`accepts_contract`) if the target is certain to be a service of this database.
-pub(crate) fn local_target(spec: &DialogSpec) -> Statement<'_> {
-    let statement = Statement::look(template!("sql/local_target.sql"));
-    bind_contract(statement, spec.contract.as_ref()).bind(
-        "@to",
-        "nvarchar(256)",
-        Argument::Text(spec.to.as_str()),
-    )
+/// What this database knows of a target service. `sql/target.sql` describes the results.
+pub(crate) fn target(to: &str) -> Statement<'_> {
+    Statement::look(TARGET).bind("@to", "nvarchar(256)", Argument::Text(to))
+}
+
+/// Like [`target`], with the further results that `sql/check_destination.sql` describes.
+pub(crate) fn check_destination(spec: &DialogSpec) -> Statement<'_> {
+    bind_services(Statement::look(CHECK_DESTINATION), spec)
 }
 
 /// Returns one row (`validation`) if this login can see the message type.
@@ -41,11 +44,21 @@ pub(crate) fn validated_types(contract: Option<&ContractName>) -> Statement<'_> 
     bind_contract(Statement::look(template!("sql/validated_types.sql")), contract)
 }
 
-/// What a pool without slots reads before its first send. Rows: `name` and `validation` of each message type of the
-/// contract. One last row has only `last_unsent`.
-pub(crate) fn before_first_send(contract: Option<&ContractName>) -> Statement<'_> {
-    let text = template!("sql/before_first_send.sql", read_last_unsent = READ_LAST_UNSENT);
-    bind_contract(Statement::look(text), contract)
+/// What a pool reads before its first send to a destination. `sql/before_first_send.sql` describes the results.
+pub(crate) fn before_first_send(spec: &DialogSpec) -> Statement<'_> {
+    let text = template!(
+        "sql/before_first_send.sql",
+        read_last_unsent = READ_LAST_UNSENT,
+        check_destination = CHECK_DESTINATION
+    );
+    bind_contract(bind_services(Statement::look(text), spec), spec.contract.as_ref())
+}
+
+fn bind_services<'a>(statement: Statement<'a>, spec: &'a DialogSpec) -> Statement<'a> {
+    statement
+        .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
+        .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
+        .bind_int("@names_instance", spec.broker_instance.is_some().into())
 }
 
 fn bind_contract<'a>(statement: Statement<'a>, contract: Option<&'a ContractName>) -> Statement<'a> {

@@ -89,11 +89,6 @@ pub(crate) fn dialogs_to(spec: &DialogSpec, slots: [PoolGroup; 2], owned: PoolGr
     )
 }
 
-/// How many messages of an initiator its target has not received. One row: `pending`, NULL if that is unknown.
-pub(crate) fn not_arrived(handle: ConversationHandle) -> Statement<'static> {
-    Statement::look(template!("sql/not_arrived.sql")).bind_handle("@handle", handle)
-}
-
 /// Takes the shared lock of a destination's senders until the session ends.
 pub(crate) fn join_senders(destination: u32) -> Statement<'static> {
     let text = "EXEC sp_getapplock @Resource = @resource, @LockMode = N'Shared', @LockOwner = N'Session';";

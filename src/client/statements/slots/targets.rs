@@ -9,7 +9,7 @@ use super::super::{Argument, DialogSpec, Scope, Statement, rollback_to};
 use super::READ_OWNER;
 use super::rule::READ_RULE;
 use crate::client::values::{
-    ContractName, ConversationHandle, GroupMark, OutgoingMessage, ServiceName, SqlValue,
+    ContractName, ConversationHandle, GroupMark, OutgoingMessage, ServiceName, SqlDateTime, SqlValue,
 };
 
 static COUNT_PENDING: &Template = template!("../guard/sql/count_pending.sql");
@@ -61,6 +61,7 @@ pub(crate) fn separate_status(
     spec: &DialogSpec,
     counted: Counted,
     after_unsent: i64,
+    since: Option<SqlDateTime>,
     sees_dialogs: bool,
 ) -> Statement<'_> {
     let contract = spec.contract.as_ref().map_or("DEFAULT", ContractName::as_str);
@@ -69,6 +70,7 @@ pub(crate) fn separate_status(
         .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
         .bind("@contract", "nvarchar(256)", Argument::Text(contract))
         .bind("@after", "bigint", Argument::Value(after_unsent.into()))
+        .bind("@since", "datetime2(7)", Argument::Value(since.into()))
         .bind_int("@sees_dialogs", sees_dialogs.into())
         .bind_int("@includes_shared", (counted == Counted::All).into())
 }

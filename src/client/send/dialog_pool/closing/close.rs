@@ -2,22 +2,24 @@
 //!
 //! It works in rounds. Each round ends or retires the dialogs that allow it, repairs the failed ones and counts
 //! the messages that are still pending. The rounds stop when waiting cannot help or the time is up.
+//!
+//! A round reads its dialogs together, so only one that needs work costs requests of its own.
 
 use std::time::Duration;
 
+use super::dialog::{is_ended, needs_work};
 use super::moved::MovedSearch;
 use super::undelivered::{SEE_PENDING, Undelivered};
-use crate::client::connect::Session;
-use crate::client::conversation::guard::{self, EndRule, Ending};
-use crate::client::error::{ErrorKind, Result};
-use crate::client::runtime::{HashMap, Instant};
+use crate::client::error::Result;
+use crate::client::runtime::{HashMap, HashSet, Instant};
+use crate::client::send::delivery_status::DialogStatus;
 use crate::client::send::dialog_pool::repair::Ends;
-use crate::client::send::dialog_pool::state::SetAside;
+use crate::client::send::dialog_pool::state::{Report, SetAside};
 use crate::client::send::dialog_pool::{
     PENDING_CHECKS, Pool, Route, Slot, SlotInUse, Standing, groups, within,
 };
 use crate::client::send::{DeliveryStatus, delivery_status};
-use crate::client::statements::{DialogSpec, slots};
+use crate::client::statements::DialogSpec;
 use crate::client::values::{ConversationHandle, ConversationState};
 
 /// What happens to a dialog whose messages are delivered.
@@ -59,13 +61,17 @@ struct Closing<'a> {
     pool: &'a Pool,
     selection: Selection<'a>,
     goal: Goal,
+    /// Its number in the pool's reports.
+    number: u64,
+    /// The dialogs that this round has read before working on them.
+    statuses: HashMap<ConversationHandle, DeliveryStatus>,
     /// For each destination checked in this round, whether no other pool uses its slots.
     is_alone: HashMap<u32, bool>,
     /// Dialogs that an earlier round worked on or began. They stay selected although they are not idle.
-    selected: Vec<ConversationHandle>,
+    selected: HashSet<ConversationHandle>,
     /// Dialogs that had nothing pending in some round. Any message pending on them later was sent after this call
     /// began.
-    delivered: Vec<ConversationHandle>,
+    delivered: HashSet<ConversationHandle>,
     moved: MovedSearch<'a>,
     /// Whether this round began a dialog, which the next one has to close.
     has_successors: bool,
@@ -73,11 +79,28 @@ struct Closing<'a> {
 
 /// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
 pub(crate) async fn close(pool: &Pool, selection: Selection<'_>, goal: Goal) -> Result<()> {
-    let (is_alone, selected, delivered) = Default::default();
+    let (statuses, is_alone, selected, delivered) = Default::default();
+    let number = pool.state().reports.begin(selection.route().map(Route::number));
     let moved = MovedSearch::new(pool, selection.route());
-    let closing =
-        Closing { pool, selection, goal, is_alone, selected, delivered, moved, has_successors: false };
+    let closing = Closing {
+        pool,
+        selection,
+        goal,
+        number,
+        statuses,
+        is_alone,
+        selected,
+        delivered,
+        moved,
+        has_successors: false,
+    };
     within(pool.options.close_timeout, closing.run()).await
+}
+
+impl Drop for Closing<'_> {
+    fn drop(&mut self) {
+        self.pool.state().reports.end(self.number);
+    }
 }
 
 impl Closing<'_> {
@@ -88,10 +111,19 @@ impl Closing<'_> {
             self.close_leftovers().await?;
         }
         let mut checks = 0;
+        let mut moves = self.pool.state().moves();
         loop {
             self.is_alone.clear();
+            self.statuses.clear();
+            if self.goal == Goal::Deliver {
+                self.read_statuses().await?;
+            }
             let in_slots = self.close_slots().await?;
-            let mut left = self.close_aside(in_slots.clone()).await?;
+            if self.goal == Goal::End {
+                self.read_statuses().await?;
+            }
+            let aside = self.close_aside().await?;
+            let mut left = self.count_pending([&in_slots[..], &aside].concat()).await?;
             self.count_separate(&mut left).await?;
 
             let has_successors = std::mem::take(&mut self.has_successors);
@@ -103,9 +135,15 @@ impl Closing<'_> {
                     Selection::All | Selection::Route(_) => self.moved.run(&mut left).await?,
                 }
             }
-            if is_over(&left) {
-                left.unsent = self.pool.state().unsent.take(self.selection.route().map(Route::number));
-                left.forgotten = self.unconfirmed_routes();
+
+            // A repair in this process may have moved messages to a dialog that this round has not counted.
+            let has_moved = std::mem::replace(&mut moves, self.pool.state().moves()) != moves;
+            if has_moved {
+                self.delivered.clear();
+                self.moved.forget_delivered();
+            }
+            if is_over(&left) && !(has_moved && left.has_none_pending()) {
+                Report { unsent: left.unsent, forgotten: left.forgotten } = self.report();
                 return left.into_result(timeout);
             }
             tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
@@ -128,23 +166,49 @@ impl Closing<'_> {
         let routes = self.pool.state().routes.select(self.selection.route());
         for (route, ..) in routes {
             if self.pool.has_sent_separately(&route) {
-                let status = self.pool.separate_status(&route).await?;
-                self.pool.state().unsent.add_of_route(route.number(), status.unsent);
-                left.add(status.delivery, false);
+                left.add(self.pool.separate_status(&route).await?.delivery, false);
             }
         }
         Ok(())
     }
 
-    /// How many forgotten routes may have pending messages that this call has not checked. A call for all routes
-    /// reports each once.
-    fn unconfirmed_routes(&self) -> u64 {
-        let unconfirmed = &mut self.pool.state().routes.unconfirmed;
+    /// The unsent messages, and the forgotten routes that this call has not checked. `retire_idle` often runs in the
+    /// background, so it leaves its report for the next call too.
+    fn report(&self) -> Report {
+        let reports = &mut self.pool.state().reports;
         match self.selection {
-            Selection::All => std::mem::take(unconfirmed),
-            Selection::Route(_) if !self.pool.options.shares_slots() => *unconfirmed,
-            Selection::Route(_) | Selection::Idle(_) => 0,
+            Selection::Idle(_) => Report { forgotten: 0, ..reports.read(self.number) },
+            Selection::Route(_) if self.pool.options.shares_slots() => {
+                Report { forgotten: 0, ..reports.take(self.number) }
+            }
+            Selection::Route(_) | Selection::All => reports.take(self.number),
         }
+    }
+
+    fn selected_aside(&self) -> Vec<SetAside> {
+        let is_selected = |it: &&SetAside| self.selection.includes(it) || self.selected.contains(&it.dialog);
+        self.pool.state().dialogs.all_aside().filter(is_selected).cloned().collect()
+    }
+
+    /// Reads the dialogs that probably need no work. A call that ends dialogs has dealt with those in slots by then.
+    async fn read_statuses(&mut self) -> Result<()> {
+        let mut dialogs: Vec<_> = self.selected_aside().iter().map(|each| each.dialog).collect();
+        if self.goal == Goal::Deliver {
+            let (state, only) = (self.pool.state(), self.selection.route());
+            let in_slots =
+                state.dialogs.in_slots().filter(|(_, spec)| only.is_none_or(|it| it.describes(spec)));
+            dialogs.extend(in_slots.map(|(dialog, _)| dialog));
+        }
+        self.statuses =
+            self.read(&dialogs, false).await?.into_iter().map(|it| (it.dialog, it.status)).collect();
+        Ok(())
+    }
+
+    async fn read(&self, dialogs: &[ConversationHandle], compares: bool) -> Result<Vec<DialogStatus>> {
+        if dialogs.is_empty() {
+            return Ok(Vec::new());
+        }
+        delivery_status::of_each(&mut *self.pool.sessions.get().await?, dialogs, compares).await
     }
 
     /// A pool that closes stops counting as running first, so that the last of several ends the dialogs.
@@ -196,19 +260,25 @@ impl Closing<'_> {
         spec: &DialogSpec,
     ) -> Result<Option<ConversationHandle>> {
         let may_end = standing == Standing::Spare && self.may_end(spec).await?;
+        if !may_end && self.statuses.get(&dialog).is_some_and(|it| !needs_work(self.pool, standing, it)) {
+            self.selected.insert(dialog);
+            return Ok(slot.dialog());
+        }
+
         let mut session = self.pool.sessions.get().await?;
         let mut in_use = SlotInUse::new(self.pool, &mut session, slot, spec);
         in_use.close(dialog, standing, may_end, self.goal).await?;
         let remaining = in_use.dialog();
         if in_use.unsent > 0 {
-            self.pool.state().unsent.add_repaired(Route::of(spec).number(), dialog, in_use.unsent);
+            let state = &mut *self.pool.state();
+            // A concurrent call may have found the rows already.
+            let is_followed = state.unsent.route_of(dialog).is_some();
+            let new = if is_followed { state.unsent.note_rows(dialog, in_use.unsent) } else { in_use.unsent };
+            state.unsent.forget(dialog);
+            state.reports.add(Route::of(spec).number(), new, |counts| &mut counts.repaired);
         }
         self.has_successors |= remaining.is_some_and(|remaining| remaining != dialog);
-        for each in remaining.into_iter().chain([dialog]) {
-            if !self.selected.contains(&each) {
-                self.selected.push(each);
-            }
-        }
+        self.selected.extend(remaining.into_iter().chain([dialog]));
         Ok(remaining)
     }
 
@@ -242,18 +312,17 @@ impl Closing<'_> {
         Ok(remaining)
     }
 
-    /// Closes the dialogs that are in no slot, and counts what is pending on them and on `remaining`.
-    async fn close_aside(&mut self, mut remaining: Vec<ConversationHandle>) -> Result<Undelivered> {
+    /// Closes the dialogs that are in no slot, and returns those that may have pending messages, with their successors.
+    async fn close_aside(&mut self) -> Result<Vec<ConversationHandle>> {
         let pool = self.pool;
-        let mut left = Undelivered::default();
-        let is_selected = |it: &&SetAside| self.selection.includes(it) || self.selected.contains(&it.dialog);
-        let aside: Vec<_> = pool.state().dialogs.all_aside().filter(is_selected).cloned().collect();
-        if aside.is_empty() && remaining.is_empty() {
-            return Ok(left);
-        }
-        let (aside, unseen) = without_delivered(&mut *pool.sessions.get().await?, aside).await?;
-        remaining.extend(unseen);
-        for SetAside { dialog, spec, standing, .. } in aside {
+        let mut remaining = Vec::new();
+        for SetAside { dialog, spec, standing, .. } in self.selected_aside() {
+            // There can be thousands of these.
+            if standing == Standing::Retiring
+                && self.statuses.get(&dialog).is_some_and(|it| it.pending == Some(0))
+            {
+                continue;
+            }
             let successor = self.close_one(dialog, standing, &mut Slot::default(), &spec).await?;
             let dialogs = &mut pool.state().dialogs;
             if let Some(successor) = successor {
@@ -263,15 +332,24 @@ impl Closing<'_> {
             self.has_successors |= standing == Standing::Retiring && dialogs.aside(dialog).is_none();
             remaining.extend(successor.into_iter().chain([dialog]));
         }
+        Ok(remaining)
+    }
+
+    async fn count_pending(&mut self, mut remaining: Vec<ConversationHandle>) -> Result<Undelivered> {
         remaining.sort_unstable_by_key(|dialog| dialog.as_uuid());
         remaining.dedup();
         remaining.retain(|dialog| !self.delivered.contains(dialog));
-        let mut session = pool.sessions.get().await?;
-        for dialog in remaining {
-            let is_stuck = pool.state().dialogs.is(dialog, Standing::Stuck);
-            let status = self.read_delivery(&mut session, dialog).await?;
+
+        let mut left = Undelivered::default();
+        for DialogStatus { dialog, mut status, not_arrived } in self.read(&remaining, true).await? {
+            let is_stuck = self.pool.state().dialogs.is(dialog, Standing::Stuck);
+            if status.pending.is_none() {
+                self.warn_of_hidden_messages();
+                // The process that ended our side has already dealt with the dialog's pending messages.
+                status.pending = if is_ended(self.pool, &status) { Some(0) } else { not_arrived };
+            }
             if self.goal == Goal::Deliver && status.pending == Some(0) {
-                self.delivered.push(dialog);
+                self.delivered.insert(dialog);
             }
             if status.pending == Some(0) && status.state == Some(ConversationState::Conversing) {
                 self.moved.note_delivered(dialog);
@@ -281,134 +359,12 @@ impl Closing<'_> {
         Ok(left)
     }
 
-    /// The status of a dialog. If the login cannot see pending messages, a target that it sees still shows how
-    /// many have arrived.
-    async fn read_delivery(
-        &self,
-        session: &mut Session,
-        dialog: ConversationHandle,
-    ) -> Result<DeliveryStatus> {
-        let mut status = delivery_status::undelivered(session, dialog).await?;
-        if status.pending.is_some() {
-            return Ok(status);
-        }
+    fn warn_of_hidden_messages(&self) {
         if !std::mem::replace(&mut self.pool.state().has_warned_of_pending, true) {
             tracing::warn!(
                 "this login cannot see pending messages, so flush and close cannot confirm delivery to a target that it cannot see, \
                  and close leaves the dialogs open; {SEE_PENDING}"
             );
         }
-        // The process that ended our side has already dealt with the dialog's pending messages.
-        status.pending = if is_ended(self.pool, &status) {
-            Some(0)
-        } else {
-            delivery_status::not_arrived(session, dialog).await?
-        };
-        Ok(status)
-    }
-}
-
-/// Whether our side of a dialog is known to be ended.
-fn is_ended(pool: &Pool, status: &DeliveryStatus) -> bool {
-    match status.state {
-        None => !pool.state().hides_dialogs,
-        Some(state) => matches!(state.code(), "DO" | "CD"),
-    }
-}
-
-/// Filters out the retiring dialogs, of which there can be thousands, unless a message is known to be pending on one.
-/// Returns them separately if this login cannot see pending messages.
-async fn without_delivered(
-    session: &mut Session,
-    mut aside: Vec<SetAside>,
-) -> Result<(Vec<SetAside>, Vec<ConversationHandle>)> {
-    let is_retiring = |each: &SetAside| each.standing == Standing::Retiring;
-    let retiring: Vec<_> = aside.iter().filter(|each| is_retiring(each)).map(|each| each.dialog).collect();
-    let (pending, unseen) = match delivery_status::count_pending(session, &retiring).await {
-        Err(error) if error.kind() == ErrorKind::PendingUnknown => (0, retiring),
-        pending => (pending?, Vec::new()),
-    };
-    if pending == 0 {
-        aside.retain(|each| !is_retiring(each));
-    }
-    Ok((aside, unseen))
-}
-
-impl SlotInUse<'_> {
-    /// Retires, ends or repairs a dialog, as far as that is possible now. `may_end` is true only for an open dialog.
-    async fn close(
-        &mut self,
-        dialog: ConversationHandle,
-        standing: Standing,
-        may_end: bool,
-        goal: Goal,
-    ) -> Result<()> {
-        if may_end && self.pool.end_of_stream.is_some() {
-            return self.retire(dialog).await;
-        }
-        if may_end {
-            let status = delivery_status::undelivered(self.session, dialog).await?;
-            // A failed dialog is left to the repair, which knows what to do with its Error message.
-            if status.state != Some(ConversationState::Failed) && self.end_if_delivered(dialog).await? {
-                if status.pending == Some(0) && !is_ended(self.pool, &status) {
-                    self.pool.state().unsent.confirm_ended(dialog);
-                }
-                return Ok(());
-            }
-        }
-
-        let status = delivery_status::undelivered(self.session, dialog).await?;
-        if standing == Standing::Spare && status.state.is_none() && !self.pool.state().hides_dialogs {
-            self.report_vanished(dialog).await?;
-        }
-        // Without the pump, the endpoint is the only evidence of the target's end for `doctor`. The next send replaces it.
-        let is_evidence = standing == Standing::Spare
-            && groups::is_of_slot(self.spec)
-            && status.pending == Some(0)
-            && status.state.is_some_and(|state| state.code() == "DI");
-        if goal == Goal::Deliver
-            && is_evidence
-            && !self.pool.report_end(self.session, dialog, self.spec).await?
-        {
-            return Ok(());
-        }
-        // Ending a retiring dialog is left to the reader of the queue, unless messages need a new dialog.
-        let needs_repair = match standing {
-            Standing::Spare => status.is_finished(),
-            Standing::Retiring => status.is_finished() && status.pending != Some(0),
-            Standing::Unread | Standing::Stuck | Standing::Foreign => true,
-        };
-        if needs_repair {
-            self.replace(dialog).await?;
-        }
-        Ok(())
-    }
-
-    /// Ends our side if nothing is unread, pending or uncommitted, and returns whether it did.
-    pub(crate) async fn end_if_delivered(&mut self, dialog: ConversationHandle) -> Result<bool> {
-        let queue = self.queue_of(dialog).await?;
-        self.session.begin().await?;
-        let ending = async {
-            // The guard could not count the messages of a transaction that is still sending on the dialog.
-            self.session.execute(&slots::lock_group_of(dialog)).await?;
-            guard::attempt(self.session, &queue, dialog, &EndRule::IfDelivered, false).await
-        };
-        let report = ending.await;
-        if report.is_err() && self.session.is_clean() {
-            self.session.rollback_if_open().await?;
-        }
-        let ending = match report {
-            Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(self.spec) => {
-                tracing::info!(%dialog, %error, "a dialog that another user began stays open");
-                return Ok(false);
-            }
-            report => report.map_err(|error| error.during(format_args!("ending {dialog}")))?.ending,
-        };
-        self.session.commit().await?;
-        if ending == Ending::Ended {
-            self.slot.clear();
-            self.pool.state().dialogs.ended(dialog);
-        }
-        Ok(ending == Ending::Ended)
     }
 }

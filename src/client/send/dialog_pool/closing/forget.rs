@@ -111,7 +111,8 @@ impl Unused {
             state.dialogs.forget(dialog);
         }
         state.dialogs.forget_claimed(self.route.number());
-        state.routes.unconfirmed += u64::from(!is_delivered);
+        let has_sent_separately = state.routes.target(&self.route, |target| target.last_unsent.is_some());
+        state.reports.forgotten += u64::from(!is_delivered || has_sent_separately);
         state.routes.forget(&self.route)
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ssbroker_emulator::Emulator;
 
-use crate::client::send::dialog_pool::{DialogPool, PoolOptions};
+use crate::client::send::dialog_pool::{Destination, DialogPool, PoolOptions};
 use crate::client::{Broker, ErrorKind, Table};
 
 const LIMIT: usize = 6;
@@ -127,4 +127,23 @@ async fn flush_does_not_report_delivery_for_a_retired_dialog_that_fails_after_it
         broker.batch(&format!("END CONVERSATION '{dialog}';")).await.unwrap();
         assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::PendingUnknown);
     }
+}
+
+#[tokio::test]
+async fn flush_checks_the_destination_of_a_dialog_that_was_trimmed() {
+    let (_emulator, broker) = database_with_tenants().await;
+    broker.ensure_tables(&[Table::Sending]).await.unwrap().into_result().unwrap();
+    let pool = small(&broker, PoolOptions::default());
+    let sender = pool.sender("t0", "web").key(1);
+    sender.send("DEFAULT", "refused").await.unwrap();
+    broker.batch("ALTER SERVICE web (ADD CONTRACT [DEFAULT]);").await.unwrap();
+    sender.send("DEFAULT", "repairs").await.unwrap();
+    assert_eq!(pool.stats().unsent, 1);
+
+    let elsewhere = Destination::new("web", "t1").unwrap();
+    for number in 0..5_000 {
+        pool.inner.state().note_sent(&elsewhere.route, uuid::Uuid::from_u64_pair(1, number).into());
+    }
+    assert_eq!(sender.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused);
+    sender.flush().await.unwrap();
 }

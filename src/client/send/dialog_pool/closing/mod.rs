@@ -1,6 +1,7 @@
 //! Waiting for delivery, and ending or forgetting the dialogs that are no longer needed.
 
 mod close;
+mod dialog;
 mod forget;
 mod moved;
 mod presence;

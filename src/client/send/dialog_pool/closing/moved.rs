@@ -9,7 +9,7 @@ use crate::client::connect::Session;
 use crate::client::error::Result;
 use crate::client::runtime::{HashMap, HashSet};
 use crate::client::send::delivery_status::{self, DeliveryStatus, UnsentRows};
-use crate::client::send::dialog_pool::state::SendNumber;
+use crate::client::send::dialog_pool::state::{SendNumber, State};
 use crate::client::send::dialog_pool::{Pool, Route};
 use crate::client::statements;
 use crate::client::values::{ConversationHandle, Row};
@@ -38,6 +38,11 @@ impl<'a> MovedSearch<'a> {
         self.pool.state().unsent.confirm(dialog, self.last_send);
     }
 
+    /// Call it when earlier messages may have been sent again on those dialogs.
+    pub(super) fn forget_delivered(&mut self) {
+        self.delivered.clear();
+    }
+
     /// Records the unsent messages in the pool, and adds to `left` those that may be pending on other dialogs.
     ///
     /// Call it after counting the pending messages of the pool's dialogs, because a message leaves the transmission
@@ -51,7 +56,7 @@ impl<'a> MovedSearch<'a> {
 
         // Later sends must not take these rows for theirs. The scan of the slots has read the id before any repair.
         let has_sent = self.last_send != SendNumber::default();
-        if has_sent && (!pool.options.shares_slots() || pool.state().unsent.has_unreported()) {
+        if has_sent && (!pool.options.shares_slots() || pool.state().reports.has_unreported()) {
             pool.read_last_unsent(&mut *pool.sessions.get().await?).await;
         }
         Ok(())
@@ -124,7 +129,8 @@ impl<'a> MovedSearch<'a> {
         for &UnsentRows { dialog, is_open, is_delivered, count, last_id } in found {
             let Some(route) = state.unsent.route_of(dialog) else { continue };
             if counted_by_route.get(&route).is_none_or(|first| last_id <= *first) {
-                state.unsent.note_rows(dialog, count);
+                let new = state.unsent.note_rows(dialog, count);
+                state.reports.add(route, new, |counts| &mut counts.of_dialogs);
             }
 
             let is_in_sight = state.dialogs.knows(dialog) && (is_open || state.hides_dialogs);
@@ -145,21 +151,37 @@ impl<'a> MovedSearch<'a> {
         dialogs: &[ConversationHandle],
     ) -> Result<DeliveryStatus> {
         let pool = self.pool;
+        let spec = route.spec(&pool.options);
         // A concurrent call may have confirmed all of them.
-        let ids = dialogs.iter().filter_map(|dialog| pool.state().unsent.unconfirmed_after(*dialog));
-        let after = ids.min().unwrap_or(i64::MAX);
-        let sees_dialogs = !pool.state().hides_dialogs;
-        let status =
-            delivery_status::of_destination(session, &route.spec(&pool.options), after, sees_dialogs).await?;
+        let first_id = |state: &State| {
+            dialogs
+                .iter()
+                .filter_map(|dialog| state.unsent.unconfirmed_after(*dialog))
+                .min()
+                .unwrap_or(i64::MAX)
+        };
+        loop {
+            let after = first_id(&pool.state());
+            let sees_dialogs = !pool.state().hides_dialogs;
+            let since = pool.state().since;
+            let status = delivery_status::of_destination(session, &spec, after, since, sees_dialogs).await?;
 
-        let unsent = &mut pool.state().unsent;
-        unsent.add_possible(route.number(), status.unsent, status.last_unsent);
-        if status.delivery.pending == Some(0) {
-            for &dialog in dialogs {
-                unsent.confirm(dialog, self.last_send);
+            // A concurrent call has counted some of these rows.
+            let state = &mut *pool.state();
+            if first_id(state) != after {
+                continue;
             }
+            if status.unsent > 0 {
+                state.reports.add(route.number(), status.unsent, |counts| &mut counts.possible);
+                state.unsent.note_counted(route.number(), status.last_unsent);
+            }
+            if status.delivery.pending == Some(0) {
+                for &dialog in dialogs {
+                    state.unsent.confirm(dialog, self.last_send);
+                }
+            }
+            return Ok(status.delivery);
         }
-        Ok(status.delivery)
     }
 }
 

@@ -13,7 +13,9 @@ use super::waiting_calls::{Call, WaitingCalls};
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_below};
-use crate::client::send::dialog_pool::{Destination, Pool, Route, held, slots::slot_of_key};
+use crate::client::send::dialog_pool::{
+    Destination, Pool, Route, SendContinuation, held, slots::slot_of_key,
+};
 use crate::client::values::OutgoingMessage;
 
 /// The largest body that shares a request.
@@ -53,7 +55,18 @@ pub(crate) struct Caller {
     pub(crate) answer: oneshot::Sender<Result<Admission>>,
     /// When its `place_timeout` expires.
     pub(crate) deadline: Instant,
+    continuation: SendContinuation,
     _room: OwnedSemaphorePermit,
+}
+
+impl Caller {
+    /// Leaves the sending to the call itself, which needs a task from now on. If the call is gone, the admission is
+    /// dropped here, which ends its turn.
+    pub(crate) fn resume(self, admission: Admission) {
+        if self.answer.send(Ok(admission)).is_ok() {
+            self.continuation.resume();
+        }
+    }
 }
 
 /// How the wait of a call has ended.
@@ -86,6 +99,7 @@ pub(crate) async fn admit(
     destination: &Destination,
     is_separate: bool,
     messages: &[OutgoingMessage],
+    continuation: &SendContinuation,
 ) -> Result<Admission> {
     let queue = pool.state().routes.queue(&destination.route, is_separate);
     let width = pool.options.slots();
@@ -98,7 +112,7 @@ pub(crate) async fn admit(
     if queue.try_start_turn(slot, message.is_some()) {
         return Ok(Admission::Turn(Turn { queue, slot }));
     }
-    Box::pin(queue.wait(pool, slot, message)).await
+    Box::pin(queue.wait(pool, slot, message, continuation)).await
 }
 
 impl CallQueue {
@@ -130,12 +144,19 @@ impl CallQueue {
         pool: &Arc<Pool>,
         slot: Option<usize>,
         message: Option<&OutgoingMessage>,
+        continuation: &SendContinuation,
     ) -> Result<Admission> {
         let (answer, mut admission) = oneshot::channel();
         let mut timeout = std::pin::pin!(tokio::time::sleep(pool.options.place_timeout));
-        // Tokio's cooperative scheduling could otherwise let a later call of the same task go first.
-        let enqueue =
-            tokio::task::unconstrained(self.enqueue(pool, slot, timeout.deadline(), message, answer));
+        // Tokio's cooperative scheduling could otherwise let a later call go first.
+        let enqueue = tokio::task::unconstrained(self.enqueue(
+            pool,
+            slot,
+            timeout.deadline(),
+            message,
+            answer,
+            continuation,
+        ));
         let ticket = tokio::select! {
             biased;
             ticket = enqueue => ticket?,
@@ -157,12 +178,14 @@ impl CallQueue {
         deadline: Instant,
         message: Option<&OutgoingMessage>,
         answer: oneshot::Sender<Result<Admission>>,
+        continuation: &SendContinuation,
     ) -> Result<Ticket<'_>> {
         let shared_bytes = message.map(|message| message.body.len());
         let charge = (shared_bytes.unwrap_or(0) + BYTES_FOR_EACH_CALL) as u32;
         let _entrance = self.entrance.lock().await;
         let room = Arc::clone(&self.room).acquire_many_owned(charge).await.map_err(|_| task_stopped())?;
-        let caller = Caller { message: message.cloned(), answer, deadline, _room: room };
+        let continuation = continuation.postpone();
+        let caller = Caller { message: message.cloned(), answer, deadline, continuation, _room: room };
         let (number, had_task) = {
             let mut state = self.state();
             let had_task = state.tasks > 0;

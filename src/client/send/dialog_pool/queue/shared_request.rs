@@ -135,8 +135,7 @@ impl QueueTask {
         }
         for Call { slot, caller, .. } in turns {
             let turn = Turn { queue: Arc::clone(&self.queue), slot };
-            // If the caller is gone, the turn is dropped here, which ends it.
-            let _ = caller.answer.send(Ok(Admission::Turn(turn)));
+            caller.resume(Admission::Turn(turn));
         }
         (shared, leases)
     }
@@ -152,7 +151,7 @@ impl QueueTask {
 
         if self.pool.is_known_separate(route, self.pool.sharing_without_key()) {
             for call in state.calls.remove_unordered() {
-                let _ = call.caller.answer.send(Ok(Admission::ChooseAgain));
+                call.caller.resume(Admission::ChooseAgain);
                 // This task must not go on waiting for a queue that has become empty.
                 self.queue.changed.notify_one();
             }

@@ -6,12 +6,11 @@
 //! is used when its slot needs a dialog. Only `close` ends it, because the target may still reply on it.
 
 use crate::client::connect::{Session, SessionPool};
-use crate::client::conversation::validation::validation_in;
 use crate::client::error::Result;
 use crate::client::send::dialog_pool::{Pool, Route, Slot, SlotInUse, closing::forget_unused_routes, groups};
 use crate::client::statements::slots::rule::Rule;
-use crate::client::statements::{DialogSpec, precheck, slots};
-use crate::client::values::{ConversationHandle, ConversationState, MessageTypeName};
+use crate::client::statements::{DialogSpec, slots};
+use crate::client::values::{ConversationHandle, ConversationState};
 
 /// How many such dialogs one call cleans up. The next one continues.
 const MAX_CLEANED: usize = 100;
@@ -53,40 +52,26 @@ impl Pool {
     async fn start_new_route(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
         self.check_lifetime(route, sessions).await?;
         let destination = groups::slots_of(&route.spec(&self.options)).destination;
+        let mut session = sessions.get().await?;
+        let scanned = self.state().routes.start(route, destination);
         if self.options.shares_slots() {
-            let mut session = sessions.get().await?;
-            let scanned = self.state().routes.start(route, destination);
             self.presence.join(destination).await;
-            // Concurrent calls wait for this scan instead of running their own. They do not wait for the repairs.
-            let mut leftovers = Ok(Vec::new());
-            scanned.get_or_init(async || leftovers = self.scan(&mut session, route, Ends::None).await).await;
-            self.clean_up_found(&mut session, leftovers).await;
-        } else {
-            if self.state().unsent.last_id.is_none() {
-                // Sending works without this, and `flush` can then only report more.
-                if let Err(error) = self.prepare_first_send(&mut *sessions.get().await?, route).await {
-                    tracing::debug!(%error, "the message types and the last id of ssbroker.unsent could not be read");
-                }
-            }
-            let _ = self.state().routes.start(route, destination).set(());
         }
+
+        // Concurrent calls wait for these requests instead of sending their own. They do not wait for the repairs.
+        let mut leftovers = Ok(Vec::new());
+        let prepare = async || {
+            if self.options.shares_slots() {
+                leftovers = self.scan(&mut session, route, Ends::None).await;
+            }
+            self.check_once(&mut session, route).await;
+        };
+        scanned.get_or_init(prepare).await;
+        self.clean_up_found(&mut session, leftovers).await;
+        drop(session);
+
         if self.state().routes.len() > self.options.max_destinations {
             forget_unused_routes(self, &mut *sessions.get().await?).await;
-        }
-        Ok(())
-    }
-
-    /// Reads the last id of `ssbroker.unsent`, and the validations that the first send would otherwise ask for.
-    async fn prepare_first_send(&self, session: &mut Session, route: &Route) -> Result<()> {
-        let contract = route.spec(&self.options).contract;
-        let mut rows = session.execute(&precheck::before_first_send(contract.as_ref())).await?.into_rows();
-        if let Some(row) = rows.pop() {
-            self.note_last_unsent(&row)?;
-        }
-
-        for row in rows {
-            let message_type = MessageTypeName::new(row.get::<String>("name")?)?;
-            self.sessions.validations().insert(&message_type, validation_in(&row)?);
         }
         Ok(())
     }

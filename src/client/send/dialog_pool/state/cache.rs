@@ -29,6 +29,17 @@ impl<K: Clone + Eq + Hash, V> Cache<K, V> {
     }
 }
 
+impl<K: Clone + Eq + Hash> Cache<K, ()> {
+    /// Adds a key, and returns whether it was missing.
+    pub(crate) fn insert_new(&mut self, key: &K) -> bool {
+        let is_new = self.get(key).is_none();
+        if is_new {
+            self.insert(key.clone(), ());
+        }
+        is_new
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

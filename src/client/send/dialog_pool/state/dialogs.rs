@@ -180,6 +180,14 @@ impl Dialogs {
         self.records.get(&dialog)?.aside()
     }
 
+    /// The dialogs in slots, each with its spec, in no order.
+    pub(crate) fn in_slots(&self) -> impl Iterator<Item = (ConversationHandle, &DialogSpec)> {
+        self.records.iter().filter_map(|(dialog, record)| match record {
+            Record::InSlot(in_slot) => Some((*dialog, &in_slot.spec)),
+            Record::InUse | Record::Aside(_) => None,
+        })
+    }
+
     /// The dialogs in no slot that the pool has to close, in no order.
     pub(crate) fn all_aside(&self) -> impl Iterator<Item = &SetAside> {
         self.records.values().filter_map(Record::aside).filter(|each| each.standing != Standing::Foreign)

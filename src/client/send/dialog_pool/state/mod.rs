@@ -3,20 +3,23 @@
 mod cache;
 mod dialogs;
 mod rate_limit;
+mod reports;
 mod routes;
 mod unsent;
 
+pub(crate) use cache::Cache;
 pub use dialogs::PoolStats;
 pub(crate) use dialogs::{Dialogs, InSlot, MAX_RETIRING, SetAside, Standing};
 pub(super) use rate_limit::Rate;
-pub(super) use unsent::{MovedMessages, SendNumber};
+pub(super) use reports::{MovedMessages, Report};
+pub(super) use unsent::SendNumber;
 
 use super::{Lease, PoolOptions, Route, groups};
 use crate::client::runtime::Instant;
 use crate::client::statements::DialogSpec;
-use crate::client::values::{ConversationHandle, MessageTypeName, QueueName, ServiceName};
-use cache::Cache;
+use crate::client::values::{ConversationHandle, MessageTypeName, QueueName, ServiceName, SqlDateTime};
 use rate_limit::TokenBucket;
+use reports::Reports;
 use routes::Routes;
 use unsent::Unsent;
 
@@ -25,6 +28,12 @@ pub(crate) struct State {
     pub(crate) routes: Routes,
     pub(crate) dialogs: Dialogs,
     pub(crate) unsent: Unsent,
+    pub(crate) reports: Reports,
+    /// A time of the server shortly before the pool's first send, if it is known. Older messages cannot be the pool's.
+    pub(crate) since: Option<SqlDateTime>,
+    may_have_sent: bool,
+    /// The routes whose destination has been checked.
+    pub(crate) checked: Cache<Route, ()>,
     pub(crate) bucket: Option<TokenBucket>,
     /// The queue of each sending service.
     pub(crate) queues: Cache<ServiceName, QueueName>,
@@ -48,6 +57,18 @@ impl State {
         Self { routes: Routes::new(options.slots()), bucket, ..Self::default() }
     }
 
+    /// Call it before a send that may be the first. Only the first call counts, because a later time could hide a message.
+    pub(crate) fn note_first_send(&mut self, since: Option<SqlDateTime>) {
+        if !std::mem::replace(&mut self.may_have_sent, true) {
+            self.since = since;
+        }
+    }
+
+    /// Changes when the pool follows messages under another handle, so that a count of its dialogs may have missed them.
+    pub(crate) fn moves(&self) -> u64 {
+        self.dialogs.counts.resent + self.unsent.trims
+    }
+
     /// Records which slot a dialog is in, so that readers and transactions find it without the lease.
     pub(crate) fn note_slot(&mut self, lease: &Lease, spec: &DialogSpec) {
         if let Some(dialog) = lease.dialog()
@@ -63,7 +84,9 @@ impl State {
     pub(crate) fn note_sent(&mut self, route: &Route, dialog: ConversationHandle) {
         if !self.unsent.note_send(dialog) {
             self.unsent.add(route.number(), dialog);
-            self.unsent.trim(self.dialogs.len(), |each| self.dialogs.knows(each));
+            if self.unsent.is_full(self.dialogs.len() + self.routes.len()) {
+                self.unsent.trim(|each| self.dialogs.knows(each), &self.routes.numbers());
+            }
         }
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::OnceCell;
 
-use crate::client::runtime::{HashMap, Instant};
+use crate::client::runtime::{HashMap, HashSet, Instant};
 use crate::client::send::dialog_pool::{CallQueue, Route, Slots};
 use crate::client::statements::slots::rule::Rule;
 use crate::client::values::ConversationHandle;
@@ -16,8 +16,6 @@ pub(crate) struct Routes {
     /// Counts the uses of all routes.
     uses: u64,
     pub(crate) has_forgotten: bool,
-    /// How many routes were forgotten although their messages were not known to be delivered.
-    pub(crate) unconfirmed: u64,
 }
 
 #[derive(Debug)]
@@ -149,6 +147,10 @@ impl Routes {
         records.filter_map(|(route, it)| it.target.first_unsent.map(|id| (route.number(), id))).collect()
     }
 
+    pub(crate) fn numbers(&self) -> HashSet<i64> {
+        self.records.keys().map(Route::number).collect()
+    }
+
     pub(crate) fn deactivate(&mut self, route: &Route) {
         if let Some(record) = self.records.get_mut(route) {
             record.is_active = false;
@@ -192,9 +194,7 @@ impl Routes {
     /// Removes a route, and returns its destination hash.
     pub(crate) fn forget(&mut self, route: &Route) -> Option<u32> {
         self.has_forgotten = true;
-        let record = self.records.remove(route)?;
-        self.unconfirmed += u64::from(record.target.last_unsent.is_some());
-        record.hash
+        self.records.remove(route)?.hash
     }
 }
 

@@ -1,10 +1,12 @@
-//! The dialogs that a pool has sent on, and how many of their messages `flush` has yet to report as unsent.
+//! The dialogs that a pool has sent on, and where `flush` has to look for their unsent messages.
 //!
 //! Any reader of the sender's queue can move the pending messages of a failed dialog to `ssbroker.unsent`, and end the
 //! dialog. Only that table then shows that they have not arrived. A reader can also send them again on another dialog,
 //! so a dialog is *unconfirmed* until the pool knows what became of its messages. Routes are given by their numbers.
 
-use crate::client::runtime::HashMap;
+use uuid::Uuid;
+
+use crate::client::runtime::{HashMap, HashSet};
 use crate::client::values::ConversationHandle;
 
 /// How many dialogs are remembered at least, beyond those that the pool still uses.
@@ -15,7 +17,8 @@ pub(crate) struct Unsent {
     dialogs: HashMap<ConversationHandle, UsedDialog>,
     /// How many dialogs were added so far.
     added: usize,
-    unreported: HashMap<i64, Counts>,
+    /// How often dialogs were trimmed.
+    pub(super) trims: u64,
     last_send: SendNumber,
     /// The last id of `ssbroker.unsent` that the pool has read. A later send cannot have an earlier row.
     pub(crate) last_id: Option<i64>,
@@ -25,14 +28,6 @@ pub(crate) struct Unsent {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SendNumber(u64);
 
-/// How many messages have moved to `ssbroker.unsent`.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct MovedMessages {
-    pub(crate) known: u64,
-    /// Other messages to the same destinations, which may be ours that another process has sent again.
-    pub(crate) possible: u64,
-}
-
 #[derive(Debug, Default)]
 struct UsedDialog {
     route: i64,
@@ -41,26 +36,10 @@ struct UsedDialog {
     /// How many of its unsent messages have been counted.
     counted: u64,
     last_send: SendNumber,
-    /// While it is unconfirmed: the id in `ssbroker.unsent` after which its messages may appear.
+    /// Until a check has confirmed it: the id in `ssbroker.unsent` after which its messages may appear.
     unconfirmed_after: Option<i64>,
-}
-
-/// The unsent messages of one route, by how they were found.
-#[derive(Debug, Default)]
-struct Counts {
-    /// Closing the pool has moved them itself.
-    repaired: u64,
-    /// The count for separate dialogs. That covers the whole route, and so includes `repaired` if the login can count.
-    of_route: u64,
-    of_dialogs: u64,
-    /// The count for an unconfirmed dialog. That covers the whole route too, and can include all of the above.
-    possible: u64,
-}
-
-impl Counts {
-    fn known(&self) -> u64 {
-        self.repaired.max(self.of_route) + self.of_dialogs
-    }
+    /// Whether the pool itself has ended it, so that only its own rows remain to be counted.
+    is_ended: bool,
 }
 
 impl Unsent {
@@ -69,6 +48,7 @@ impl Unsent {
         let Some(used) = self.dialogs.get_mut(&dialog) else { return false };
         self.last_send.0 += 1;
         used.last_send = self.last_send;
+        used.is_ended = false;
         used.unconfirmed_after.get_or_insert(self.last_id.unwrap_or(0));
         true
     }
@@ -92,31 +72,45 @@ impl Unsent {
 
     /// Records that the pool itself has ended a dialog, and has dealt with its pending messages.
     pub(crate) fn confirm_ended(&mut self, dialog: ConversationHandle) {
-        self.confirm(dialog, self.last_send);
+        if let Some(used) = self.dialogs.get_mut(&dialog) {
+            used.is_ended = true;
+        }
     }
 
     /// The id in `ssbroker.unsent` after which a dialog's messages may appear, unless the dialog is confirmed.
     pub(crate) fn unconfirmed_after(&self, dialog: ConversationHandle) -> Option<i64> {
-        self.dialogs.get(&dialog)?.unconfirmed_after
+        self.dialogs.get(&dialog).filter(|used| !used.is_ended)?.unconfirmed_after
     }
 
-    /// Records the new rows of a route, up to `last_id`, that may belong to its unconfirmed dialogs.
-    pub(crate) fn add_possible(&mut self, route: i64, count: u64, last_id: i64) {
-        if count == 0 {
-            return;
-        }
-        self.unreported.entry(route).or_default().possible += count;
+    /// Records that the rows of a route are counted up to `last_id`, for all its unconfirmed dialogs.
+    pub(crate) fn note_counted(&mut self, route: i64, last_id: i64) {
         self.last_id = self.last_id.max(Some(last_id));
         for used in self.dialogs.values_mut().filter(|used| used.route == route) {
             used.unconfirmed_after = used.unconfirmed_after.map(|after| after.max(last_id));
         }
     }
 
-    /// Forgets the oldest dialogs that are out of use, once there are many. At most `in_use` dialogs are in use.
-    pub(super) fn trim(&mut self, in_use: usize, is_in_use: impl Fn(ConversationHandle) -> bool) {
-        if self.dialogs.len() > in_use + 2 * REMEMBERED {
-            let first_kept = self.added - REMEMBERED;
-            self.dialogs.retain(|dialog, used| used.position >= first_kept || is_in_use(*dialog));
+    /// Whether it is time to [trim](Self::trim), which has to keep at most `needed` dialogs.
+    pub(super) fn is_full(&self, needed: usize) -> bool {
+        self.dialogs.len() > needed + 2 * REMEMBERED
+    }
+
+    /// Forgets the oldest dialogs that are out of use. One stand-in replaces the unconfirmed ones of each of these routes.
+    /// The server does not know its handle, so the next call checks the whole destination.
+    pub(super) fn trim(&mut self, is_in_use: impl Fn(ConversationHandle) -> bool, routes: &HashSet<i64>) {
+        self.trims += 1;
+        let first_kept = self.added - REMEMBERED;
+        let old = self.dialogs.extract_if(|dialog, used| used.position < first_kept && !is_in_use(*dialog));
+        let old: Vec<_> = old.map(|(_, used)| used).collect();
+
+        // The other routes were checked when the pool forgot them.
+        for UsedDialog { route, last_send, unconfirmed_after, .. } in old {
+            let Some(after) = unconfirmed_after.filter(|_| routes.contains(&route)) else { continue };
+            let handle = ConversationHandle::from_uuid(Uuid::from_u64_pair(0, route.cast_unsigned()));
+            let stand_in =
+                self.dialogs.entry(handle).or_insert(UsedDialog { route, ..UsedDialog::default() });
+            stand_in.last_send = stand_in.last_send.max(last_send);
+            stand_in.unconfirmed_after = Some(stand_in.unconfirmed_after.map_or(after, |it| it.min(after)));
         }
     }
 
@@ -134,40 +128,12 @@ impl Unsent {
         self.dialogs.get(&dialog).map(|used| used.route)
     }
 
-    /// Records that closing the pool has ended a dialog, and has moved this many of its messages.
-    pub(crate) fn add_repaired(&mut self, route: i64, dialog: ConversationHandle, count: u64) {
-        self.forget(dialog);
-        self.unreported.entry(route).or_default().repaired += count;
-    }
-
-    pub(crate) fn add_of_route(&mut self, route: i64, count: u64) {
-        self.unreported.entry(route).or_default().of_route += count;
-    }
-
-    /// Records how many rows of a dialog the table has. Only an increase is news.
-    pub(crate) fn note_rows(&mut self, dialog: ConversationHandle, rows: u64) {
-        if let Some(used) = self.dialogs.get_mut(&dialog).filter(|used| rows > used.counted) {
-            self.unreported.entry(used.route).or_default().of_dialogs += rows - used.counted;
-            used.counted = rows;
-        }
-    }
-
-    pub(crate) fn has_unreported(&self) -> bool {
-        self.unreported.values().any(|counts| counts.known() + counts.possible > 0)
-    }
-
-    /// The number of unreported messages of one route or of all. They count as reported afterwards.
-    pub(crate) fn take(&mut self, only: Option<i64>) -> MovedMessages {
-        let mut total = MovedMessages::default();
-        self.unreported.retain(|route, counts| {
-            let is_taken = only.is_none_or(|only| only == *route);
-            if is_taken {
-                total.known += counts.known();
-                total.possible += counts.possible.saturating_sub(counts.known());
-            }
-            !is_taken
-        });
-        total
+    /// Records how many rows of a dialog the table has, and returns how many of them are new.
+    pub(crate) fn note_rows(&mut self, dialog: ConversationHandle, rows: u64) -> u64 {
+        let Some(used) = self.dialogs.get_mut(&dialog) else { return 0 };
+        let new = rows.saturating_sub(used.counted);
+        used.counted += new;
+        new
     }
 }
 
@@ -176,17 +142,15 @@ mod tests {
     use super::*;
 
     fn handle(number: usize) -> ConversationHandle {
-        ConversationHandle::from_uuid(uuid::Uuid::from_u128(number as u128))
+        ConversationHandle::from_uuid(Uuid::from_u64_pair(1, number as u64))
     }
 
     #[test]
-    fn a_row_is_reported_once_and_only_for_its_route() {
+    fn a_row_is_counted_once_and_only_for_a_used_dialog() {
         let mut unsent = Unsent::default();
         unsent.add(7, handle(1));
         for (rows, news) in [(2, 2), (2, 0), (5, 3), (1, 0)] {
-            unsent.note_rows(handle(1), rows);
-            unsent.note_rows(handle(2), 100);
-            assert_eq!([Some(8), Some(7), None].map(|only| unsent.take(only).known), [0, news, 0]);
+            assert_eq!([1, 2].map(|number| unsent.note_rows(handle(number), rows)), [news, 0]);
         }
     }
 
@@ -209,7 +173,9 @@ mod tests {
         let mut unsent = Unsent::default();
         for number in 0..5 * REMEMBERED {
             unsent.add(7, handle(number));
-            unsent.trim(1, |dialog| dialog == handle(0));
+            if unsent.is_full(1) {
+                unsent.trim(|dialog| dialog == handle(0), &HashSet::default());
+            }
             assert!(unsent.dialogs.len() <= 2 * REMEMBERED + 1);
         }
         assert_eq!(

@@ -1,7 +1,10 @@
 //! Finds out whether the server would reject a message, without sending it or locking a pooled dialog.
 //!
 //! The first message of a type to a destination is tried on a new dialog that is rolled back. The target checks
-//! the contract only after the commit, so the catalog is asked what it will accept.
+//! the contract only after the commit, so the catalog is asked what it will accept. That runs in a task, so a caller with
+//! a short timeout finds it done at its next attempt.
+
+use futures_util::FutureExt as _;
 
 use crate::client::connect::Session;
 use crate::client::conversation::{self, validation};
@@ -37,19 +40,12 @@ impl DialogPool {
         let message_type = &message.message_type;
         let sessions = inner.sessions.beside_transactions();
         if !inner.state().accepted_types.get(route).is_some_and(|types| types.contains(message_type)) {
-            let mut session = sessions.get().await?;
-            match self.try_send(&mut session, destination, Some(message_type)).await {
-                Err(error) if error.server_number().is_some_and(|number| WRONG_TYPE.contains(&number)) => {
-                    // BEGIN DIALOG reports a missing service or contract with error 208 too.
-                    self.try_send(&mut session, destination, None).await?;
-                    return Ok(Some(error));
-                }
-                tried => tried?,
+            let trial = || self.clone().try_type(destination.clone(), message_type.clone()).boxed();
+            let tried = inner.prechecks.run(&(route.clone(), message_type.clone()), trial).await;
+            let stopped = || Error::new(ErrorKind::Closed, "the task that checks the message has stopped");
+            if let Some(wrong_type) = tried.ok_or_else(stopped)?? {
+                return Ok(Some(wrong_type));
             }
-            self.check_target(&mut session, destination).await?;
-            let accepted = &mut inner.state().accepted_types;
-            let others = accepted.get(route).into_iter().flatten().filter(|other| *other != message_type);
-            accepted.insert(route.clone(), others.chain([message_type]).cloned().collect());
         }
 
         if !validation::is_known_to_pass(sessions.validations(), &[message]) {
@@ -59,6 +55,38 @@ impl DialogPool {
             }
         }
         inner.keep_pace(1).await;
+        Ok(None)
+    }
+
+    /// Records that a destination accepts a message type, or returns the error of a wrong type as a value.
+    async fn try_type(
+        self,
+        destination: Destination,
+        message_type: MessageTypeName,
+    ) -> Result<Option<Error>> {
+        let (inner, route) = (&self.inner, &destination.route);
+        let mut session = inner.sessions.beside_transactions().get().await?;
+        match self.try_send(&mut session, &destination, Some(&message_type)).await {
+            Err(error) if error.server_number().is_some_and(|number| WRONG_TYPE.contains(&number)) => {
+                // BEGIN DIALOG reports a missing service or contract with error 208 too.
+                self.try_send(&mut session, &destination, None).await?;
+                return Ok(Some(error));
+            }
+            tried => tried?,
+        }
+        if let Some(table) = SharedTable::of(inner, &destination) {
+            table.create_rows(&mut session).await?;
+        }
+
+        // If the check fails, the message is sent, and the next one is checked again.
+        let Some(check) = inner.check(&mut session, route).await else { return Ok(None) };
+        if let Some(refusal) = check.refusal {
+            return Err(Error::new(ErrorKind::MessageRefused, refusal));
+        }
+
+        let accepted = &mut inner.state().accepted_types;
+        let others = accepted.get(route).into_iter().flatten().filter(|other| **other != message_type);
+        accepted.insert(route.clone(), others.chain([&message_type]).cloned().collect());
         Ok(None)
     }
 
@@ -78,25 +106,5 @@ impl DialogPool {
             self.inner.state().hides_dialogs = true;
         }
         Ok(())
-    }
-
-    async fn check_target(&self, session: &mut Session, destination: &Destination) -> Result<()> {
-        let spec = self.spec_of(destination);
-        if let Some(table) = SharedTable::of(&self.inner, destination) {
-            table.create_rows(session).await?;
-        }
-        if spec.broker_instance.as_deref().is_some_and(|it| !it.eq_ignore_ascii_case("CURRENT DATABASE")) {
-            return Ok(());
-        }
-        let results = session.execute(&precheck::local_target(&spec)).await?;
-        if results.first_row().map(|target| target.get::<i32>("accepts_contract")).transpose()? != Some(0) {
-            return Ok(());
-        }
-        let contract = spec.contract.as_ref().map_or("DEFAULT", |contract| contract.as_str());
-        let text = format!(
-            "service {} does not accept the contract {contract}; name its contract with `Sender::contract`",
-            spec.to
-        );
-        Err(Error::new(ErrorKind::MessageRefused, text))
     }
 }

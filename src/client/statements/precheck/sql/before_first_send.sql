@@ -1,4 +1,5 @@
--- Returns the message types of the contract @contract that this login can see, and then one row with last_unsent.
+-- Returns the message types of the contract @contract that this login can see, and then one row with last_unsent and since.
+-- The results of check_destination.sql follow.
 SELECT t.name, CAST(t.validation AS nvarchar(2)) AS validation
 FROM sys.service_contracts AS c WITH (NOLOCK)
 JOIN sys.service_contract_message_usages AS u WITH (NOLOCK) ON u.service_contract_id = c.service_contract_id
@@ -7,4 +8,7 @@ WHERE c.name = @contract;
 
 -- unsent/sql/read_last_unsent.sql
 $(read_last_unsent)
-SELECT @last_unsent AS last_unsent;
+-- No later message has an enqueue_time before since, even if that is rounded or the clock is corrected a little.
+SELECT @last_unsent AS last_unsent, DATEADD(second, -10, SYSUTCDATETIME()) AS since;
+
+$(check_destination)

@@ -1,10 +1,20 @@
 -- Returns one row about the messages from @from to @to on @contract: pending, NULL if this login cannot know it; the
 -- server's reason; unsent, how many have moved to ssbroker.unsent after the id @after; and last_unsent.
+--
+-- Pending messages from before the time @since do not count, unless it is NULL, the procedure is older than schema version 10,
+-- or the login has to count dialog by dialog.
 SET NOCOUNT ON;
 DECLARE @total bigint = 0, @reason nvarchar(4000), @handle uniqueidentifier, @pending bigint;
 IF HAS_PERMS_BY_NAME(N'ssbroker_internal.count_undelivered', N'OBJECT', N'EXECUTE') = 1
 BEGIN
-    EXEC [ssbroker_internal].[count_undelivered] @from, @to, @contract, @after;
+    IF EXISTS (
+        SELECT 1
+        FROM sys.parameters WITH (NOLOCK)
+        WHERE object_id = OBJECT_ID(N'ssbroker_internal.count_undelivered') AND name = N'@since'
+    )
+        EXEC [ssbroker_internal].[count_undelivered] @from, @to, @contract, @after, @since;
+    ELSE
+        EXEC [ssbroker_internal].[count_undelivered] @from, @to, @contract, @after;
     RETURN;
 END;
 
@@ -12,7 +22,7 @@ IF IS_MEMBER(N'db_owner') = 1
     SELECT @total = COUNT_BIG(*), @reason = MAX(transmission_status)
     FROM sys.transmission_queue WITH (NOLOCK)
     WHERE from_service_name = @from AND to_service_name = @to AND service_contract_name = @contract
-        AND is_conversation_error = 0 AND is_end_of_dialog = 0;
+        AND is_conversation_error = 0 AND is_end_of_dialog = 0 AND (@since IS NULL OR enqueue_time >= @since);
 -- @sees_dialogs is 0 if the catalog hides its dialogs from this login.
 ELSE IF @sees_dialogs = 0
     SET @total = NULL;

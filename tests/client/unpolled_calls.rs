@@ -1,0 +1,107 @@
+//! A call that is not polled or is dropped holds up no other, and keeps the order of its first poll.
+
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use futures_util::future::join_all;
+use ssbroker::Delivery;
+use ssbroker::client::{Destination, OutgoingMessage, PoolOptions, Table};
+use tokio::time::{sleep, timeout};
+use uuid::Uuid;
+
+use super::shared_dialogs::Shop;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Polls a call once.
+fn begin<F: Future>(call: F) -> impl Future<Output = F::Output> {
+    let mut call = Box::pin(call);
+    assert!(call.as_mut().now_or_never().is_none());
+    call
+}
+
+fn numbers(count: usize) -> Vec<String> {
+    (0..count).map(|number| number.to_string()).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn sends_continue_in_order_without_being_polled() {
+    for options in [PoolOptions::default(), PoolOptions::default().rate(100.0, 1)] {
+        let shop = Shop::start(&[]).await;
+        let sender = shop.admin.dialog_pool(options).unwrap().sender("web", "orders").key(1);
+        // The first call sends at once, the second shares a request, and the third waits for its turn.
+        let calls = [&["0"][..], &["1"], &["2", "3"]]
+            .map(|bodies| begin(sender.send_all(bodies.iter().map(|body| ("DEFAULT", *body)))));
+
+        sender.send("DEFAULT", "4").await.unwrap();
+        sender.flush().await.unwrap();
+        assert_eq!(shop.queued("Orders").await, numbers(5));
+        assert!(join_all(calls).await.iter().all(Result::is_ok));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn delayed_and_deduplicated_sends_continue_too() {
+    let shop = Shop::start(&[Table::Sending, Table::DelayedMessages]).await;
+    let sender = shop.admin.sender("web", "orders").key(1);
+    let (later, destination) = (sender.delay(SECOND), Destination::new("web", "orders").unwrap().key("1"));
+    let once = [(Uuid::from_u128(1), OutgoingMessage::new("DEFAULT".parse().unwrap(), "once"))];
+    let _calls = (begin(later.send("DEFAULT", "later")), begin(sender.pool().send_once(&destination, &once)));
+
+    sleep(SECOND).await;
+    assert_eq!((shop.count("Orders").await, shop.count("ssbroker.delayed_messages").await), (1, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_send_that_is_dropped_while_it_waits_is_not_delivered() {
+    let shop = Shop::start(&[]).await;
+    let (broker, link) = shop.replica_behind_link().await;
+    let sender = broker.sender("web", "orders").key(1);
+    link.hold();
+    let calls = ["has the turn", "is queued"].map(|body| begin(sender.send("DEFAULT", body)));
+    sleep(SECOND).await;
+    drop(calls);
+
+    link.restore();
+    sender.send("DEFAULT", "kept").await.unwrap();
+    sleep(SECOND).await;
+    assert_eq!(shop.queued("Orders").await, ["kept"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+async fn a_key_keeps_the_order_of_the_first_polls_on_several_threads() {
+    for options in [PoolOptions::default(), PoolOptions::default().rate(3000.0, 1)] {
+        let shop = Shop::start(&[]).await;
+        let sender = shop.admin.dialog_pool(options).unwrap().sender("web", "orders").key(1);
+        let calls: Vec<_> = numbers(300).into_iter().map(|body| sender.send("DEFAULT", body)).collect();
+        assert!(join_all(calls).await.iter().all(Result::is_ok));
+        assert_eq!(shop.queued("Orders").await, numbers(300));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn calls_that_are_too_short_for_the_first_use_succeed_later() {
+    let shop = Shop::start(&[]).await;
+    let echo = async |delivery: Delivery| delivery.reply("DEFAULT", "reply").await;
+    tokio::spawn(shop.admin.worker("Orders", echo).run_forever());
+
+    for is_request in [true, false] {
+        let (broker, link) = shop.replica_behind_link().await;
+        link.delay(50..=50, 0);
+        let call = async || {
+            if is_request {
+                return broker.request("web", "orders", "DEFAULT", "x").await.map(drop);
+            }
+            let mut tx = broker.begin().await?;
+            tx.send(&broker.sender("web", "shipping"), "DEFAULT", "x").await?;
+            tx.commit().await
+        };
+
+        let mut results = Vec::new();
+        for _ in 0..12 {
+            results.push(timeout(Duration::from_millis(280), call()).await.map(Result::unwrap).is_ok());
+            sleep(SECOND / 2).await;
+        }
+        assert!(!results[0] && results[11], "request: {is_request}; {results:?}");
+    }
+}
