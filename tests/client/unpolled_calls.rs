@@ -90,16 +90,20 @@ async fn calls_that_are_too_short_for_the_first_use_succeed_later() {
         link.delay(50..=50, 0);
         let call = async || {
             if is_request {
-                return broker.request("web", "orders", "DEFAULT", "x").await.map(drop);
+                let request = broker.request("web", "orders", "DEFAULT", "x");
+                return timeout(Duration::from_millis(280), request).await.map(Result::unwrap).is_ok();
             }
-            let mut tx = broker.begin().await?;
-            tx.send(&broker.sender("web", "shipping"), "DEFAULT", "x").await?;
-            tx.commit().await
+            // The check of a transaction's first message takes two requests.
+            let (mut tx, sender) = (broker.begin().await.unwrap(), broker.sender("web", "shipping"));
+            timeout(Duration::from_millis(80), tx.send(&sender, "DEFAULT", "x"))
+                .await
+                .map(Result::unwrap)
+                .is_ok()
         };
 
         let mut results = Vec::new();
         for _ in 0..12 {
-            results.push(timeout(Duration::from_millis(280), call()).await.map(Result::unwrap).is_ok());
+            results.push(call().await);
             sleep(SECOND / 2).await;
         }
         assert!(!results[0] && results[11], "request: {is_request}; {results:?}");
