@@ -12,6 +12,12 @@ const WRITERS: usize = 8;
 const WRITES: usize = 10;
 const KEYS: usize = 4;
 
+/// The command counts as a wait, because it returns only when the pump has finished a backfill or a reload.
+async fn add_watch(scratch: &Scratch, options: &str) -> Outcome {
+    let add = format!("watch add dbo.t_# --yes --capture {options}");
+    scratch.wait("an end of `watch add`", scratch.command(&add)).await?.map(drop)
+}
+
 /// The events of a watch.
 pub(in crate::cli::verify) struct Events(Inbox);
 
@@ -22,9 +28,7 @@ impl Events {
 
     /// Watches the table `dbo.t_#`.
     pub(in crate::cli::verify) async fn of_new_watch(scratch: &Scratch, options: &str) -> Outcome<Self> {
-        // The command waits for the pump to finish a backfill.
-        let add = format!("watch add dbo.t_# --yes --capture {options}");
-        scratch.wait("an end of `watch add`", scratch.command(&add)).await??;
+        add_watch(scratch, options).await?;
         Self::open(scratch, "t_#").await
     }
 
@@ -200,7 +204,7 @@ pub(super) async fn switch_capture(scratch: &Scratch) -> Outcome<String> {
     let events = Events::of_new_watch(scratch, "tracking").await?;
     let mut copy = TableCopy { scratch, events, rows: BTreeMap::new() };
     scratch.run("INSERT INTO dbo.t_# VALUES (1, 0), (2, 0);").await?;
-    scratch.command("watch add dbo.t_# --yes --capture trigger").await?;
+    add_watch(scratch, "trigger").await?;
     copy.follow("UPDATE dbo.t_# SET n = 1 WHERE id = 2;").await?;
     same("whether the watch is stale", &is_stale(scratch).await?, &false)?;
     scratch.command("watch remove t_# --yes").await?;
