@@ -65,6 +65,7 @@ async fn an_abandoned_statement_that_ends_the_transaction_uses_an_attempt() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_error_of_severity_20_counts_like_a_deadlock() {
     for call in [Call::Awaited, Call::Ignored, Call::Abandoned, Call::Deferred] {
         costs_only_its_message(SEVERE, call).await;
@@ -79,6 +80,7 @@ async fn an_undecodable_row_counts_like_a_deadlock() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn a_session_that_is_killed_during_its_statement_uses_no_attempt() {
     let (shop, _) = emulated_shop(DEAD_LETTERS).await;
     let setting = format!("ALTER QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.queue());

@@ -27,7 +27,7 @@ def until(condition: Callable[[], object], explain: Callable[[], str]) -> None:
 def blocks_under(page: str, heading: str) -> list[str]:
     """Returns the code blocks of one section of the manual."""
     section = (DOCS / f"{page}.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"(?ms)^```\w+\n(.*?)^```", section)
+    return re.findall(r"(?ms)^```[\w,]+\n(.*?)^```", section)
 
 
 class Terminal:

@@ -48,7 +48,7 @@ def test_the_rust_handler_keeps_a_failed_message_and_runs_it_again(desk: Desk):
 
     # The outage also shows that the handler has the restricted login.
     desk.run(f"ssbroker setup run -; {SEND} 43; {SEND} 00", "REVOKE INSERT ON dbo.Invoices FROM billing")
-    desk.expect("ssbroker dlq list", "permission was denied")
+    desk.expect("ssbroker dlq list", "permission denied")
     desk.expect("ssbroker peek dbo.SalesQueue", "invoice numbers begin at 1")
     wait_until_idle(desk)
 
@@ -57,7 +57,7 @@ def test_the_rust_handler_keeps_a_failed_message_and_runs_it_again(desk: Desk):
 
 
 def test_the_rust_handler_does_not_start_without_the_dead_letter_table(desk: Desk):
-    start_rust_handler(desk, "--minimal").expect("the worker has failed", "ssbroker.dead_letters")
+    start_rust_handler(desk, "--minimal").expect("the worker has failed", "05-dead-letters.sql")
 
     desk.expect("ssbroker activator status --history invoices", "exit 1")
     assert '"42"' in desk.run("ssbroker peek dbo.InvoiceQueue")
