@@ -102,25 +102,24 @@ async fn a_failed_live_check_shows_its_output_and_hides_no_error_of_the_activato
     }
 }
 
-/// The fault strikes once, so the messages still arrive.
+/// The fault strikes once, so the messages still arrive. A CATCH block does not see a compile error of its own procedure.
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_compile_error_at_the_end_of_the_pumps_loop_fails_only_its_own_check() {
-    let server = Embedded::start().await;
-    // The text is in a CREATE PROCEDURE first.
-    let end_of_loop = Trigger::statement().containing("SET @timeout = CASE").nth(2);
-    server.emulator.faults().plan(end_of_loop, Fault::error(137));
-    let (run, saved) = run_and_save(&server, "procedure,pump-timer").await;
+async fn an_error_at_the_end_of_the_pumps_loop_is_listed_only_under_its_own_check() {
+    for (number, failed, origin) in
+        [(8134, "", " in ssbroker_internal.pump, line "), (137, "procedure", ", line ")]
+    {
+        let server = Embedded::start().await;
+        // The text is in a CREATE PROCEDURE first.
+        let end_of_loop = Trigger::statement().containing("SET @timeout = CASE").nth(2);
+        server.emulator.faults().plan(end_of_loop, Fault::error(number));
+        let (run, saved) = run_and_save(&server, "procedure,pump-timer").await;
 
-    assert_eq!(
-        (run.with_result("failed"), run.with_result("passed")),
-        (vec!["procedure"], vec!["pump-timer"])
-    );
-    assert_eq!(run.sources("procedure", 137), ["the error log"]);
-    assert!(
-        saved.contains("# error in procedure\terror 137 in ") && saved.contains("pump, line "),
-        "{saved}"
-    );
+        assert_eq!(run.with_result("failed").join(" "), failed, "{}", run.ended.err);
+        assert_eq!(run.sources("procedure", number), ["the error log"]);
+        assert!(run.sources("pump-timer", number).is_empty(), "{}", run.ended.err);
+        assert!(saved.contains(&format!("# error in procedure\terror {number}{origin}")), "{saved}");
+    }
 }
 
 /// It waits for 70 seconds, so `.ci/extended refusals` runs it.
@@ -130,12 +129,12 @@ async fn a_pump_that_cannot_send_fails_one_check_and_skips_the_next() {
     // Only the first database gets the procedure with this statement, so the pump of the second one fails in another way.
     let server = Embedded::start().await;
     let planning = Trigger::statement().containing("EXEC [ssbroker_internal].[plan_lane").nth(2).always();
-    server.emulator.faults().plan(planning, Fault::error(8622));
+    server.emulator.faults().plan(planning, Fault::error(8134));
     let run = Verification::run(&server, &["--only", "pump-idle-dialog,pump-timer,role-monitor"]).await;
 
     let results = ["failed", "skipped", "passed"].map(|result| run.with_result(result).join(" "));
     assert_eq!(results, ["pump-idle-dialog installation", "pump-timer", "role-monitor"], "{}", run.ended.err);
-    assert_eq!(run.sources("pump-idle-dialog", 8622), ["held_lanes.reason"], "{}", run.ended.err);
+    assert_eq!(run.sources("pump-idle-dialog", 8134), ["held_lanes.reason"], "{}", run.ended.err);
     assert_eq!(run.sources("pump-timer", 2812), ["the error log"], "{}", run.ended.err);
 }
 
