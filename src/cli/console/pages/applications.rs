@@ -161,7 +161,7 @@ fn summary(visit: &Visit, status: &Status, app: &AppStatus) -> Markup {
         let [handled, failed] = rates(visit, status, app);
         [("Handled per minute", handled), ("Failed per minute", failed)]
     } else {
-        let total = |count: u64| html! { (number(count)) small { "since the activator started" } };
+        let total = |count: u64| html! { (number(count)) small { "since startup" } };
         let failures = match app.details.failed_runs {
             Some(count) => total(count),
             None => html! { (app.failures) small { "in a row" } },
