@@ -98,7 +98,11 @@ async fn status_check_and_doctor_give_the_same_explanation_and_fix() {
             standing.text.ends_with(&finding.seen) && checked.text == standing.text,
             "{standing:?} {checked:?}"
         );
-        assert_eq!((&standing.cure, &checked.cure), (&finding.cure, &finding.cure));
+
+        // Only the running activator adds its state folder to the commands.
+        let pieces = standing.cure.split('`').map(|piece| piece.split(" --state ").next().unwrap());
+        let without_folder = Vec::from_iter(pieces).join("`");
+        assert_eq!((&without_folder, &checked.cure), (&finding.cure, &finding.cure));
     }
     let standing = warning(state.path(), "Orders", "receive-uncommitted").await;
     assert!(standing.text.contains(&format!("session {session} ")), "{standing:?}");
