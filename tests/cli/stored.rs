@@ -105,7 +105,7 @@ async fn dead_letters_are_listed_by_filter_shown_given_back_and_removed() {
     let top = server.run(&["top", "--rounds=1"]).await;
     assert!(top.out.contains("kept: 2 by ssbroker dlq"), "{top:?}");
     let preview = server.run(&["dlq", "requeue", "--all"]).await;
-    assert_eq!(preview.err.trim(), "would requeue 2; add --yes to confirm");
+    assert_eq!(preview.err.lines().skip(1).collect::<Vec<_>>(), ["would requeue 2; add --yes to confirm"]);
     let requeued = server.run(&["dlq", "requeue", "1"]).await;
     let (advice, outcome) = requeued.err.trim().split_once('\n').unwrap();
     assert_eq!((requeued.code, outcome), (Some(0), "dead letter 1 requeued"));

@@ -1,7 +1,8 @@
 //! The last attempt of a default worker waits for a short outage to pass, and bad messages pay little for that.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use ssbroker::client::test_hooks::Simulation;
 use ssbroker::client::{LongHandler, PoisonAction, PoisonPolicy, WorkItem};
 use ssbroker::{Broker, Delivery, HandlerError, HandlerResult};
 use tokio::task::JoinSet;
@@ -137,6 +138,10 @@ async fn successes_during_the_wait_count_for_at_most_four_failures_behind_it() {
         [(vec!["good"; 30], 9), (vec!["good"; 3], 8), (vec!["good", "good", "bad"], 4)]
     {
         let shop = virtual_shop(DEAD_LETTERS).await;
+        // Each emulator starts at the real time. If the client's clock were behind it, the messages would seem new.
+        let mut random = fastrand::Rng::with_seed(1);
+        let _client = Simulation::enter(SystemTime::now(), move || random.u128(..));
+
         shop.begin_with(&["bad"; 20]).await;
         let sending = async {
             sleep(2 * SECOND).await;
