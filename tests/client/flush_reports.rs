@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use ssbroker::client::workers::UnknownType;
 use ssbroker::client::{ErrorKind, PoolOptions, Table};
 use tokio::time::sleep;
 
@@ -90,4 +91,22 @@ async fn a_stuck_message_counts_unless_it_is_ten_seconds_older_than_the_first_se
         let error = senders[1].flush().await.unwrap_err();
         assert!(error.to_string().contains(": 1 messages are still"), "{error}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pool_whose_first_send_is_a_repair_ignores_older_messages_too() {
+    let shop = Shop::start(&[Table::Sending]).await;
+    shop.run("ALTER QUEUE Shipping WITH STATUS = OFF").await;
+    shop.replica().await.sender("web", "shipping").send("DEFAULT", "pending").await.unwrap();
+    shop.fail_dialogs().await;
+    shop.run(SEND_STUCK).await;
+    sleep(Duration::from_secs(11)).await;
+
+    let sender = shop.admin.sender("web", "orders").dialog_per_message();
+    let worker = shop.admin.worker("Web", UnknownType::Ignore).repairs(sender.pool());
+    worker.run_until(sleep(Duration::from_secs(1))).await.unwrap();
+    assert_eq!(sender.pool().stats().resent, 1);
+
+    sender.send("DEFAULT", "arrives").await.unwrap();
+    sender.flush().await.unwrap();
 }

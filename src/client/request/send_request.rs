@@ -179,7 +179,7 @@ impl Request {
     /// 30 seconds.
     ///
     /// Sending always gets at least one second. If the reply is just being received when the time runs out, the call
-    /// waits up to two seconds longer for it. Otherwise it takes up to half a second to look for the cause.
+    /// waits up to two seconds longer for it. Otherwise it looks for the cause for at most half a second.
     ///
     /// # Examples
     /// ```no_run

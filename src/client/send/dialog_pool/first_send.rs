@@ -31,6 +31,17 @@ impl Pool {
         Some(check)
     }
 
+    /// A pool's first send can be the repair of another process's dialog, which checks no destination.
+    pub(super) async fn prepare_resend(&self, session: &mut Session) -> Result<()> {
+        let is_first = !self.state().may_have_sent;
+        if is_first {
+            let results = session.execute(&precheck::since()).await?;
+            let since = results.first_row().ok_or_else(incomplete)?.get("since")?;
+            self.state().note_first_send(since);
+        }
+        Ok(())
+    }
+
     async fn read_before_send(&self, session: &mut Session, spec: &DialogSpec) -> Result<DestinationCheck> {
         let results = session.execute(&precheck::before_first_send(spec)).await?;
         let [types, limits, destination @ ..] = results.sets() else { return Err(incomplete()) };

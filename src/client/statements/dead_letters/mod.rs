@@ -6,7 +6,7 @@ use super::template::template;
 use super::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
 
-/// The reason by which a late reply is told from other expired messages. It is a stored format, which the procedure
+/// The reason that distinguishes a late reply from other expired messages. It is a stored format, which the procedure
 /// `dead_letter_state` reads too.
 pub(crate) const LATE_REPLY: &str = "nobody was waiting for this reply";
 

@@ -6,6 +6,9 @@ use super::unsent::READ_LAST_UNSENT;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ContractName, MessageTypeName, SqlValue};
 
+/// No later message has an earlier `enqueue_time`, even if that is rounded or the clock is corrected a little.
+const SINCE: &str = "DATEADD(second, -10, SYSUTCDATETIME())";
+
 static TARGET: &Template = template!("sql/target.sql");
 static CHECK_DESTINATION: &Template = template!("sql/check_destination.sql", target = TARGET);
 
@@ -49,9 +52,15 @@ pub(crate) fn before_first_send(spec: &DialogSpec) -> Statement<'_> {
     let text = template!(
         "sql/before_first_send.sql",
         read_last_unsent = READ_LAST_UNSENT,
+        since = SINCE,
         check_destination = CHECK_DESTINATION
     );
     bind_contract(bind_services(Statement::look(text), spec), spec.contract.as_ref())
+}
+
+/// One row: only the column `since` of [`before_first_send`].
+pub(crate) fn since() -> Statement<'static> {
+    Statement::new(format!("SELECT {SINCE} AS since;"))
 }
 
 fn bind_services<'a>(statement: Statement<'a>, spec: &'a DialogSpec) -> Statement<'a> {

@@ -78,6 +78,7 @@ pub(super) fn every_text() -> Vec<String> {
         precheck::check_destination(&full),
         precheck::validation_of(&with_body.message_type),
         precheck::validated_types(None),
+        precheck::since(),
         precheck::before_first_send(&plain),
         slots::lock_group_of(handle),
         slots::dialogs_to(&plain, [group; 2], group),

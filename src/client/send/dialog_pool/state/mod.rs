@@ -31,7 +31,7 @@ pub(crate) struct State {
     pub(crate) reports: Reports,
     /// A time of the server shortly before the pool's first send, if it is known. Older messages cannot be the pool's.
     pub(crate) since: Option<SqlDateTime>,
-    may_have_sent: bool,
+    pub(crate) may_have_sent: bool,
     /// The routes whose destination has been checked.
     pub(crate) checked: Cache<Route, ()>,
     pub(crate) bucket: Option<TokenBucket>,

@@ -8,7 +8,7 @@ WHERE c.name = @contract;
 
 -- unsent/sql/read_last_unsent.sql
 $(read_last_unsent)
--- No later message has an enqueue_time before since, even if that is rounded or the clock is corrected a little.
-SELECT @last_unsent AS last_unsent, DATEADD(second, -10, SYSUTCDATETIME()) AS since;
+-- $(since): the time ten seconds ago.
+SELECT @last_unsent AS last_unsent, $(since) AS since;
 
 $(check_destination)
