@@ -60,6 +60,7 @@ def test_the_rust_handler_does_not_start_without_the_dead_letter_table(desk: Des
     start_rust_handler(desk, "--minimal").expect("the worker has failed", "05-dead-letters.sql")
 
     desk.expect("ssbroker activator status --history invoices", "exit 1")
+    desk.expect("ssbroker activator kick invoices; ssbroker activator status || true", "exits-with-error", "dlq add")
     assert '"42"' in desk.run("ssbroker peek dbo.InvoiceQueue")
 
 

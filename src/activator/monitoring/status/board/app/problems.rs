@@ -9,6 +9,9 @@ use crate::activator::monitoring::status::view::Warning;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::text::commands::{history, kick};
 use crate::activator::text::moments::rfc3339;
+use crate::client::quote;
+use crate::diagnosis::recipes;
+use crate::printable::shell_word;
 use std::time::{Instant, SystemTime};
 
 impl AppBoard {
@@ -89,12 +92,20 @@ impl AppBoard {
                 "the handler of {name} failed in {failures} of its last {exits} runs, most recently with {last}"
             ),
         };
+
+        // Without poison message handling, no disabled queue leads the operator to these steps.
+        let queue = format!("{}.{}", quote(&self.app.on.schema), quote(&self.app.on.queue));
+        let for_readers = match self.app.kind.feed() {
+            Some(_) => String::new(),
+            None => format!(". {}", recipes::poison_message(&shell_word(queue))),
+        };
+
         self.app.enabled.then(|| Found {
             id: WarningId::ExitsWithError,
             text: format!("{seen}; if it receives without a transaction, each crash can lose a message"),
             cure: format!(
                 "find the cause with `{}`; if the program always exits with this code \
-                 although it works, start it from a script that turns this code into 0",
+                 although it works, start it from a script that turns this code into 0{for_readers}",
                 history(name)
             ),
         })
