@@ -25,7 +25,7 @@ pub(super) async fn run(broker: &Broker, name: &str, text: &str) -> Result<(), C
     run_in(&NoVariables(InputArguments::default()), broker, name, text, None, |_| {}).await
 }
 
-/// Like `run`, but continues after a batch that the server refuses. `refused` gets its error, text and position.
+/// Like `run`, but continues after a batch that the server rejects. `rejected` gets its error, text and position.
 pub(super) async fn run_past_errors(
     broker: &Broker,
     name: &str,

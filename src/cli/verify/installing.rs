@@ -1,4 +1,4 @@
-//! Installs as much as possible in a scratch database, so that one refused batch hides no other fault.
+//! Installs as much as possible in a scratch database, so that one rejected batch hides no other fault.
 
 use super::databases::PREFIX;
 use super::journal;

@@ -33,7 +33,7 @@ pub(super) struct Failure {
     pub(super) sql: Option<String>,
     /// The server's error.
     pub(super) error: Option<Box<Refusal>>,
-    /// Whether the check has waited in vain.
+    /// Whether the check has waited without success.
     pub(super) is_timeout: bool,
 }
 

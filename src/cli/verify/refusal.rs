@@ -42,7 +42,7 @@ impl Refusal {
         Self { message: text.to_owned(), source: source.to_owned(), ..origin.unwrap_or_default() }
     }
 
-    /// Whether this fails a check that has otherwise passed. A refused batch counts only against installing.
+    /// Whether this fails a check that has otherwise passed. A rejected batch counts only against installing.
     pub(super) fn fails_check(&self, is_about_installing: bool) -> bool {
         if self.batch.is_some() { is_about_installing } else { self.number.is_some_and(is_compile_error) }
     }

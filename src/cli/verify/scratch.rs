@@ -78,7 +78,7 @@ impl Scratch {
         .await
     }
 
-    /// Runs a script to its end. The batches that the server refuses fail the verdict on installing.
+    /// Runs a script to its end. The batches that the server rejects fail the verdict on installing.
     pub(super) async fn script(&self, name: &str, text: &str) -> Outcome {
         Ok(install(&self.broker, name, text).await?)
     }

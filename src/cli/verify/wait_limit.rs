@@ -1,6 +1,6 @@
 //! How long a check waits for something that must happen. Pure.
 //!
-//! One fault, such as a dead pump, can make dozens of checks wait in vain. So only the first timeout takes the full time.
+//! One fault, such as a dead pump, can make dozens of checks wait without success. So only the first timeout takes the full time.
 
 use std::time::Duration;
 

@@ -18,7 +18,7 @@ pub(super) async fn reach_a_feed(scratch: &Scratch) -> Outcome<String> {
     let record = folder.join("handled");
     init(scratch, folder, &record).await?;
 
-    // A refused batch must not hide the errors of the activator.
+    // A rejected batch must not hide the errors of the activator.
     let installed = run_setup(scratch, folder).await;
     let text = read(folder, "activator.toml")?;
     let fed = beside_activator(configured(scratch, folder, &text)?, send_and_wait(scratch, &record)).await;

@@ -7,7 +7,7 @@ use super::super::questions::Question;
 use super::super::refusal::Refusal;
 use super::{Evidence, Report, Requirement, indented};
 
-/// The id under which a report lists the refused batches of checks that are not about installing.
+/// The id under which a report lists the rejected batches of checks that are not about installing.
 const INSTALLATION: &str = "installation";
 
 impl Report {
