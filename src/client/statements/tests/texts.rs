@@ -73,13 +73,6 @@ pub(super) fn every_text() -> Vec<String> {
         undelivered(handle),
         Statement::look(RECEIVABLE_QUEUES),
         has_message(&QueueName::new("dbo.q").unwrap(), handle),
-        precheck::try_send(&full, Some(&with_body.message_type)),
-        precheck::target("orders"),
-        precheck::check_destination(&full),
-        precheck::validation_of(&with_body.message_type),
-        precheck::validated_types(None),
-        precheck::since(),
-        precheck::before_first_send(&plain),
         slots::lock_group_of(handle),
         slots::dialogs_to(&plain, [group; 2], group),
         undelivered_of_each(&[handle], true),
@@ -108,6 +101,7 @@ pub(super) fn every_text() -> Vec<String> {
         }
     }
     let mut texts: Vec<String> = statements.iter().map(|statement| statement.text().to_owned()).collect();
+    texts.extend(precheck_texts());
     texts.extend(session_texts());
     texts.extend(receiving_texts());
     texts.extend(guard_texts());
@@ -121,6 +115,20 @@ pub(super) fn every_text() -> Vec<String> {
     texts.extend(snapshot_texts());
     texts.extend(variant_texts());
     texts
+}
+
+fn precheck_texts() -> Vec<String> {
+    let (full, plain, message_type) = (spec(), plain_spec(), message(b"x").message_type);
+    let statements = [
+        precheck::try_send(&full, Some(&message_type)),
+        precheck::target("orders"),
+        precheck::check_destination(&full),
+        precheck::validation_of(&message_type),
+        precheck::validated_types(None),
+        precheck::since(),
+        precheck::before_first_send(&plain),
+    ];
+    statements.iter().map(|statement| statement.text().to_owned()).collect()
 }
 
 fn session_texts() -> Vec<String> {
