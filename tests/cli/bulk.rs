@@ -4,7 +4,7 @@ use ssbroker::client::Table;
 
 use super::at_server::{AtServer, Ended, without_server};
 use super::jobs::add_jobs;
-use super::stored::start_with_tables;
+use super::stored::{after_requeue_advice, start_with_tables};
 use crate::support::{Backend, Link, until_number};
 
 const LETTERS: &str = "SELECT COUNT(*) FROM ssbroker.dead_letters";
@@ -83,7 +83,7 @@ async fn letters_are_requeued_and_run_in_batches_and_in_order() {
     add_numbered_letters(&server, count).await;
 
     let requeued = run_in_batches(&server, &REQUEUE_ALL, count).await;
-    assert_eq!(requeued.err.lines().skip(1).collect::<Vec<_>>(), [format!("{count} dead letters requeued")]);
+    assert_eq!(after_requeue_advice(&requeued.err), [format!("{count} dead letters requeued")]);
     assert!(retries_in_order(&server).await.into_iter().eq((1..).take(count)));
     assert_eq!(number(&server, LETTERS).await, 0);
 
@@ -123,11 +123,11 @@ async fn named_letters_are_requeued_in_the_given_order_up_to_the_first_that_is_m
     // The second 3 is selected, but gone when its turn comes.
     let ended = server.run(&["dlq", "requeue", "3", "1", "3", "2"]).await;
     let expected = ["dead letter 3 requeued", "dead letter 1 requeued", "error: there is no dead letter 3"];
-    assert_eq!((ended.code, ended.err.lines().skip(1).collect::<Vec<_>>()), (Some(1), expected.to_vec()));
+    assert_eq!((ended.code, after_requeue_advice(&ended.err)), (Some(1), expected.to_vec()));
 
     let ended = server.run(&["dlq", "requeue", "5", "9", "4"]).await;
     let expected = ["dead letter 5 requeued", "error: there is no dead letter 9"];
-    assert_eq!((ended.code, ended.err.lines().skip(1).collect::<Vec<_>>()), (Some(1), expected.to_vec()));
+    assert_eq!((ended.code, after_requeue_advice(&ended.err)), (Some(1), expected.to_vec()));
     assert_eq!(retries_in_order(&server).await, [3, 1, 5]);
 }
 

@@ -105,11 +105,12 @@ async fn dead_letters_are_listed_by_filter_shown_given_back_and_removed() {
     let top = server.run(&["top", "--rounds=1"]).await;
     assert!(top.out.contains("kept: 2 by ssbroker dlq"), "{top:?}");
     let preview = server.run(&["dlq", "requeue", "--all"]).await;
-    assert_eq!(preview.err.lines().skip(1).collect::<Vec<_>>(), ["would requeue 2; add --yes to confirm"]);
+    assert_eq!(after_requeue_advice(&preview.err), ["would requeue 2; add --yes to confirm"]);
     let requeued = server.run(&["dlq", "requeue", "1"]).await;
-    let (advice, outcome) = requeued.err.trim().split_once('\n').unwrap();
-    assert_eq!((requeued.code, outcome), (Some(0), "dead letter 1 requeued"));
-    assert!(advice.contains("--from SERVICE") && advice.contains("jobs cancel"), "{advice}");
+    assert_eq!(
+        (requeued.code, after_requeue_advice(&requeued.err)),
+        (Some(0), vec!["dead letter 1 requeued"])
+    );
     let retries = server.run(&["retries", "--json"]).await;
     assert_eq!(serde_json::from_str::<Value>(retries.out.trim()).unwrap()["type"], "//shop/new");
     let purged = server.run(&["dlq", "purge", "--older-than=0s", "--yes"]).await;
@@ -164,4 +165,11 @@ async fn drain_ends_well_when_nothing_is_on_its_way() {
 async fn commands_that_are_killed_lose_and_double_nothing() {
     let program = Path::new(env!("CARGO_BIN_EXE_ssbroker"));
     println!("{}", soaks::commands::run(Budget::times(24), program).await.unwrap());
+}
+
+/// Checks that a plain requeue begins with its advice, and returns the other lines.
+pub(super) fn after_requeue_advice(printed: &str) -> Vec<&str> {
+    let (advice, outcome) = printed.split_once('\n').unwrap();
+    assert!(advice.contains("--from SERVICE") && advice.contains("jobs cancel"), "{advice}");
+    outcome.lines().collect()
 }
