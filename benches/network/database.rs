@@ -1,6 +1,5 @@
 //! The database of one run: ssbroker's objects, two ordinary logins, a backlog, and the check of the result.
 
-use std::ffi::OsStr;
 use std::io::Write as _;
 use std::process::Command;
 
@@ -8,13 +7,16 @@ use ssbroker::Broker;
 use tempfile::NamedTempFile;
 
 use crate::rows::Task;
-use crate::support::{Outcome, PROGRAM, Server};
+use crate::server::Server;
+use crate::support::{Outcome, PROGRAM};
 
 const TOPOLOGY: &str = "--from //b/i --from-queue bi --from-user producer --from-login producer \
     --to //b/t --to-queue bt --to-user consumer --to-login consumer";
 const OWN_TABLE: &str = "CREATE TABLE dbo.bs (body varbinary(100)); GRANT INSERT ON dbo.bs TO consumer;";
 /// A worker stores this when it starts, but none runs while senders are measured. The peers share their dialogs too.
 const SHARE_TARGET: &str = "EXEC ssbroker.set_target N'//b/t', N'shared';";
+/// The application name of all sessions but those of the measured client.
+const UNMEASURED: &str = "benchmark";
 
 #[derive(Clone, Copy)]
 pub(super) enum Login {
@@ -39,26 +41,39 @@ impl Setup {
         }
         for part in ["objects", "tables", "grants"] {
             let mut command = Command::new(PROGRAM);
-            let output = command.args(["setup", "print", part]).args(TOPOLOGY.split_whitespace()).output()?;
-            if !output.status.success() {
-                return Err(String::from_utf8_lossy(&output.stderr).into());
-            }
-            script.write_all(&output.stdout)?;
+            command.args(["setup", "print", part]).args(TOPOLOGY.split_whitespace());
+            script.write_all(&output_of(&mut command)?)?;
         }
         writeln!(script, "{OWN_TABLE}\n{SHARE_TARGET}")?;
         Ok(Self { script, password })
     }
 
     /// Starts a new emulator.
-    pub(super) fn start(&self) -> Outcome<Database> {
-        let options = ["--database", "bench", "--script"].map(OsStr::new);
-        let server = Server::emulator_with(&[&options[..], &[self.script.path().as_os_str()]].concat())?;
-        Ok(Database { server, password: self.password.clone(), backlog: 0 })
+    pub(super) async fn start(&self) -> Outcome<Database> {
+        let server = Server::start().await?;
+        Broker::connect(&server.connection_string).await?.batch("CREATE DATABASE bench").await?;
+        let database = Database { server, password: self.password.clone(), backlog: 0 };
+
+        output_of(
+            Command::new(PROGRAM)
+                .args(["setup", "run"])
+                .arg(self.script.path())
+                .env("SSBROKER_CONNECTION", database.unmeasured(Login::Administrator)),
+        )?;
+        Ok(database)
     }
 }
 
+fn output_of(command: &mut Command) -> Outcome<Vec<u8>> {
+    let output = command.output()?;
+    if !output.status.success() {
+        return Err(String::from_utf8_lossy(&output.stderr).into());
+    }
+    Ok(output.stdout)
+}
+
 pub(super) struct Database {
-    server: Server,
+    pub(super) server: Server,
     password: String,
     /// The messages that were sent before the run.
     pub(super) backlog: u64,
@@ -80,7 +95,7 @@ struct Contents {
 
 impl Database {
     pub(super) fn connection_string(&self, login: Login) -> String {
-        let administrator = &self.server.address;
+        let administrator = &self.server.connection_string;
         let user = match login {
             Login::Administrator => return administrator.replace("database=msdb", "database=bench"),
             Login::Producer => "producer",
@@ -90,8 +105,21 @@ impl Database {
         format!("{server};database=bench;user id={user};password={};encrypt=false", self.password)
     }
 
-    pub(super) async fn connect(&self, login: Login) -> Outcome<Broker> {
-        Ok(Broker::connect(&self.connection_string(login)).await?)
+    /// The connection string for work whose statements are not counted.
+    pub(super) fn unmeasured(&self, login: Login) -> String {
+        format!("{};application name={UNMEASURED}", self.connection_string(login))
+    }
+
+    async fn connect(&self, login: Login) -> Outcome<Broker> {
+        Ok(Broker::connect(&self.unmeasured(login)).await?)
+    }
+
+    /// The application name of the client that is running. Not every driver lets its user choose one.
+    pub(super) async fn client_application(&self) -> Outcome<String> {
+        let query = "SELECT program_name FROM sys.dm_exec_sessions
+            WHERE database_id = DB_ID() AND program_name NOT IN (@P1, N'internal activation', N'')";
+        let results = self.connect(Login::Administrator).await?.execute(query, &[UNMEASURED.into()]).await?;
+        Ok(results.first_row().ok_or("the client has no session")?.get(0)?)
     }
 
     pub(super) async fn fill(&mut self, dialogs: u32, messages_on_each: u32) -> Outcome {

@@ -16,10 +16,12 @@
 mod database;
 mod own;
 mod peer;
+mod processor;
 mod proxy;
 mod report;
 mod rows;
 mod run;
+mod server;
 #[expect(dead_code, reason = "this benchmark reads the output of its peers while they run")]
 #[path = "../support/mod.rs"]
 mod support;
@@ -32,6 +34,7 @@ use report::{PeerRuns, RowResult, Runs};
 use rows::{Row, Style, TABLES};
 use run::{Conditions, Figures};
 use support::{Outcome, Peer};
+use tokio::runtime::{Builder, Handle, Runtime};
 
 const DEFAULT_DELAY: Duration = Duration::from_millis(2);
 /// Selects the table that compares `sa` with an ordinary login.
@@ -54,6 +57,9 @@ struct Options {
     /// Measure only the library
     #[arg(long)]
     no_peers: bool,
+    /// Be the emulator of one run.
+    #[arg(long, hide = true)]
+    serve: bool,
     /// `cargo bench` passes this flag.
     #[arg(long = "bench", hide = true)]
     _bench: bool,
@@ -65,15 +71,25 @@ struct Benchmark {
     names: Vec<String>,
     setup: Setup,
     peers: Vec<Peer>,
+    responder: Handle,
 }
 
-#[tokio::main]
-async fn main() -> Outcome {
+fn main() -> Outcome {
     let options = Options::parse();
+    if options.serve {
+        return Runtime::new()?.block_on(server::serve());
+    }
+
+    let responder = Runtime::new()?;
+    let runtime = Builder::new_multi_thread().thread_name(own::THREAD_NAME).enable_all().build()?;
+    runtime.block_on(run(options, responder.handle().clone()))
+}
+
+async fn run(options: Options, responder: Handle) -> Outcome {
     let (names, delays) = parse_selection(&options.selection)?;
     let has_peers = !options.no_peers && names != [LOGINS];
     let peers = if has_peers { Peer::install("benches/network", &["mssql-python"]) } else { Vec::new() };
-    let benchmark = Benchmark { options, names, setup: Setup::new()?, peers };
+    let benchmark = Benchmark { options, names, setup: Setup::new()?, peers, responder };
 
     for delay in delays {
         benchmark.compare_with_peers(delay).await?;
@@ -110,6 +126,7 @@ impl Benchmark {
     fn conditions<'a>(&'a self, row: &'a Row, delay: Duration) -> Conditions<'a> {
         Conditions {
             setup: &self.setup,
+            responder: &self.responder,
             row,
             delay,
             duration: Duration::from_secs(self.options.seconds),
@@ -136,7 +153,7 @@ impl Benchmark {
             all_results.extend(results);
         }
         if !all_results.is_empty() {
-            println!("\nTraffic, {note}:\n");
+            println!("\nCosts, {note}:\n");
             report::print_counts(&all_results);
         }
         Ok(())

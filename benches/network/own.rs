@@ -6,11 +6,16 @@ use std::time::Duration;
 
 use ssbroker::client::workers::WorkerHandle;
 use ssbroker::{Broker, Delivery, Error, Handler, HandlerResult, Worker};
+use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
+use crate::processor;
 use crate::rows::{Row, Setting, Task};
 use crate::run::Client;
 use crate::support::Outcome;
+
+/// The name of the threads that run the measured library, and neither the proxy nor the responder.
+pub(super) const THREAD_NAME: &str = "library";
 
 const INSERT: &str = "INSERT INTO bs VALUES (@P1)";
 const SENDING_TASKS: usize = 256;
@@ -51,8 +56,10 @@ impl Library {
     }
 
     /// Answers each request with its own body.
-    pub(super) fn respond(broker: &Broker) -> Self {
-        Self::work(broker.worker("bt", |delivery: Delivery| handle(Task::Request, delivery)))
+    pub(super) async fn respond(runtime: &Handle, connection: String) -> Outcome<Self> {
+        let broker = runtime.spawn(async move { Broker::connect(&connection).await }).await??;
+        let _entered = runtime.enter();
+        Ok(Self::work(broker.worker("bt", |delivery: Delivery| handle(Task::Request, delivery))))
     }
 
     fn work<H: Handler>(worker: Worker<H>) -> Self {
@@ -88,6 +95,10 @@ impl Client for Library {
             Role::Worker(worker) => worker.stats().messages,
             Role::Callers(calls) => calls.committed.load(Ordering::Relaxed),
         })
+    }
+
+    fn processor_time(&self) -> Option<Duration> {
+        processor::time_of(std::process::id(), THREAD_NAME)
     }
 
     async fn stop(mut self) -> Outcome<u64> {

@@ -3,11 +3,13 @@
 use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::task::JoinHandle;
 
+use crate::processor;
 use crate::rows::{Style, Task};
 use crate::run::Client;
 use crate::support::{Outcome, Peer};
@@ -55,6 +57,10 @@ impl Client for PeerProcess {
             return Err("the peer has failed".into());
         }
         Ok(self.committed.load(Ordering::Relaxed))
+    }
+
+    fn processor_time(&self) -> Option<Duration> {
+        processor::time_of(self.process.id()?, "")
     }
 
     async fn stop(mut self) -> Outcome<u64> {

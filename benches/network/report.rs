@@ -23,10 +23,12 @@ impl Runs {
         self.median(|figures| figures.per_second)
     }
 
-    fn count_cells(&self) -> [String; 3] {
+    fn count_cells(&self) -> [String; 5] {
         [
             decimal(self.median(|figures| figures.requests_per_message), 3),
             rounded(self.median(|figures| figures.bytes_per_message)),
+            decimal(self.median(|figures| figures.statements_per_message), 1),
+            decimal(self.median(|figures| figures.microseconds_per_message), 1),
             decimal(self.median(|figures| figures.busy_connections), 1),
         ]
     }
@@ -92,11 +94,13 @@ pub(super) fn print_rates(table: &Table, peers: &[Peer], results: &[RowResult<'_
     }
 }
 
-/// Prints the traffic of the library, and of the peer that gives the ratio.
+/// Prints the costs of the library, and of the peer that gives the ratio.
 pub(super) fn print_counts(results: &[RowResult<'_>]) {
-    let titles =
-        ["Row", "Requests per message", "peer", "Bytes per message", "peer", "Busy connections", "peer"];
-    print_header(&titles.map(String::from));
+    let costs = ["Requests per message", "Bytes", "Statements", "Client's µs", "Busy connections"];
+    let mut titles = vec!["Row".to_owned()];
+    titles.extend(costs.into_iter().flat_map(|cost| [cost, "peer"]).map(String::from));
+    print_header(&titles);
+
     for result in results {
         let peer = result.fastest_with_same_work().map(Runs::count_cells).unwrap_or_default();
         let mut cells = vec![result.row.name.to_owned()];

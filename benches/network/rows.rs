@@ -187,14 +187,15 @@ const REQUEST: Row = Row {
     backlog_per_second: 0,
 };
 
-/// A job worker takes its jobs on one connection. Each handler that runs SQL has another.
+/// Each job handler that runs SQL has a connection, and the peers get a worker for each. Jobs without SQL use only the
+/// connection that takes them.
 const SINGLE_MESSAGES: &[Row] = &[
     single("insert", "a worker with one INSERT", Task::Insert, Setting::Default, 1),
     single("deferred", "the same, deferred", Task::Deferred, Setting::Default, 1),
     single("deferred-readers", "the same, with `readers(4)`", Task::Deferred, Setting::Readers(4), 4),
-    single("insert-job", "`jobs(16)` with one INSERT", Task::Insert, Setting::Jobs(16), 17),
-    single("deferred-job", "the same, deferred", Task::Deferred, Setting::Jobs(16), 17),
-    single("insert-job-32", "`jobs(32)` with one INSERT", Task::Insert, Setting::Jobs(32), 33),
+    single("insert-job", "`jobs(16)` with one INSERT", Task::Insert, Setting::Jobs(16), 16),
+    single("deferred-job", "the same, deferred", Task::Deferred, Setting::Jobs(16), 16),
+    single("insert-job-32", "`jobs(32)` with one INSERT", Task::Insert, Setting::Jobs(32), 32),
     single("empty-job", "`jobs(16)` with an empty handler", Task::Empty, Setting::Jobs(16), 1),
     single("call-job", "`jobs(200)` that each wait 50 ms", Task::Wait, Setting::Jobs(200), 1),
 ];

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use tokio::runtime::Handle;
+
 use crate::database::{Database, Login, Setup};
 use crate::own::Library;
 use crate::peer::PeerProcess;
@@ -22,6 +24,9 @@ pub(super) trait Client {
     /// The messages that it has committed so far. Fails if the client has failed.
     fn committed(&mut self) -> Outcome<u64>;
 
+    /// The processor time that it has used so far, if the system reports that.
+    fn processor_time(&self) -> Option<Duration>;
+
     /// Lets it finish the messages in flight, and returns how many it has committed in all.
     async fn stop(self) -> Outcome<u64>;
 }
@@ -31,6 +36,10 @@ pub(super) struct Figures {
     pub(super) per_second: f64,
     pub(super) requests_per_message: f64,
     pub(super) bytes_per_message: f64,
+    /// Counted over the whole run, including the client's start.
+    pub(super) statements_per_message: f64,
+    /// The client's processor time, or NaN.
+    pub(super) microseconds_per_message: f64,
     /// The mean number of connections that wait for a response.
     pub(super) busy_connections: f64,
     /// Less than the time that was asked for if the backlog was used up.
@@ -40,6 +49,8 @@ pub(super) struct Figures {
 /// What all runs of a row have in common. Each run gets a new emulator.
 pub(super) struct Conditions<'a> {
     pub(super) setup: &'a Setup,
+    /// The runtime of the worker that answers requests. Its time is not the client's.
+    pub(super) responder: &'a Handle,
     pub(super) row: &'a Row,
     pub(super) delay: Duration,
     pub(super) duration: Duration,
@@ -67,11 +78,13 @@ impl Conditions<'_> {
         login: Login,
         start: impl AsyncFnOnce(&str) -> Outcome<C>,
     ) -> Outcome<Figures> {
-        let mut database = self.setup.start()?;
+        let mut database = self.setup.start().await?;
         self.fill(&mut database).await?;
         // The responder has no delay, and is the same for every client.
         let responder = match self.row.task {
-            Task::Request => Some(Library::respond(&database.connect(Login::Consumer).await?)),
+            Task::Request => {
+                Some(Library::respond(self.responder, database.unmeasured(Login::Consumer)).await?)
+            }
             _ => None,
         };
 
@@ -80,12 +93,14 @@ impl Conditions<'_> {
         let available = if self.row.task.is_initiator() { u64::MAX } else { database.backlog };
         let figures = self.measure(&mut client, &proxy, available).await?;
 
+        let application = database.client_application().await?;
         let committed = client.stop().await?;
+        let statements = database.server.statements_of(&application).await?;
         if let Some(responder) = responder {
             responder.stop().await?;
         }
         database.verify(self.row.task, committed).await?;
-        Ok(figures)
+        Ok(Figures { statements_per_message: statements as f64 / committed as f64, ..figures })
     }
 
     async fn fill(&self, database: &mut Database) -> Outcome {
@@ -105,8 +120,10 @@ impl Conditions<'_> {
         commit_after(client, Duration::ZERO, available).await?;
         let first = commit_after(client, WARM_UP, available).await?;
         let (begun, _) = (Instant::now(), proxy.take_traffic());
+        let time_before = client.processor_time();
         let last = commit_after(client, self.duration, available).await?;
         let (duration, traffic) = (begun.elapsed(), proxy.take_traffic());
+        let time = client.processor_time().and_then(|time| time.checked_sub(time_before?));
         if last == first {
             return Err("the backlog was used up during the warm-up; raise --seconds".into());
         }
@@ -116,6 +133,8 @@ impl Conditions<'_> {
             per_second: messages / duration.as_secs_f64(),
             requests_per_message: traffic.requests as f64 / messages,
             bytes_per_message: traffic.bytes as f64 / messages,
+            statements_per_message: f64::NAN,
+            microseconds_per_message: time.map_or(f64::NAN, |time| time.as_micros() as f64 / messages),
             busy_connections: traffic.busy.div_duration_f64(duration),
             duration,
         })

@@ -1,7 +1,6 @@
 //! What the benchmarks `messages`, `network` and `jobs` share: the emulator as a process, and the other clients.
 
 use std::error::Error;
-use std::ffi::OsStr;
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -28,15 +27,10 @@ pub(crate) struct Server {
 impl Server {
     /// The emulator as users run it. Its address is a connection string.
     pub(crate) fn emulator() -> Outcome<Self> {
-        Self::emulator_with(&[])
-    }
-
-    /// Like [`emulator`](Self::emulator), with further options for its command line.
-    pub(crate) fn emulator_with(options: &[&OsStr]) -> Outcome<Self> {
         let password = uuid::Uuid::new_v4().to_string();
         let mut command = Command::new(PROGRAM);
         command.args(["emulator", "--listen", "127.0.0.1:0"]).env("SSBROKER_EMULATOR_PASSWORD", &password);
-        let mut server = Self::start(command.args(options))?;
+        let mut server = Self::start(&mut command)?;
         let place = server.address.replace(':', ",");
         server.address =
             format!("server=tcp:{place};database=msdb;user id=sa;password={password};encrypt=false");
