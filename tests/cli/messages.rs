@@ -233,6 +233,23 @@ async fn end_only_warns_if_it_cannot_count_the_pending_messages_of_the_other_sid
 }
 
 #[tokio::test]
+async fn receive_warns_once_if_it_may_not_end_the_dialogs_that_their_peers_have_ended() {
+    const PASSWORD: &str = "Just-enough-1";
+    let server = AtServer::start(SHOP).await;
+    server.batch(&server.backend.create_user("app", PASSWORD)).await;
+    server.batch("GRANT RECEIVE ON dbo.OrderQueue TO app").await;
+    for _ in 0..3 {
+        let sent = send(&server, &["1"]).await;
+        assert_eq!(server.run(&["end", sent["conversation"].as_str().unwrap()]).await.code, Some(0));
+    }
+
+    let received = server.run_as(&["receive", "dbo.OrderQueue"], "app", PASSWORD).await;
+    assert_eq!(lines(&received).len(), 6);
+    let warning = "this login may not end it; it has to own the service";
+    assert_eq!(received.err.matches(warning).count(), 1, "{received:?}");
+}
+
+#[tokio::test]
 async fn end_warns_of_messages_that_are_not_delivered_yet() {
     let server = AtServer::start(SHOP).await;
     server.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF").await;

@@ -47,6 +47,11 @@ impl DeniedEnds {
         denial.advice()
     }
 
+    /// The advice for each kind of denial so far.
+    pub(super) fn advice(&self) -> Vec<&'static str> {
+        self.logged.iter().filter_map(|denial| denial.advice()).collect()
+    }
+
     pub(super) fn ended(&mut self) {
         (self.has_ended_any, self.is_standing) = (true, false);
     }

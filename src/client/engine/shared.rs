@@ -273,6 +273,11 @@ impl Engine {
         self.state().denied_ends.is_standing()
     }
 
+    /// What the login lacks to end the conversations that have stayed open, for a host that shows no log.
+    pub(crate) fn advice_on_denied_ends(&self) -> Vec<&'static str> {
+        self.state().denied_ends.advice()
+    }
+
     /// The result of an attempt to end a conversation. If the login may not end it, that is logged once, and the handlers'
     /// work is committed all the same, unless the end is what disposes of a message.
     pub(super) fn report_of(&self, attempt: EndAttempt, rule: &EndRule) -> Result<EndReport> {
