@@ -121,6 +121,28 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, 
     WITH EXECUTE AS ''ssbroker_pump'' AS SET NOCOUNT ON; DECLARE @schema_version char(30) = ''-- ssbroker schema version 010'';' + @check + N'
     SELECT @pending = COUNT_BIG(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle;');
 GO
+-- Saves a count for each conversation of a batch: sets @pending to 0 if the whole transmission queue is empty. It becomes NULL
+-- in any other case, also if this procedure cannot see that view, and the caller then checks each conversation.
+--
+-- With @checks_stored, it also becomes NULL while any job or retry is stored, because one of them may be an Error message.
+DECLARE @verb nvarchar(6) = CASE WHEN OBJECT_ID(N'ssbroker.any_pending', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
+EXEC (@verb + N' PROCEDURE [ssbroker].[any_pending] @checks_stored bit, @pending bigint OUTPUT
+    WITH EXECUTE AS ''ssbroker_pump'' AS
+    SET NOCOUNT ON;
+    SET @pending = NULL;
+    IF ISNULL(IS_MEMBER(N''db_owner''), 0) = 0
+        RETURN;
+
+    IF @checks_stored = 1 AND OBJECT_ID(N''ssbroker.work_items'', N''U'') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
+            RETURN;
+    IF @checks_stored = 1 AND OBJECT_ID(N''ssbroker.retries'', N''U'') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK))
+            RETURN;
+
+    IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK))
+        SET @pending = 0;');
+GO
 -- Tells a consumer whether many senders share the dialog of a conversation, so that no handler ends it: that of a pool's slot, whose
 -- group has the mark of a pool and the id of this broker, or one of the pump. It shows nothing else of the initiator.
 --

@@ -86,6 +86,7 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'sender', N'ssbroker_internal.list_unnamed', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.change_unnamed', N'EXECUTE'),
     (N'sender', N'ssbroker.count_pending', N'EXECUTE'),
+    (N'sender', N'ssbroker.any_pending', N'EXECUTE'),
     (N'sender', N'ssbroker.pending_messages', N'EXECUTE'),
     (N'sender', N'ssbroker.is_shared_dialog', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.check_sharing', N'EXECUTE'),
@@ -104,6 +105,7 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'sender', N'ssbroker.waiters', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'sender', N'ssbroker.waiter_messages', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'consumer', N'ssbroker.count_pending', N'EXECUTE'),
+    (N'consumer', N'ssbroker.any_pending', N'EXECUTE'),
     (N'consumer', N'ssbroker.pending_messages', N'EXECUTE'),
     (N'consumer', N'ssbroker.is_shared_dialog', N'EXECUTE'),
     (N'consumer', N'ssbroker_internal.check_sharing', N'EXECUTE'),
@@ -164,7 +166,7 @@ GO
 --
 -- @kind is 0 to delete the row, 1 to renew its lease until @due, and 2 to release it until @due. @changed becomes 1 if that was
 -- done. Otherwise @is_locked says whether the row still has the lease.
-DECLARE @procedure nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[change_lease] @id bigint, @lease uniqueidentifier, @kind tinyint,
+DECLARE @change_lease nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[change_lease] @id bigint, @lease uniqueidentifier, @kind tinyint,
     @may_record bit, @changed int OUTPUT, @is_locked tinyint = NULL OUTPUT, @is_job bit = 1, @due datetime2(3) = NULL,
     @interrupted int = NULL, @attempts int = NULL, @lost_leases int = NULL, @postponed int = NULL, @is_excused tinyint = NULL,
     @reason nvarchar(2000) = NULL
@@ -207,13 +209,54 @@ BEGIN
         UPDATE w SET lease = NULL, leased_until = NULL, due = @due, attempts = @attempts, last_reason = ISNULL(@reason, last_reason)
         FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
 END;';
+
+-- Deletes a job in its handler's transaction, with one statement unless its queue keeps a history. Unlike change_lease, it waits for
+-- a locked row. Error 50901 means that the lease is lost. After error 50904, the caller has to delete the row itself.
+DECLARE @finish_job nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[finish_job] @id bigint, @lease uniqueidentifier, @may_record bit
+WITH EXECUTE AS ''ssbroker_leases'' AS
+BEGIN
+    SET NOCOUNT ON;
+    DELETE w
+    FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)
+    WHERE id = @id AND lease = @lease AND NOT EXISTS (
+        SELECT 1
+        FROM [ssbroker].[job_queues] AS q WITH (NOLOCK)
+        WHERE q.queue_name = w.queue_name AND q.keep_seconds IS NOT NULL AND @may_record = 1);
+    IF @@ROWCOUNT = 1
+        RETURN;
+
+    INSERT INTO [ssbroker].[finished_jobs] (id, queue_name, finished, started, stored, message_enqueue_time, attempts, host,
+        process_id, service_name, message_type_name, conversation_handle, message_sequence_number, body_length, message_body)
+    SELECT id, queue_name, SYSUTCDATETIME(), started, stored, message_enqueue_time, attempts + 1, host,
+        process_id, service_name, message_type_name, conversation_handle, message_sequence_number,
+        ISNULL(DATALENGTH(message_body), 0), SUBSTRING(message_body, 1, 4000)
+    FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, FORCESEEK)
+    WHERE id = @id AND lease = @lease;
+    DELETE w
+    FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)
+    WHERE id = @id AND lease = @lease;
+    IF @@ROWCOUNT = 1
+        RETURN;
+
+    -- A policy that a user has replaced may show the row only to the caller.
+    DECLARE @hidden int;
+    EXECUTE AS CALLER;
+    SELECT @hidden = COUNT(*)
+    FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+    WHERE id = @id AND lease = @lease;
+    REVERT;
+    IF @hidden > 0
+        THROW 50904, N''A security policy hides the job from ssbroker_leases. Run sql/18-roles.sql again.'', 1;
+    THROW 50901, N''The lease is lost.'', 1;
+END;';
+
 IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = N'ssbroker_leases' AND (type <> 'S' OR authentication_type <> 0))
     THROW 50000, N'The name ssbroker_leases belongs to a role, or to a user who can log in. Rename it first.', 1;
--- Another policy may hide the rows from that user. Without the procedure, consumers change their rows directly.
+-- Another policy may hide the rows from that user. Without the procedures, consumers change their rows directly.
 IF OBJECT_ID(N'ssbroker.work_items_by_queue') IS NULL OR OBJECT_ID(N'ssbroker.job_queues_by_queue') IS NULL
     OR OBJECT_ID(N'ssbroker.finished_jobs_by_queue') IS NULL
-    DROP PROCEDURE IF EXISTS [ssbroker].[change_lease];
--- The procedure of a later version stays.
+    DROP PROCEDURE IF EXISTS [ssbroker].[change_lease], [ssbroker].[finish_job];
+-- The procedures of a later version stay.
 ELSE IF NOT EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.change_lease')
     AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 010')
     EXEC sp_executesql N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;
@@ -227,11 +270,15 @@ ELSE IF NOT EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'
         IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
             AND major_id = OBJECT_ID(N''ssbroker.finished_jobs'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
             GRANT INSERT ON [ssbroker].[finished_jobs] TO [ssbroker_leases];
-        EXEC (@procedure);
+        EXEC (@change_lease);
+        EXEC (@finish_job);
         IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
             AND major_id = OBJECT_ID(N''ssbroker.change_lease'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_consumer''))
             GRANT EXECUTE ON [ssbroker].[change_lease] TO [ssbroker_consumer];
-        COMMIT;', N'@procedure nvarchar(max)', @procedure;
+        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
+            AND major_id = OBJECT_ID(N''ssbroker.finish_job'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_consumer''))
+            GRANT EXECUTE ON [ssbroker].[finish_job] TO [ssbroker_consumer];
+        COMMIT;', N'@change_lease nvarchar(max), @finish_job nvarchar(max)', @change_lease, @finish_job;
 GO
 SET NOEXEC OFF;
 GO

@@ -27,7 +27,8 @@ BEGIN TRY
         N'retries', N'work_items', N'job_queues', N'finished_jobs', N'dead_jobs', N'handled_messages', N'runs', N'leases', N'rejections',
         N'send', N'set_target', N'wake_pump', N'resume_watches', N'pump_state', N'watch_states', N'pending_messages', N'count_pending',
         N'is_shared_dialog', N'schedule', N'unschedule', N'schedules', N'next_run', N'incoming_jobs', N'set_jobs', N'job_counts',
-        N'change_lease', N'is_own_queue', N'is_own_attempt', N'attempts_by_queue', N'dead_letters_by_queue', N'retries_by_queue',
+        N'any_pending', N'change_lease', N'finish_job', N'is_own_queue', N'is_own_attempt',
+        N'attempts_by_queue', N'dead_letters_by_queue', N'retries_by_queue',
         N'work_items_by_queue', N'job_queues_by_queue', N'finished_jobs_by_queue', N'dead_jobs_by_queue', N'handled_messages_by_queue');
 
     -- 2. Code that would fail without them. A trigger would fail every write to its table.

@@ -94,6 +94,25 @@ async fn a_procedure_that_cannot_see_the_transmission_queue_fails() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn any_pending_answers_zero_only_if_it_sees_an_empty_transmission_queue() {
+    let deployed = Deployed::start().await;
+    run_script(&deployed.owner, SCRIPT).await;
+    let clean_up =
+        "DECLARE @h uniqueidentifier = (SELECT TOP (1) conversation_handle FROM sys.transmission_queue);
+        END CONVERSATION @h WITH CLEANUP; ALTER ROLE db_owner ADD MEMBER ssbroker_pump;";
+    for (change, expected) in [
+        ("GRANT EXECUTE ON ssbroker.any_pending TO shop", None),
+        ("ALTER ROLE db_owner DROP MEMBER ssbroker_pump", None),
+        (clean_up, Some(0)),
+    ] {
+        deployed.owner.batch(change).await.unwrap();
+        let call = "DECLARE @n bigint = 0; EXEC ssbroker.any_pending 1, @n OUTPUT; SELECT @n";
+        let answer = deployed.application.batch(call).await.unwrap();
+        assert_eq!(answer.first_row().unwrap().get::<Option<i64>>(0).unwrap(), expected, "{change}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_pending_body_needs_receive_on_the_queue_of_its_conversation() {
     let deployed = Deployed::start().await;
     run_script(&deployed.owner, SCRIPT).await;

@@ -34,7 +34,7 @@ async fn a_repair_keeps_rows_permissions_and_changed_policies() {
              DROP SECURITY POLICY ssbroker.retries_by_queue;
              EXEC (N'CREATE SECURITY POLICY ssbroker.retries_by_queue
                 ADD FILTER PREDICATE ssbroker.is_own_queue(queue_name) ON ssbroker.retries WITH (STATE = OFF)');
-             DROP SECURITY POLICY ssbroker.work_items_by_queue; DROP PROCEDURE ssbroker.change_lease;",
+             DROP SECURITY POLICY ssbroker.work_items_by_queue; DROP PROCEDURE ssbroker.change_lease, ssbroker.finish_job;",
         )
         .await;
     stage.sql("CREATE SECURITY POLICY dbo.mine ADD FILTER PREDICATE ssbroker.is_own_queue(queue_name) ON ssbroker.work_items;").await;

@@ -19,7 +19,8 @@ pub(crate) enum CommitAttempt {
     /// Everything is committed. The session has a new, empty transaction, which the caller must end. The rows are those
     /// of the rule's check and of a job's completion.
     Committed(Vec<Row>),
-    /// The transaction is nested or doomed, or the rule's check has failed. Nothing was done.
+    /// The transaction is nested or doomed, the rule's check has failed, or `ssbroker.finish_job` cannot be used.
+    /// Nothing was done.
     Impossible,
     /// The dialogs with these indexes have ended or failed. Nothing was sent or locked.
     Unusable(Vec<usize>),

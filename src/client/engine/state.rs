@@ -51,6 +51,8 @@ pub(super) struct State {
     pub(super) has_new_rows: bool,
     /// Whether a job has asked to end its conversation since the last take. The next jobs will probably do so too.
     pub(super) has_job_requested_end: bool,
+    /// Whether jobs can commit through `ssbroker.finish_job`.
+    pub(super) has_finish_job: bool,
 }
 
 /// What a long worker may do next.

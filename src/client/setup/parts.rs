@@ -86,14 +86,14 @@ pub(super) const ADDED_TABLES: &[(&str, i32)] = &[
 /// The objects that their script creates only where all of these exist. Users may replace the policies with their own.
 pub(super) const CONDITIONAL_OBJECTS: &[(&str, &[&str])] = &[
     ("function ssbroker.is_own_attempt", &["column ssbroker.attempts.queue_id"]),
-    (
-        "procedure ssbroker.change_lease",
-        &[
-            "policy ssbroker.work_items_by_queue",
-            "policy ssbroker.job_queues_by_queue",
-            "policy ssbroker.finished_jobs_by_queue",
-        ],
-    ),
+    ("procedure ssbroker.change_lease", JOB_POLICIES),
+    ("procedure ssbroker.finish_job", JOB_POLICIES),
+];
+
+const JOB_POLICIES: &[&str] = &[
+    "policy ssbroker.work_items_by_queue",
+    "policy ssbroker.job_queues_by_queue",
+    "policy ssbroker.finished_jobs_by_queue",
 ];
 
 impl Part {

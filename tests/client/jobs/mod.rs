@@ -6,6 +6,7 @@ mod control;
 mod conversations;
 mod cost;
 mod failures;
+mod finishing;
 mod idle_queues;
 mod interruptions;
 mod leases;

@@ -7,7 +7,8 @@ use super::{Calls, DONE, HOUR, JOBS, QUEUE, Shop, seconds, shop, shop_on_any_ser
 use crate::support::run_script;
 
 const ROLES: &str = include_str!("../../../sql/18-roles.sql");
-const MEMBER: &str = "ALTER ROLE ssbroker_consumer ADD MEMBER app; GRANT RECEIVE ON dbo.Orders TO app;
+pub(super) const MEMBER: &str =
+    "ALTER ROLE ssbroker_consumer ADD MEMBER app; GRANT RECEIVE ON dbo.Orders TO app;
     GRANT INSERT ON dbo.Done TO app;";
 const RELEASED_PREDICATE: &str = "CREATE FUNCTION ssbroker.is_own_queue (@queue nvarchar(300))
     RETURNS TABLE WITH SCHEMABINDING AS RETURN SELECT 1 AS is_allowed
@@ -98,6 +99,11 @@ async fn the_procedure_changes_no_row_without_its_lease() {
         EXEC ssbroker.change_lease 1, @wrong, 0, 0, @changed OUTPUT;
         EXEC ssbroker.change_lease 2, NULL, 0, 0, @changed OUTPUT;";
     other_team.batch(delete).await.unwrap();
+    for arguments in ["1, @wrong, 1", "2, NULL, 0"] {
+        let finish =
+            format!("DECLARE @wrong uniqueidentifier = NEWID(); EXEC ssbroker.finish_job {arguments};");
+        assert_eq!(other_team.batch(&finish).await.unwrap_err().server().unwrap().number, 50901);
+    }
     assert_eq!(shop.count(JOBS).await, 2);
 }
 

@@ -68,6 +68,33 @@ async fn ending_a_backlog_counts_no_pending_messages() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_sender_counts_each_dialog_only_if_a_message_may_be_pending() {
+    const SENDER: &str = "ALTER ROLE ssbroker_sender ADD MEMBER app; GRANT RECEIVE ON dbo.Web TO app;
+        ALTER AUTHORIZATION ON SERVICE::web TO app; GRANT REFERENCES ON CONTRACT::[DEFAULT] TO app;
+        GRANT SEND ON SERVICE::orders TO app;";
+    let stuck = own_dialogs("").replace("'orders'", "'nowhere'");
+    for (change, expected) in [
+        ("SELECT 1", 0..=5),
+        (stuck.as_str(), 20..=20),
+        ("DROP PROCEDURE ssbroker.any_pending", 20..=20),
+        ("DENY EXECUTE ON ssbroker.any_pending TO public", 20..=20),
+    ] {
+        let shop = Shop::start(&[Table::Sending]).await;
+        shop.create_roles().await;
+        let sender = shop.log_in(SENDER).await;
+        sender.batch(&own_dialogs("")).await.unwrap();
+        end_all(&shop.admin).await;
+        shop.run(change).await;
+        let counts = count_statements(&shop.server.emulator.faults(), "EXEC [ssbroker].[count_pending]");
+
+        let worker = sender.worker("dbo.Web", |_: Delivery| async { HandlerResult::Ok(()) });
+        worker.drain_then_exit(Duration::from_millis(200)).run_forever().await.unwrap();
+        assert_eq!(shop.count("sys.conversation_endpoints WHERE state = 'DI'").await, 0, "{change}");
+        assert!(expected.contains(&counts.struck()), "{} counts after {change}", counts.struck());
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_denied_end_is_logged_once_unless_the_pump_ends_the_dialog() {
     let (log, shop) = (Log::capture(), Shop::start(&[Table::SendProcedure]).await);
     let consumer = shop.log_in("GRANT RECEIVE ON dbo.Orders TO app;").await;

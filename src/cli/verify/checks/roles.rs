@@ -43,6 +43,8 @@ pub(super) async fn sender(scratch: &Scratch) -> Outcome<String> {
             .await?;
     }
     same("the messages", &scratch.receive("qb_#", 2).await?, &["from a sender"; 2])?;
+    sees_pending_message(scratch, &session).await?;
+
     let forbidden = [
         "EXEC ssbroker.send N'b_#', N'b_#';",
         "EXEC ssbroker.send N'a_#', N'//ssbroker/watch/t_#';",
@@ -50,6 +52,28 @@ pub(super) async fn sender(scratch: &Scratch) -> Outcome<String> {
     ];
     deny(scratch, &session, &forbidden).await?;
     Ok("a sender sends from its own service only".to_owned())
+}
+
+/// The shortcut for ending dialogs must not overlook a message that waits in the transmission queue.
+async fn sees_pending_message(scratch: &Scratch, member: &Connection) -> Outcome {
+    let handle = scratch
+        .run(
+            "DECLARE @h uniqueidentifier;
+             BEGIN DIALOG @h FROM SERVICE [b_#] TO SERVICE N'nowhere_#' WITH ENCRYPTION = OFF;
+             SEND ON CONVERSATION @h; SELECT CAST(@h AS nvarchar(36));",
+        )
+        .await?;
+    for checks_stored in [0, 1] {
+        let call = format!(
+            "DECLARE @pending bigint; EXEC ssbroker.any_pending {checks_stored}, @pending OUTPUT;
+             SELECT IIF(@pending = 0, N'nothing is pending', N'count each dialog');"
+        );
+        member.expect(&call, "count each dialog").await?;
+    }
+    scratch
+        .run(&format!("DECLARE @h uniqueidentifier = '{handle}'; END CONVERSATION @h WITH CLEANUP;"))
+        .await
+        .map(drop)
 }
 
 /// The statement that adds a dead letter of a queue.
@@ -69,6 +93,13 @@ pub(super) async fn consumer(scratch: &Scratch) -> Outcome<String> {
     session.wait_for("RECEIVE CAST(message_body AS nvarchar(max)) FROM [qb_#];", "mine").await?;
     session.run(&dead_letter("qb_#")).await?;
     session.expect("SELECT queue_name FROM ssbroker.dead_letters;", &scratch.name("[dbo].[qb_#]")).await?;
+
+    // Without a row, the procedure runs all its statements. The checks of jobs call it with one.
+    let without_lease = "DECLARE @lease uniqueidentifier = NEWID();
+        BEGIN TRY EXEC ssbroker.finish_job 0, @lease, 1; END TRY
+        BEGIN CATCH IF ERROR_NUMBER() <> 50901 THROW; SELECT ERROR_MESSAGE(); END CATCH;";
+    session.expect(without_lease, "The lease is lost.").await?;
+
     deny(scratch, &session, &[&dead_letter("qa_#"), "EXEC ssbroker.send N'b_#', N'a_#';"]).await?;
     Ok("a consumer reads its own queue, and sees and writes only the dead letters of that queue".to_owned())
 }

@@ -104,17 +104,15 @@ impl Commit<'_> {
             effects.filter(|_| dead_letter.is_none()).map(|it| it.forwarded(|sent| sent.first(1)));
         let forwarded = forwarded.transpose().map_err(|(_, error)| error)?.unwrap_or_default();
         let staged: Vec<&Staged> = forwarded.iter().map(|(_, staged)| &**staged).collect();
-        let rows = match effects.filter(|effects| dead_letter.is_none() && effects.has_waiting_statements(1))
-        {
-            Some(effects) if staged.is_empty() => {
-                commit_with_statements(session, &completion, effects).await?
-            }
-            Some(effects) => {
-                // The pools may repeat their request, so the statements cannot travel in it.
+        let statements = effects.filter(|effects| dead_letter.is_none() && effects.has_waiting_statements(1));
+        let rows = if staged.is_empty() {
+            commit_without_pools(engine, session, completion, statements).await?
+        } else {
+            // The pools may repeat their request, so the statements cannot travel in it.
+            if let Some(effects) = statements {
                 effects.run_statements(session, 1, None).await?;
-                commit(session, completion, &staged).await?
             }
-            None => commit(session, completion, &staged).await?,
+            commit_with_pools(session, completion, &staged).await?
         };
 
         if let Some(reason) = &rejected {
@@ -160,31 +158,62 @@ impl TransactionSession for Committing<'_> {
 }
 
 /// Returns the rows of the completion's steps.
-async fn commit(session: &mut Session, completion: Completion, staged: &[&Staged]) -> Result<Vec<Row>> {
+async fn commit_with_pools(
+    session: &mut Session,
+    completion: Completion,
+    staged: &[&Staged],
+) -> Result<Vec<Row>> {
     let mut committing = Committing { session, completion: Arc::new(completion), rows: Vec::new() };
     let holds = match send_staged(&mut committing, staged, &[]).await.map_err(|not_sent| not_sent.error)? {
         Sent::Committed => return Ok(committing.rows),
         Sent::Open(holds) => holds,
     };
     let Committing { session, completion, .. } = committing;
-    let wait = conversation::longest_lock_wait(session);
-    let rows =
-        rows_of(conversation::send_and_commit(session, (&[], false), wait, Some(&completion), None).await?)?;
+    let rows = rows_of(try_commit(session, &completion, None).await?)?;
     for hold in holds {
         hold.committed();
     }
     Ok(rows)
 }
 
-async fn commit_with_statements(
+/// Commits through `ssbroker.finish_job` if possible. If that has become unusable, a second request commits the same
+/// transaction, so the handler does not run again.
+async fn commit_without_pools(
+    engine: &Engine,
+    session: &mut Session,
+    mut completion: Completion,
+    statements: Option<&Effects>,
+) -> Result<Vec<Row>> {
+    let calls_finish_job = completion.use_finish_job(engine.state().has_finish_job);
+    let attempt = try_commit(session, &completion, statements).await?;
+    if !calls_finish_job || !matches!(attempt, CommitAttempt::Impossible) {
+        return rows_of(attempt);
+    }
+
+    completion.use_finish_job(false);
+    let rows = rows_of(try_commit(session, &completion, None).await?)?;
+    if std::mem::take(&mut engine.state().has_finish_job) {
+        tracing::info!(
+            queue = &*engine.queue,
+            "ssbroker.finish_job can no longer be used, so jobs commit with more statements"
+        );
+    }
+    Ok(rows)
+}
+
+/// Sends the request that commits, which first runs the waiting `statements`.
+async fn try_commit(
     session: &mut Session,
     completion: &Completion,
-    effects: &Effects,
-) -> Result<Vec<Row>> {
+    statements: Option<&Effects>,
+) -> Result<CommitAttempt> {
     let wait = conversation::longest_lock_wait(session);
+    let Some(effects) = statements else {
+        return conversation::send_and_commit(session, (&[], false), wait, Some(completion), None).await;
+    };
     let commit = committing::send_and_commit((&[], false), wait, Some(completion));
     let response = effects.run_statements(session, 1, Some(&commit)).await?;
-    rows_of(conversation::read_attempt(response).map_err(Error::into_commit_outcome)?)
+    conversation::read_attempt(response).map_err(Error::into_commit_outcome)
 }
 
 /// The failure of a job whose deferred statement has failed with this error.

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::super::shared::Engine;
 use super::super::state::NextItem;
 use super::super::stats::count;
-use super::answer::{read_answer, read_schema};
+use super::answer::{flag, read_answer, read_schema};
 use super::board::{Answer, HORIZON, Purpose, Request, Terms, Wanted};
 use super::lease::{Leases, Notice};
 use super::requesters;
@@ -177,6 +177,8 @@ impl Exchanges {
                 let results = session.batch(&jobs::prepare_for_takes()).await?;
                 let schema = results.first_row().map_or(Ok(None), read_schema)?.unwrap_or_default();
                 if self.terms.are_jobs {
+                    self.engine.state().has_finish_job =
+                        results.first_row().map_or(Ok(false), |row| flag(row, "has_finish_job"))?;
                     note_schema(&self.engine, &self.leases, schema)
                 } else {
                     Rows::Items

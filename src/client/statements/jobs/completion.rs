@@ -25,13 +25,14 @@ pub(crate) struct Completion {
     dead_letter: Option<(&'static str, String, u32)>,
     /// The job's queue, if the job is copied to the history in case that queue keeps one.
     history_of: Option<String>,
+    calls_finish_job: bool,
     sends: Option<Statement<'static>>,
     end: Option<Statement<'static>>,
 }
 
 impl Completion {
     pub(crate) fn new(key: LeaseKey) -> Self {
-        Self { key, dead_letter: None, history_of: None, sends: None, end: None }
+        Self { key, dead_letter: None, history_of: None, calls_finish_job: false, sends: None, end: None }
     }
 
     pub(crate) fn dead_letter(&mut self, cause: &'static str, reason: &str, attempts: u32) {
@@ -41,6 +42,13 @@ impl Completion {
     /// Copies the job to the history if its queue keeps one, unless it becomes a dead letter.
     pub(crate) fn record(&mut self, queue: &QueueName) {
         self.history_of = Some(queue.quoted());
+    }
+
+    /// Chooses whether `ssbroker.finish_job` deletes the row, and returns the choice. A request that cannot use that
+    /// procedure is repeated, so nothing may precede the call in it: neither a dead letter nor the sends of a pool.
+    pub(crate) fn use_finish_job(&mut self, is_available: bool) -> bool {
+        self.calls_finish_job = is_available && self.dead_letter.is_none();
+        self.calls_finish_job
     }
 
     /// A reply whose conversation is over returns a row with `kept`. Any other message that is rejected fails the job.
@@ -92,7 +100,29 @@ impl Completion {
     /// After an error they return a row with `failure` and `error_message`, and end the request. They roll the
     /// transaction back first, so that none of its locks waits for the client, and begin an empty one.
     pub(in super::super) fn add_to(&self, statement: Statement<'static>) -> (Statement<'static>, String) {
-        let mut statement = statement.bind_lease(self.key.0, self.key.1);
+        let (mut statement, delete) = self.delete_row(statement.bind_lease(self.key.0, self.key.1));
+        let sends = self.sends.as_ref().map(|sends| statement.call(sends, "sends"));
+        let end = self.end.as_ref().map(|end| {
+            template!("sql/end_conversation.sql").fill(&[
+                ("call_guard", &statement.call(end, "end")),
+                ("dialog_is_shared", &DIALOG_IS_SHARED.to_string()),
+            ])
+        });
+        let text = template!("sql/complete_job.sql").fill(&[
+            ("delete", &delete),
+            ("sends", &sends.unwrap_or_default()),
+            ("end", &end.unwrap_or_default()),
+        ]);
+        (statement, text)
+    }
+
+    /// Like `add_to`, for the step that deletes the row after copying it to the dead letters or the history.
+    fn delete_row(&self, mut statement: Statement<'static>) -> (Statement<'static>, String) {
+        if self.calls_finish_job {
+            let may_record = bit(self.history_of.is_some());
+            return (statement, template!("sql/finish_job.sql").fill(&[("may_record", may_record)]));
+        }
+
         let mut dead_letter = "";
         let mut record = None;
         if let Some((cause, reason, attempts)) = &self.dead_letter {
@@ -112,21 +142,13 @@ impl Completion {
             record = Some(template!("sql/record_if_kept.sql").fill(&[("record_finished", &copy)]));
             statement = statement.bind("@job_queue", "nvarchar(300)", Argument::Value(queue.as_str().into()));
         }
-        let sends = self.sends.as_ref().map(|sends| statement.call(sends, "sends"));
-        let end = self.end.as_ref().map(|end| {
-            template!("sql/end_conversation.sql").fill(&[
-                ("call_guard", &statement.call(end, "end")),
-                ("dialog_is_shared", &DIALOG_IS_SHARED.to_string()),
-            ])
-        });
-        let text = template!("sql/complete_job.sql").fill(&[
+
+        let text = template!("sql/delete_job.sql").fill(&[
             ("dead_letter", dead_letter),
             ("uses_procedure", template!("sql/uses_procedure.sql").text()),
             ("may_record", bit(record.is_some())),
             ("record", &record.unwrap_or_default()),
             ("lease_is_lost", &LEASE_IS_LOST.to_string()),
-            ("sends", &sends.unwrap_or_default()),
-            ("end", &end.unwrap_or_default()),
         ]);
         (statement, text)
     }

@@ -102,9 +102,10 @@ pub(crate) fn earlier_job(conversation: ConversationHandle, id: i64) -> Statemen
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
-/// The batch that prepares a connection for taking leases. Returns one row: `job_schema`.
+/// The batch that prepares a connection for taking leases. Returns one row: `job_schema` and `has_finish_job`.
 pub(crate) fn prepare_for_takes() -> String {
-    format!("{SET_LOCK_TIMEOUT} SELECT {} AS job_schema;", template!("sql/job_schema.sql").text())
+    let query = template!("sql/prepare_for_takes.sql", job_schema = template!("sql/job_schema.sql"));
+    format!("{SET_LOCK_TIMEOUT} {query}")
 }
 
 /// Waits until the queue has a message, without receiving it. The last row has `is_ready`, `wait` and `job_schema`.

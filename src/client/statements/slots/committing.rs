@@ -20,7 +20,7 @@ pub(crate) struct DialogSends<'m> {
 /// Sends in the given order and commits. It waits for a locked dialog for `wait`, or without a limit. The rows say
 /// what happened:
 ///
-/// - None: the transaction is nested or doomed, and nothing was done.
+/// - None: the transaction is nested or doomed, or `ssbroker.finish_job` cannot be used. Nothing was done.
 /// - `unusable`, the index of each dialog that has ended or failed. Nothing was sent or locked. This is checked only
 ///   if `checks_dialogs`.
 /// - `position`, `error_number` and `error_message`: this message, counted over all dialogs, was rejected. The earlier

@@ -528,9 +528,12 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
     completion.end((&queue, received.conversation), &rule, None, true);
     let mut recorded = Completion::new(key);
     recorded.record(&queue);
+    let mut through_procedure = Completion::new(key);
+    through_procedure.use_finish_job(true);
     let report = || jobs::note_consumer(&queue, JobSchema::History, 1);
     vec![
         slots::committing::send_and_commit((&[], false), None, Some(&recorded)),
+        slots::committing::send_and_commit((&[], false), None, Some(&through_procedure)),
         report(),
         jobs::note_idle_consumers("it's] db", std::slice::from_ref(&queue)),
         Statement::new(jobs::overview::counts()),

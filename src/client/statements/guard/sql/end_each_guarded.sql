@@ -11,14 +11,20 @@ DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @are_a
 -- check_all_shared.sql, or nothing without check_next_shared.sql
 $(check_all_shared)
 
--- An empty transmission queue, which is the usual case, saves a count for each conversation.
+-- An empty transmission queue, which is the usual case, saves a count for each conversation. It also saves reading their
+-- states, unless an Error message may wait as a job.
+DECLARE @checks_stored bit = CASE WHEN '$(assumed_state)' = 'CO' THEN 1 ELSE 0 END;
 IF IS_MEMBER(N'db_owner') = 1
+BEGIN
     IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK))
         SET @all_pending = 0;
--- That also saves reading their states, which are needed if an Error message may wait as a job.
-IF @all_pending = 0 AND '$(assumed_state)' = 'CO' AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-    IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
-        SET @all_pending = NULL;
+    IF @all_pending = 0 AND @checks_stored = 1 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
+            SET @all_pending = NULL;
+END
+-- Other logins ask a procedure of sql/07-sending.sql. A single conversation would gain nothing from that.
+ELSE IF @count > 1 AND HAS_PERMS_BY_NAME(N'ssbroker.any_pending', N'OBJECT', N'EXECUTE') = 1
+    EXEC [ssbroker].[any_pending] @checks_stored, @all_pending OUTPUT;
 
 WHILE @position < @count
 BEGIN
