@@ -1,6 +1,7 @@
 //! The manual and the READMEs: their links lead somewhere, their code works, and their wording is plain.
 
 mod code_blocks;
+mod error_messages;
 mod languages;
 mod links;
 mod page;
