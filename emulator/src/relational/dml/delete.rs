@@ -23,7 +23,8 @@ pub(crate) fn delete(statement: &Delete, env: &mut dyn Environment, tx: &mut Tx<
     let mut ctx = changing(&statement.with, env, tx)?;
     let matching = matching_of(statement);
     let found = matching.bind(&mut ctx)?;
-    let mut outputs = Outputs::bind(&statement.output, target(&found), &shown_columns(&found), &mut ctx)?;
+    let mut outputs =
+        Outputs::bind(&statement.output, target(&found), &shown_columns(statement, &found), &mut ctx)?;
     let (found, rows) = matching.rows(found, &mut ctx)?;
     let triggers = Triggers::of(&found.shape, RowAction::Delete, &ctx);
     let blocks = Blocks::of(&found.shape, RowAction::Delete, &mut ctx)?;
@@ -81,7 +82,7 @@ pub(crate) fn check_delete(statement: &Delete, env: &mut dyn Environment, tx: &m
         found => found?,
     };
     matching.bind_filter(&found, &mut ctx)?;
-    Outputs::bind(&statement.output, target(&found), &shown_columns(&found), &mut ctx)?.check(&ctx)
+    Outputs::bind(&statement.output, target(&found), &shown_columns(statement, &found), &mut ctx)?.check(&ctx)
 }
 
 fn matching_of(statement: &Delete) -> Matching<'_> {
@@ -96,7 +97,10 @@ fn matching_of(statement: &Delete) -> Matching<'_> {
 }
 
 /// The columns visible to OUTPUT: the old row and the sources.
-fn shown_columns(found: &Found) -> Vec<ScopeColumn> {
+fn shown_columns(statement: &Delete, found: &Found) -> Vec<ScopeColumn> {
+    if statement.output.is_empty() {
+        return Vec::new();
+    }
     let mut columns = found.shape.pseudo_columns("deleted");
     columns.extend(found.columns.iter().cloned());
     columns

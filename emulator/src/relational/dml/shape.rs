@@ -91,9 +91,10 @@ impl Shape {
 
     /// A table that the statement changes without naming it.
     pub(super) fn known(key: TableKey, ctx: &Context<'_, '_>) -> Shape {
-        let def = ctx.tx.table_def(key).cloned().unwrap_or_default();
+        let (columns, checks) =
+            ctx.tx.table_def(key).map(|def| (def.columns.clone(), def.checks.clone())).unwrap_or_default();
         let name = ctx.tx.state().object(key).map_or_else(String::new, |object| object.name.to_string());
-        Shape { place: RowStore::Table(key), name, columns: def.columns, checks: enabled(def.checks) }
+        Shape { place: RowStore::Table(key), name, columns, checks: enabled(checks) }
     }
 
     /// A table variable by its name.
@@ -133,7 +134,8 @@ impl Shape {
 
     /// Returns the columns qualified with `inserted.` or `deleted.`, for name resolution.
     pub(super) fn pseudo_columns(&self, table: &str) -> Vec<ScopeColumn> {
-        let scoped = |column: &TableColumn| ScopeColumn::of_table(Qualifier::alias(table), column);
+        let qualifier = Qualifier::alias(table);
+        let scoped = |column: &TableColumn| ScopeColumn::of_table(qualifier.clone(), column);
         self.columns.iter().map(scoped).collect()
     }
 }
