@@ -3,6 +3,7 @@
 //! The interpreter implements [`Environment`]. Its methods never take locks or wait.
 
 use std::collections::{HashMap, VecDeque};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -12,6 +13,7 @@ use crate::engine::{DatabaseId, ObjectKey, RowId, TableKey, Tx};
 use crate::error::SqlError;
 use crate::relational::dml::ChangedColumns;
 use crate::relational::errors;
+use crate::relational::row_security::RowTest;
 use crate::relational::tables::variable::TableVariable;
 use crate::relational::xml::Documents;
 use crate::tsql::ast::cursor::CursorName;
@@ -216,6 +218,8 @@ pub(crate) struct Context<'c, 't> {
     pub(crate) sequences_bound: usize,
     /// The tables that have been bound, if a caller asked to collect them.
     pub(crate) tables_bound: Option<Vec<TableKey>>,
+    /// The security predicates that have been bound.
+    pub(crate) row_tests: Vec<Rc<RowTest>>,
     /// The hints on the views whose queries are being bound.
     pub(crate) view_hints: Vec<TableHint>,
     /// Whether the query of an EXISTS is being bound, whose select list is not read.
@@ -240,6 +244,7 @@ impl<'c, 't> Context<'c, 't> {
             drawn_by_row: VecDeque::new(),
             sequences_bound: 0,
             tables_bound: None,
+            row_tests: Vec::new(),
             view_hints: Vec::new(),
             in_exists: false,
             collation,

@@ -4,6 +4,7 @@
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use super::environment::{Context, Environment};
@@ -14,11 +15,8 @@ use super::query::CommonTables;
 use super::tables::expression_text::expression_text;
 use super::tables::stored_expression::parse_expression;
 use super::user_functions::{FunctionRows, UserFunction};
-use crate::engine::{
-    ObjectKey, Op, PredicateKind, SecurityPolicyDef, SecurityPredicate, TableColumn, TableKey, Tx,
-};
+use crate::engine::{ObjectKey, Op, PredicateKind, SecurityPolicyDef, SecurityPredicate, TableKey, Tx};
 use crate::error::SqlError;
-use crate::name_text::names_column;
 use crate::tsql::ast::security_policy::{CreateSecurityPolicy, PolicyPredicateKind};
 use crate::value::Value;
 
@@ -47,17 +45,19 @@ pub(crate) fn create_security_policy(
         let arguments = arguments.collect::<Result<_, _>>()?;
         let (function, table) = (engine_name(&written.function)?, engine_name(&written.table)?);
         let predicate = ctx.tx.security_predicate(kind, &function, arguments, &table)?;
-        RowTest::bind(predicate.clone(), &mut ctx)?;
+        // Only this statement validates the function's query. Others bind it when they test a row.
+        RowTest::bind(predicate.clone(), &mut ctx)?.call.columns(&mut ctx)?;
         predicates.push(predicate);
     }
     let def = SecurityPolicyDef { enabled: statement.enabled, predicates };
     ctx.tx.create_security_policy(&engine_name(&statement.name)?, def)
 }
 
-/// A security predicate, bound for one statement.
+/// A security predicate, bound for one statement. The predicates of a table that make the same call share one test.
 #[derive(Debug)]
 pub(crate) struct RowTest {
-    table: Arc<str>,
+    table: TableKey,
+    predicate: SecurityPredicate,
     call: FunctionRows,
     /// The positions of the columns that the arguments use.
     columns: Vec<usize>,
@@ -74,12 +74,21 @@ impl RowTest {
         table: TableKey,
         kind: PredicateKind,
         ctx: &mut Context<'_, '_>,
-    ) -> Op<Option<Box<RowTest>>> {
+    ) -> Op<Option<Rc<RowTest>>> {
         let Some(predicate) = ctx.tx.enabled_predicate(table, kind).cloned() else { return Ok(None) };
         if table.database != ctx.tx.database() {
             return Err(SqlError::unsupported("tables with a security policy in other databases").into());
         }
-        RowTest::bind(predicate, ctx).map(|test| Some(Box::new(test)))
+        if let Some(test) = ctx.row_tests.iter().find(|it| it.table == table && it.has_call_of(&predicate)) {
+            return Ok(Some(Rc::clone(test)));
+        }
+        let test = Rc::new(RowTest::bind(predicate, ctx)?);
+        ctx.row_tests.push(Rc::clone(&test));
+        Ok(Some(test))
+    }
+
+    fn has_call_of(&self, other: &SecurityPredicate) -> bool {
+        self.predicate.function == other.function && self.predicate.arguments == other.arguments
     }
 
     fn bind(predicate: SecurityPredicate, ctx: &mut Context<'_, '_>) -> Op<RowTest> {
@@ -89,20 +98,20 @@ impl RowTest {
         let function =
             function.ok_or_else(|| SqlError::unsupported("a security predicate without its function"))?;
         let own = ctx.tx.table_def(table).map_or(&[][..], |def| &def.columns);
-        let is_used =
-            |it: &TableColumn| predicate.arguments.iter().any(|text| names_column(text, &it.column.name));
-        let columns = (0..own.len()).filter(|place| is_used(&own[*place])).collect();
-        let scoped: Vec<_> = own.iter().map(|it| ScopeColumn::of_table(Qualifier::default(), it)).collect();
+        let columns: Vec<_> =
+            (0..own.len()).filter(|place| predicate.columns.contains(&own[*place].id)).collect();
+        let up_to_last_used = &own[..columns.last().map_or(0, |last| last + 1)];
+        let scoped: Vec<_> =
+            up_to_last_used.iter().map(|it| ScopeColumn::of_table(Qualifier::default(), it)).collect();
         let scope = Scope::new(&scoped, None);
         let arguments =
             predicate.arguments.iter().map(|text| parse_expression(text)).collect::<Result<Vec<_>, _>>()?;
-        let (call, _) = FunctionRows::bind(
+        let call = FunctionRows::bind(
             function,
-            arguments.iter().map(Some),
+            arguments.iter().map(|it| Some(&**it)),
             &mut Binder::new(&scope, CommonTables::NONE, ctx),
         )?;
-        let table = ctx.tx.state().object(table).map(|object| Arc::clone(&object.name)).unwrap_or_default();
-        Ok(RowTest { table, call, columns, results: RefCell::default() })
+        Ok(RowTest { table, predicate, call, columns, results: RefCell::default() })
     }
 
     /// Whether the predicate's arguments use the column at this position.
@@ -131,9 +140,9 @@ impl RowTest {
         if self.accepts(row, ctx)? {
             return Ok(());
         }
+        let table = ctx.tx.state().object(self.table).map_or("", |object| &*object.name);
         let text = format!(
-            "the operation failed because a block predicate of table '{}' does not allow the row",
-            self.table
+            "the operation failed because a block predicate of table '{table}' does not allow the row"
         );
         Err(SqlError::new(33504, text).into())
     }

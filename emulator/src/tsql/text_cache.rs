@@ -32,6 +32,24 @@ impl<T> TextCache<T> {
         self.entries[usize::from(quoted_identifier)].get(text).cloned()
     }
 
+    /// Returns the cached result for this text, or else calls `parse` and caches its result.
+    ///
+    /// # Errors
+    /// The error from `parse`, which is not cached.
+    pub(crate) fn get_or_parse<E>(
+        &mut self,
+        text: &str,
+        quoted_identifier: bool,
+        parse: impl FnOnce() -> Result<T, E>,
+    ) -> Result<Arc<T>, E> {
+        if let Some(parsed) = self.get(text, quoted_identifier) {
+            return Ok(parsed);
+        }
+        let parsed = Arc::new(parse()?);
+        self.insert(text, quoted_identifier, Arc::clone(&parsed));
+        Ok(parsed)
+    }
+
     /// Caches the result for a text, unless the text is very long.
     pub(crate) fn insert(&mut self, text: &str, quoted_identifier: bool, made: Arc<T>) {
         if text.len() > LONGEST {
@@ -54,6 +72,13 @@ mod tests {
     use std::sync::Arc;
 
     use super::{LONGEST, MOST, TextCache};
+
+    #[test]
+    fn a_text_is_parsed_only_until_it_succeeds() {
+        let mut cache = TextCache::default();
+        let results = [Err(()), Ok(1), Ok(2)].map(|parsed| cache.get_or_parse("a", true, || parsed));
+        assert_eq!(results, [Err(()), Ok(Arc::new(1)), Ok(Arc::new(1))]);
+    }
 
     #[test]
     fn the_oldest_entry_makes_room() {

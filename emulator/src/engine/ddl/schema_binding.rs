@@ -95,9 +95,8 @@ impl Tx<'_> {
             let depends = |name| {
                 Err(SqlError::new(number, format!("the schema-bound '{name}' depends on column '{column}'")))
             };
-            let passes_column = |it: &SecurityPredicate| {
-                it.table == table.object && it.arguments.iter().any(|text| names_column(text, column))
-            };
+            let passes_column =
+                |it: &SecurityPredicate| it.table == table.object && it.columns.contains(&old.id);
             if let Some((name, _)) =
                 self.policies_on(table).find(|(_, it)| it.predicates.iter().any(passes_column))
             {

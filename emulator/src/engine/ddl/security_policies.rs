@@ -15,6 +15,7 @@ use crate::engine::state::definitions::{
 };
 use crate::engine::state::ids::{DatabaseId, ObjectId, ObjectKey, TableKey};
 use crate::error::SqlError;
+use crate::name_text::names_column;
 
 impl Tx<'_> {
     /// Resolves the names of a predicate for a new policy.
@@ -26,7 +27,7 @@ impl Tx<'_> {
         &self,
         kind: PredicateKind,
         function: &ObjectName,
-        arguments: Vec<Arc<str>>,
+        arguments: Arc<[Arc<str>]>,
         table: &ObjectName,
     ) -> Result<SecurityPredicate, SqlError> {
         if let Some(name) = [function, table].into_iter().find(|name| name.schema.is_none()) {
@@ -43,7 +44,10 @@ impl Tx<'_> {
         ] {
             self.require(permission, Securable::Object(on.database, on.object))?;
         }
-        Ok(SecurityPredicate { kind, table: table.object, function: function.object, arguments })
+        let all = self.table_def(table).into_iter().flat_map(|def| &def.columns);
+        let used = all.filter(|it| arguments.iter().any(|text| names_column(text, &it.column.name)));
+        let columns = used.map(|it| it.id).collect();
+        Ok(SecurityPredicate { kind, table: table.object, function: function.object, arguments, columns })
     }
 
     /// CREATE SECURITY POLICY in the current database.

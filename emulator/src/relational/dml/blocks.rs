@@ -1,5 +1,7 @@
 //! The block predicates of the table that a statement writes to.
 
+use std::rc::Rc;
+
 use super::shape::{RowStore, Shape};
 use super::triggers::Triggers;
 use crate::engine::{Op, PredicateKind, RowAction};
@@ -10,8 +12,8 @@ use crate::value::Value;
 /// The block predicates for one action. Each method raises error 33504 for a row that they do not allow.
 #[derive(Default)]
 pub(super) struct Blocks {
-    old_rows: Option<Box<RowTest>>,
-    new_rows: Option<Box<RowTest>>,
+    old_rows: Option<Rc<RowTest>>,
+    new_rows: Option<Rc<RowTest>>,
 }
 
 impl Blocks {

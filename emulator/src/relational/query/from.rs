@@ -334,7 +334,8 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         let (source, columns, own_name) = match found {
             Some(found) => {
                 let given = function.arguments.iter().map(Option::as_ref);
-                let (rows, columns) = FunctionRows::bind(found, given, &mut binder)?;
+                let rows = FunctionRows::bind(found, given, &mut binder)?;
+                let columns = rows.columns(binder.ctx)?;
                 (Source::Function(Box::new(rows)), columns, function.name.name().as_str())
             }
             None if function.name.schema().is_some_and(|schema| !schema.is("sys")) => {

@@ -1,5 +1,7 @@
 //! Row sources: tables, queues, views, values, and joins of these.
 
+use std::rc::Rc;
+
 use super::access::EqualColumns;
 use super::change_table::Changes;
 use super::hints::TableLock;
@@ -32,7 +34,7 @@ pub(crate) enum Source {
         /// The computed columns whose stored values may be out of date, by their places.
         recomputed: Vec<(usize, Bound)>,
         /// The filter predicate of its security policy.
-        policy: Option<Box<RowTest>>,
+        policy: Option<Rc<RowTest>>,
         /// Rows end with their id.
         with_ids: bool,
     },

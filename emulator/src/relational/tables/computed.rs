@@ -122,7 +122,7 @@ fn bind_chosen(
     let scope = Scope::new(&scope_columns, None);
     chosen()
         .map(|(place, text)| {
-            Ok((place, Binder::new(&scope, ctes, ctx).expression(&parse_expression(text)?)?))
+            Ok((place, Binder::new(&scope, ctes, ctx).expression(&*parse_expression(text)?)?))
         })
         .collect()
 }

@@ -117,12 +117,12 @@ impl UserFunction {
         given: impl ExactSizeIterator<Item = Option<&'e Expr>>,
         binder: &mut Binder<'_, '_, '_>,
     ) -> Op<Vec<Bound>> {
-        let name = self.definition.name.to_string();
+        let name = || self.definition.name.to_string();
         if given.len() > self.parameters.len() {
-            return Err(errors::too_many_arguments(&name).into());
+            return Err(errors::too_many_arguments(&name()).into());
         }
         if given.len() < self.parameters.len() {
-            return Err(errors::too_few_arguments(&name).into());
+            return Err(errors::too_few_arguments(&name()).into());
         }
         let mut bound = Vec::with_capacity(self.parameters.len());
         for ((parameter, (_, ty)), given) in
@@ -134,7 +134,7 @@ impl UserFunction {
             }
             let value = match given.or(parameter.default.as_ref()) {
                 Some(value) => binder.expression(value)?,
-                None => return Err(errors::too_few_arguments(&name).into()),
+                None => return Err(errors::too_few_arguments(&name()).into()),
             };
             bound.push(coerce(value, ty.scalar()?)?);
         }
@@ -188,33 +188,38 @@ impl UserFunction {
 }
 
 impl FunctionRows {
-    /// Binds a call, and returns the result columns as well.
+    /// Binds the arguments of a call.
     ///
     /// # Errors
-    /// The same as [`UserFunction::bind_arguments`], and errors from binding the function's query against the current
-    /// schema.
+    /// The same as [`UserFunction::bind_arguments`].
     pub(crate) fn bind<'e>(
         function: Rc<UserFunction>,
         given: impl ExactSizeIterator<Item = Option<&'e Expr>>,
         binder: &mut Binder<'_, '_, '_>,
-    ) -> Op<(FunctionRows, Vec<Column>)> {
+    ) -> Op<FunctionRows> {
         let arguments = function.bind_arguments(given, binder)?;
-        let unknown = vec![Value::Null; arguments.len()];
-        let columns =
-            function.within(unknown, binder.ctx, |locals, tx| match &function.definition.result {
-                FunctionResult::Query { with, query } => {
-                    let mut ctx = Context::new(locals, tx);
-                    Ok(bind_query(query, None, CommonTables::of(with).in_derived_table(), &mut ctx)?.columns)
-                }
-                FunctionResult::Rows { variable, .. } => {
-                    let table = locals.table(variable.as_str());
-                    Ok(table.map_or_else(Vec::new, |table| {
-                        table.columns.iter().map(|column| column.column.clone()).collect()
-                    }))
-                }
-                FunctionResult::Value(_) => Ok(Vec::new()),
-            })?;
-        Ok((FunctionRows { function, arguments }, columns))
+        Ok(FunctionRows { function, arguments })
+    }
+
+    /// The result columns.
+    ///
+    /// # Errors
+    /// Errors from binding the function's query against the current schema.
+    pub(crate) fn columns(&self, ctx: &mut Context<'_, '_>) -> Op<Vec<Column>> {
+        let unknown = vec![Value::Null; self.arguments.len()];
+        self.function.within(unknown, ctx, |locals, tx| match &self.function.definition.result {
+            FunctionResult::Query { with, query } => {
+                let mut ctx = Context::new(locals, tx);
+                Ok(bind_query(query, None, CommonTables::of(with).in_derived_table(), &mut ctx)?.columns)
+            }
+            FunctionResult::Rows { variable, .. } => {
+                let table = locals.table(variable.as_str());
+                Ok(table.map_or_else(Vec::new, |table| {
+                    table.columns.iter().map(|column| column.column.clone()).collect()
+                }))
+            }
+            FunctionResult::Value(_) => Ok(Vec::new()),
+        })
     }
 
     /// Calls the function and returns its rows.
@@ -252,13 +257,8 @@ fn cached_definition(text: &str, quoted_identifier: bool) -> Result<Arc<Function
     thread_local! {
         static PARSED: RefCell<TextCache<FunctionDefinition>> = RefCell::default();
     }
-    if let Some(parsed) = PARSED.with_borrow(|cache| cache.get(text, quoted_identifier)) {
-        return Ok(parsed);
-    }
-
-    let parsed = Arc::new(definition(text, quoted_identifier)?);
-    PARSED.with_borrow_mut(|cache| cache.insert(text, quoted_identifier, Arc::clone(&parsed)));
-    Ok(parsed)
+    let parse = || definition(text, quoted_identifier);
+    PARSED.with_borrow_mut(|cache| cache.get_or_parse(text, quoted_identifier, parse))
 }
 
 /// Reads the text of a function.

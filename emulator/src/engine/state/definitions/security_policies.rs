@@ -19,7 +19,9 @@ pub(crate) struct SecurityPredicate {
     pub(crate) table: ObjectId,
     pub(crate) function: ObjectId,
     /// The text of each argument, an expression over the table's columns.
-    pub(crate) arguments: Vec<Arc<str>>,
+    pub(crate) arguments: Arc<[Arc<str>]>,
+    /// The ids of the columns that the arguments use. Unlike positions, ids stay the same when another column is dropped.
+    pub(crate) columns: Arc<[u16]>,
 }
 
 /// When a predicate applies.
