@@ -178,3 +178,19 @@ async fn a_locked_retry_is_reported_and_the_others_are_cancelled() {
     assert_eq!(retries_in_order(&server).await, [2]);
     assert_eq!(number(&server, LETTERS).await, 2);
 }
+
+#[tokio::test]
+async fn end_searches_the_endpoints_only_for_its_pages_if_the_queue_is_enabled() {
+    let server = AtServer::start(
+        "CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo.Replies; DECLARE @handle uniqueidentifier; \
+         BEGIN DIALOG @handle FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;",
+    )
+    .await;
+    let searches = || server.emulator().work_counters("ssbroker").endpoint_searches;
+    let before = searches();
+
+    let ended = server.run(&["end", "--service", "web"]).await;
+
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    assert_eq!(searches() - before, 2, "one page with the conversation, and an empty page");
+}
