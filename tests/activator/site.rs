@@ -82,6 +82,12 @@ impl Site {
         .await;
     }
 
+    /// The configuration with which a daemon of another site listens here too.
+    pub(super) fn notification_table(&self) -> String {
+        let connection = self.embedded.emulator.connection_string("Sales");
+        format!("[[notification]]\nname = \"//notify\"\nconnection = {connection:?}\n")
+    }
+
     /// A daemon with its state in `state`, that listens on `//notify`.
     pub(super) fn daemon(&self, state: &Path, apps: &str) -> Daemon {
         self.daemon_as(state, &self.embedded.emulator.connection_string("Sales"), apps)

@@ -3,13 +3,14 @@
 use super::daemon::{pids, shell};
 use super::operation::get;
 use super::process::Process;
-use super::site::{Site, cured, login, status, until, warning};
+use super::site::{Site, cured, login, order, status, until, warning};
 use crate::activator::endpoint::ReservedPort;
 use crate::conformance::session::Session;
 use crate::conformance::sql::Sql;
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
 use ssbroker::activator::Record;
+use ssbroker::activator::control::Request;
 use ssbroker::client::Broker;
 use ssbroker::diagnosis::{Focus, judge};
 use std::path::Path;
@@ -141,6 +142,31 @@ async fn requeued_letters_launch_a_program_once_and_stall_if_it_leaves_them() {
         assert_eq!(warnings(state.path()).await, ["delivery-stalled"]);
         assert_eq!(pids(&daemon.records()).len() as u64, launches);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn requeued_letters_on_two_servers_launch_a_program_for_each() {
+    let state = TempDir::new().unwrap();
+    let sites = [Site::new(&["Orders"]).await, Site::new(&["Orders"]).await];
+    let apps = shell("Orders", "exit 0", "") + &sites[1].notification_table();
+    let daemon = sites[0].daemon(state.path(), &apps);
+    until(state.path(), "Orders", |app| app.depth).await;
+
+    // The pause lets the activator see all rows before the first launch.
+    order(state.path(), Request::Pause { app: None }).await;
+    for (site, rows) in sites.iter().zip([1, 2]) {
+        run_script(&site.owner, DEAD_LETTERS).await;
+        for _ in 0..rows {
+            add_dead_letter(site, "Orders", "requeued").await;
+        }
+        // The status has the highest count of any server.
+        until(state.path(), "Orders", |app| (app.retries_waiting == Some(rows)).then_some(())).await;
+    }
+    order(state.path(), Request::Resume { app: None }).await;
+
+    until(state.path(), "Orders", |app| (app.launches >= 2 && app.running == 0).then_some(())).await;
+    assert!(warnings(state.path()).await.is_empty());
+    assert_eq!(pids(&daemon.records()).len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,7 +8,7 @@ use crate::admin::stored_messages::DueRows;
 #[derive(Debug, Default)]
 pub(super) struct NewRows {
     last: DueRows,
-    /// How many launches there had been when new rows were last seen.
+    /// How many launches there had been for this queue's server when new rows were last seen.
     seen_at_launch: Option<u64>,
 }
 

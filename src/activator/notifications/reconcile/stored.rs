@@ -199,7 +199,7 @@ impl StoredPoll {
             let has_work = if app.kind.feed().is_some() {
                 stored.has_due(name) || is_resumed
             } else {
-                queue.new_rows.need_launch(stored.due(name), parts.board.handlers(&app.name).launches)
+                queue.new_rows.need_launch(stored.due(name), parts.board.launches_for(&app.name, parts.index))
             };
             let is_wanted = has_work && queue.is_idle(&parts.board);
             if let Some(target) = queue.target.clone().filter(|_| is_wanted) {

@@ -218,6 +218,21 @@ impl Board {
         self.lock().with(app, |board| board.wrote(launch, Instant::now()));
     }
 
+    /// Records on which listener's server a process has its queue. Only an outage there excuses its failure.
+    pub(crate) fn launched_for(&self, app: &str, launch: LaunchId, listener: usize) {
+        let server = self.server_of(listener);
+        self.lock().with(app, |board| {
+            *board.launches_by_server.entry(server.clone()).or_default() += 1;
+            board.servers.insert(launch, server);
+        });
+    }
+
+    /// How many processes of an application have been launched for its queue on this listener's server.
+    pub(crate) fn launches_for(&self, app: &str, listener: usize) -> u64 {
+        let server = self.server_of(listener);
+        self.lock().app(app).and_then(|board| board.launches_by_server.get(&server).copied()).unwrap_or(0)
+    }
+
     /// Records that only its files show the output of a process: it was adopted, or the system has no named pipes.
     pub(crate) fn note_lack_of_pipes(&self, app: &str, launch: LaunchId) {
         self.lock().with(app, |board| board.without_pipes.push(launch));

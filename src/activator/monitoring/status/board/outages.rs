@@ -3,7 +3,7 @@
 use super::app::AppBoard;
 use super::listener::ListenerBoard;
 use super::{Board, State};
-use crate::activator::launch::{LaunchId, Target};
+use crate::activator::launch::Target;
 use crate::activator::monitoring::status::warnings::Warnings;
 use crate::activator::monitoring::status::{ListenerState, Property, WarningId};
 use std::collections::HashMap;
@@ -13,12 +13,6 @@ use std::time::{Instant, SystemTime};
 pub(super) const UNKNOWN_SERVER: &str = "";
 
 impl Board {
-    /// Records on which listener's server a process has its queue. Only an outage there excuses its failure.
-    pub(crate) fn launched_for(&self, app: &str, launch: LaunchId, listener: usize) {
-        let server = self.server_of(listener);
-        self.lock().with(app, |board| drop(board.servers.insert(launch, server)));
-    }
-
     /// Records an outage that the server at this address has reported before a poll could find it.
     pub(crate) fn begin_outage(&self, server: &str, queue: &Target) {
         for board in self.lock().apps.iter_mut().filter(|board| board.app.on.is_queue_of(queue)) {

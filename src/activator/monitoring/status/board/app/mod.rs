@@ -71,6 +71,8 @@ pub(super) struct AppBoard {
     pub(super) started: HashMap<LaunchId, Instant>,
     /// The address of the server for whose queue each process was launched.
     pub(super) servers: HashMap<LaunchId, String>,
+    /// The number of launches so far for each of those addresses.
+    pub(super) launches_by_server: HashMap<String, u64>,
     /// When each process last wrote output, or when it started if it has written nothing.
     wrote: HashMap<LaunchId, Instant>,
     /// The processes whose output shows only in their files.
@@ -192,6 +194,7 @@ impl AppBoard {
             tails: HashMap::new(),
             started: HashMap::new(),
             servers: HashMap::new(),
+            launches_by_server: HashMap::new(),
             wrote: HashMap::new(),
             without_pipes: Vec::new(),
             feeds: HashMap::new(),
@@ -217,6 +220,7 @@ impl AppBoard {
             tails: before.tails,
             started: before.started,
             servers: before.servers,
+            launches_by_server: before.launches_by_server,
             wrote: before.wrote,
             without_pipes: before.without_pipes,
             feeds: before.feeds,
