@@ -4,7 +4,9 @@
 use super::daemon::{program, shell};
 use super::site::{Site, cured, until, warning};
 use ssbroker::activator::{ProcessRecord, Record};
+use ssbroker_emulator::{Fault, Trigger};
 use std::path::Path;
+use std::time::Duration;
 use tempfile::TempDir;
 
 /// A script that does nothing when it is run first, and reads the queue `Orders` from then on.
@@ -93,4 +95,26 @@ async fn a_receive_that_is_rolled_back_hides_no_hanging_handler() {
         warnings.iter().any(|it| it.id == "handler-hangs").then_some(()).ok_or("no warning")
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_time_of_a_slow_poll_does_not_count_as_a_hang() {
+    let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
+    let census = Trigger::request().containing("AS first_ready");
+    let slow = site.embedded.emulator.faults().plan(census, Fault::DelayAnswer(Duration::from_secs(4)));
+    // The check for a stall would take a census too.
+    let keys = "hang = { after = \"4s\", end = true }\n[alerts]\nstalled_after = \"0s\"";
+    let daemon = site.daemon(state.path(), &shell("Orders", "exec sleep 300", keys));
+    site.send("Orders", 1).await;
+
+    // Each request for the status polls the queue. The message leaves while the response is delayed.
+    tokio::join!(
+        until(state.path(), "Orders", |app| (slow.struck() > 0 && app.depth == Some(0)).then_some(())),
+        async {
+            slow.strike().await;
+            site.run("RECEIVE conversation_handle FROM dbo.Orders;").await;
+        }
+    );
+    let records = daemon.records();
+    assert!(records.iter().all(|record| !matches!(record, Record::Process(_))), "{records:#?}");
 }

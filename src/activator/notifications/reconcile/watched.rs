@@ -206,7 +206,6 @@ impl Watched {
         self.learn(&state);
         self.report_to_supervisor(parts).await;
         let unread = self.follow_backlog(broker, &parts.board, &state).await?;
-        let counted_at = Instant::now();
         let to = parts.roster.borrow().addressee(parts.index, &state);
         let watcher = Watcher {
             service: &to.service,
@@ -240,7 +239,7 @@ impl Watched {
         if self.app.kind.feed().is_some() && self.is_accessible && !state.can_receive {
             found.push(super::rights::no_receive(&self.app.on, &state));
         }
-        found.extend(self.attend_to_hanging(parts, unread, counted_at).await);
+        found.extend(self.attend_to_hanging(parts, unread, looked_at).await);
         found.extend(self.held.poll(broker, &parts.board, &self.app, (&self.location, &state)).await?);
         self.warn_of_taken_watch(parts, (&state, &snapshot), known_services, &mut found);
         let status = QueueStatus { held: self.held.seconds(), ..status(&state, &watcher) };
@@ -287,10 +286,10 @@ impl Watched {
         {
             self.progress = QueueProgress::default();
         } else if self.progress.poll(broker, &self.location, self.counted_as).await? {
-            unread = self.backlog.saw_progress(now);
+            unread = self.backlog.saw_progress(Instant::now());
         }
 
-        let has_moved = unread.since == Some(now);
+        let has_moved = unread.since >= Some(now);
         if has_moved && handlers_are_idle(board, &self.app, state) {
             self.held.saw_other_reader();
         }
@@ -339,14 +338,14 @@ impl Watched {
         self.app.hang.after.and_then(|after| i64::try_from(after.as_secs()).ok()).unwrap_or(i64::MAX)
     }
 
-    /// Finds hanging processes, and asks the supervisor to stop them if `hang.end` is set. The rest of an inspection
-    /// can be slow, and nothing is known about the queue after `counted_at`.
-    async fn attend_to_hanging(&self, parts: &Parts, unread: Unread, counted_at: Instant) -> Option<Found> {
+    /// Finds hanging processes, and asks the supervisor to stop them if `hang.end` is set. Any response of an inspection
+    /// can be slow, so the messages are known to have waited only until its start, `looked_at`.
+    async fn attend_to_hanging(&self, parts: &Parts, unread: Unread, looked_at: Instant) -> Option<Found> {
         full_disk::excuse_silence(&parts.board, &self.app.name, unread).await;
         let processes = parts.board.silences(&self.app.name);
-        let hanging = hanging::hanging(self.app.hang, &processes, unread.since, counted_at);
+        let hanging = hanging::hanging(self.app.hang, &processes, unread.since, looked_at);
         let Some(found) = hanging::found(&self.app.on, self.app.hang, &hanging) else {
-            let silent = hanging::hanging(self.app.hang, &processes, unread.despite_readers, counted_at);
+            let silent = hanging::hanging(self.app.hang, &processes, unread.despite_readers, looked_at);
             return hanging::found_beside_readers(&self.app.on, self.app.hang, &silent);
         };
 
