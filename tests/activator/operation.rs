@@ -249,6 +249,23 @@ async fn a_service_manager_is_told_ready_alive_and_stopping() {
     assert_eq!((told[0], told.last()), (Milestone::Ready, Some(&Milestone::Stopping)), "{told:?}");
 }
 
+/// With one thread, no other task can open the socket in the meantime.
+#[tokio::test]
+async fn the_control_socket_listens_when_the_activator_reports_that_it_is_ready() {
+    let state = TempDir::new().unwrap();
+    let socket = socket_path(state.path());
+    let (stop, shutdown) = tokio::sync::mpsc::channel(1);
+    let on_milestone = move |milestone: Milestone| {
+        if milestone == Milestone::Ready {
+            std::os::unix::net::UnixStream::connect(&socket).unwrap();
+            stop.try_send(()).unwrap();
+        }
+    };
+
+    let activator = Activator::new(config(state.path(), &shell("orders", "exit 0", "")));
+    within(activator.program(program()).milestones(None, on_milestone).run(shutdown)).await.unwrap();
+}
+
 /// Runs the whole program with a service manager's notification socket.
 #[tokio::test(flavor = "multi_thread")]
 async fn systemd_is_told_over_its_socket_and_handlers_do_not_inherit_it() {

@@ -11,7 +11,7 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Milestone {
-    /// The handlers of an earlier activator are adopted, and the listeners are started.
+    /// The handlers of an earlier activator are adopted, the listeners are started, and the control socket is open.
     Ready,
     /// The main loop is running. Reported repeatedly, at the requested interval.
     Alive,

@@ -204,7 +204,7 @@ impl Activator {
             helpers.spawn(Reloader::new(file, config, events.clone(), board).run(requests));
         }
         helpers.spawn(self_check::start(event_loop.configs.subscribe(), event_loop.board.clone()).await);
-        helpers.spawn(event_loop.control_server(events.clone(), reload).run(state_dir));
+        event_loop.control_server(events.clone(), reload).start(&state_dir, &mut helpers);
         helpers.spawn(milestones.clone().beat(events.clone()));
         if let Some(listener) = metrics {
             let (board, history) = (event_loop.board.clone(), event_loop.history.clone());

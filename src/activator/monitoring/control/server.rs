@@ -10,7 +10,7 @@ use crate::activator::state::history::History;
 use crate::activator::supervisor::{AnyEvent, Event, FeedEvent};
 use crate::activator::text::nearest::nearest;
 use crate::client::counted;
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -39,12 +39,12 @@ pub(crate) struct ControlServer {
 }
 
 impl ControlServer {
-    /// Serves requests until dropped. If the socket cannot be created, the commands are unavailable but the daemon
-    /// keeps running.
-    pub(crate) async fn run(self, state_dir: PathBuf) {
-        let path = socket_path(&state_dir);
+    /// Opens the socket, and adds a task that serves it. If the socket cannot be created, the commands are unavailable
+    /// but the daemon keeps running.
+    pub(crate) fn start(self, state_dir: &Path, tasks: &mut JoinSet<()>) {
+        let path = socket_path(state_dir);
         match ControlChannel::open(&path) {
-            Ok(channel) => self.serve(channel).await,
+            Ok(channel) => drop(tasks.spawn(self.serve(channel))),
             Err(error) => tracing::error!(
                 target: "activator",
                 "cannot listen on {}, so status, kick, pause and reload do not work: {error}", path.display()
