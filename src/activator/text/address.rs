@@ -25,6 +25,12 @@ impl Address {
 
     /// Adds `--state` or `--config` to each command that begins the text or stands in backticks.
     pub(crate) fn complete(&self, advice: &str) -> String {
+        // An asterisk beside a slash would end the comment of a T-SQL batch, or begin a nested one.
+        let mut paths = self.config_file.iter().chain([&self.state_dir]);
+        if advice.starts_with("/*") && paths.any(|path| path.to_string_lossy().contains('*')) {
+            return advice.to_owned();
+        }
+
         let (mut completed, mut rest) = (String::new(), advice);
         while let Some((before, after)) = rest.split_once(COMMAND) {
             completed += before;
@@ -80,6 +86,15 @@ fn path_word(path: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_path_cannot_leave_the_comment_of_a_batch() {
+        let batch = "/* Run `ssbroker activator pause APP`. */ ALTER QUEUE q WITH STATUS = ON;";
+        let completed = |state_dir: &str| Address::new(Path::new(state_dir), None).complete(batch);
+        assert_eq!(completed("a*/b"), batch);
+        assert_eq!(completed("a/*b"), batch);
+        assert!(completed("a/b").contains(" --state "));
+    }
 
     #[test]
     fn each_command_names_its_activator_once() {
