@@ -28,10 +28,12 @@ const SHORT_OPTIONS: [&str; 2] = ["-P", "/P"];
 pub(super) fn masked(arguments: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut is_value = false;
     let mut mask = |argument: String| {
-        if std::mem::take(&mut is_value) {
+        // To another program, `-P` may be a flag that the real option for the password follows.
+        let takes_secret =
+            SHORT_OPTIONS.contains(&&*argument) || (is_option(&argument) && is_secret(&argument));
+        if std::mem::replace(&mut is_value, takes_secret) {
             return MASK.to_owned();
         }
-        is_value = SHORT_OPTIONS.contains(&&*argument) || (is_option(&argument) && is_secret(&argument));
         without_password(&without_values(&without_short_option(&argument)))
     };
     arguments.into_iter().map(&mut mask).collect()
@@ -156,6 +158,11 @@ mod tests {
         let shown = ["-U", "app", "-P", "***", "/P", "***", "-P***", "-p", "80", "/Programs/a", "a-Pb"];
         assert_eq!(masked(arguments.map(str::to_owned)), shown);
         assert_eq!(one("sqlcmd -U app -P 'a b' -Q go"), "sqlcmd -U app -P***");
+    }
+
+    #[test]
+    fn a_flag_does_not_uncover_the_password_after_it() {
+        assert_eq!(masked(["-P", "--password", "x", "y"].map(str::to_owned)), ["-P", "***", "***", "y"]);
     }
 
     #[test]
