@@ -70,6 +70,29 @@ async fn a_standby_is_not_ready_if_it_could_not_listen_or_receive_after_a_takeov
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_standby_is_ready_while_one_server_has_the_queue() {
+    let (site, other) = (site_with_an_active_one().await, Site::new(&["Returns"]).await);
+    let connection = site.embedded.emulator.connection_string("Sales");
+    let serving = |queue: &str| shell(queue, "exit 0", "") + &other.notification_table() + PAIR;
+    let standby = Process::started(&connection, &serving("Missing"));
+    standby.not_ready("there is no queue dbo.Missing").await;
+
+    standby.configure(&connection, &serving("Orders"));
+    standby.ready().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_needs_no_receive_permission_for_a_program_with_its_own_login() {
+    let site = site_with_an_active_one().await;
+    let connection = login(&site).await;
+    site.run("GRANT SELECT, INSERT, UPDATE ON ssbroker.leases TO ea; GRANT VIEW DEFINITION TO ea;").await;
+    site.run("CREATE ROLE ssbroker_consumer; ALTER ROLE ssbroker_consumer ADD MEMBER ea;").await;
+
+    let standby = Process::started(&connection, &(shell("Orders", "exit 0", "") + PAIR));
+    standby.ready().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_active_one_is_ready_while_its_programs_exist_and_any_of_its_queues_works() {
     let site = Site::new(&["Orders", "Returns"]).await;
     let connection = site.embedded.emulator.connection_string("Sales");

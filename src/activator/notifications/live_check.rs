@@ -77,6 +77,9 @@ pub async fn check_live(config: &Config) -> Vec<LiveFinding> {
 /// The findings that would keep a standby from handling messages after a takeover.
 pub(crate) async fn check_takeover(config: &Config) -> Vec<LiveFinding> {
     let Check { mut findings, with_usable_queue, .. } = check_servers(config).await;
+    // This is only a warning if the handler receives with a login of its own.
+    findings
+        .retain(|found| (found.id, found.severity) != (WarningId::RightReceive.as_str(), Severity::Warning));
     findings.retain(|found| {
         WarningId::parse(found.id)
             .is_some_and(|id| id.blocks().stops_work(with_usable_queue.contains(&found.subject)))
