@@ -38,8 +38,8 @@ pub(super) fn off(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn poison_undetected(facts: &Facts<'_>, found: &mut Sightings) {
-    // ssbroker chooses this setting for every queue that it creates, and asks for it on every queue that it reads. The
-    // dead-letter table shows that its consumers are in use.
+    // ssbroker chooses this setting for every queue that it creates, and asks for it on every queue that it reads. With
+    // the dead-letter table, any queue may have such a reader. `poison_suspected` reports one that keeps rolling back.
     if facts.seen.kept.iter().any(|it| it.name == "dead_letters") {
         return;
     }

@@ -30,6 +30,7 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
     };
     let _log = crate::logging::start_in_background(&log_settings(&loaded.config, arguments.is_service)?)
         .map_err(|error| CliError::usage("cannot open the log file").because(error).or_refused())?;
+    // `Activator::run` cannot do this: the observer would also get the errors in an embedding program's own SQL.
     crate::client::observe_refusals(crate::cli::compile_errors::log_once);
     block_on(async move {
         let mut signals = StopSignals::listen()?;
