@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use super::connection::show;
 use super::journal;
-use super::refusal::Refusal;
+use super::refusal::{ERROR_LOG, Refusal};
 use crate::cli::setup::quoted_text;
 use crate::cli::terminal::chain;
 use crate::client::{Broker, BrokerOptions, Error, ErrorKind, Row, Session};
 
 const STORED: &str = include_str!("pump_errors.sql");
 const HAS_PUMP: &str = "SELECT 1 WHERE OBJECT_ID(N'ssbroker_internal.pump_queue') IS NOT NULL;";
+/// The pump logs this on purpose.
+const NOTICE: &str = "Removed the Error message of conversation";
 /// The server scans its whole error log for each search.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -40,7 +42,8 @@ impl PumpErrors {
     }
 
     async fn read_log(&mut self, session: &mut Session, database: &str) -> Result<(), Error> {
-        if self.log_failure.is_some() {
+        // The teardown drops the objects of a running pump, which can then fail with any error.
+        if self.log_failure.is_some() || session.batch(HAS_PUMP).await?.first_row().is_none() {
             return Ok(());
         }
 
@@ -48,12 +51,11 @@ impl PumpErrors {
         let search = format!("EXEC sys.sp_readerrorlog 0, 1, {};", quoted_text(&format!("{database}.")));
         match journal::unrecorded(session.batch(&search)).await {
             Ok(results) => {
-                // The teardown drops the objects of a running pump, which can then fail with any error.
-                if results.first_row().is_none() || session.batch(HAS_PUMP).await?.first_row().is_none() {
-                    return Ok(());
-                }
                 for row in results.into_rows() {
-                    self.record(database, &row, Refusal::from_text(&row.get::<String>(2)?, "the error log"));
+                    let text = row.get::<String>(2)?;
+                    if !text.contains(NOTICE) {
+                        self.record(database, &row, Refusal::from_text(&text, ERROR_LOG));
+                    }
                 }
             }
             Err(error) if error.is_connection_lost() && error.kind() != ErrorKind::Timeout => {

@@ -11,6 +11,11 @@ IF COL_LENGTH(N'ssbroker_internal.watches', N'last_error') IS NOT NULL
     EXEC (N'SELECT DISTINCT N''watches.last_error'', last_error
         FROM ssbroker_internal.watches WITH (NOLOCK)
         WHERE last_error IS NOT NULL;');
+-- A trigger's error stays in watch_notes until the pump runs. Both tables get one label, so that it is reported once.
+IF COL_LENGTH(N'ssbroker_internal.watch_notes', N'stale_reason') IS NOT NULL
+    EXEC (N'SELECT DISTINCT N''watches.stale_reason'', stale_reason
+        FROM ssbroker_internal.watch_notes WITH (NOLOCK)
+        WHERE stale_reason LIKE N''its trigger has skipped a write%'';');
 IF COL_LENGTH(N'ssbroker_internal.watches', N'stale_reason') IS NOT NULL
     EXEC (N'SELECT DISTINCT N''watches.stale_reason'', stale_reason
         FROM ssbroker_internal.watches WITH (NOLOCK)

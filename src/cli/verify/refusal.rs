@@ -8,6 +8,10 @@ use crate::client::ServerError;
 /// How many characters of a statement the terminal shows. The JSON report has all of it.
 const SHOWN_LENGTH: usize = 160;
 
+pub(super) const ERROR_LOG: &str = "the error log";
+/// The pump of version 1 logs a warning, and disabling Service Broker kills the pump's session (error 596).
+const EXPECTED_IN_LOG: [&str; 2] = ["Warning: ", "in the kill state"];
+
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Refusal {
     /// A stored or logged text may have none.
@@ -45,6 +49,15 @@ impl Refusal {
     /// Whether this fails a check that has otherwise passed. A rejected batch counts only against installing.
     pub(super) fn fails_check(&self, is_about_installing: bool) -> bool {
         if self.batch.is_some() { is_about_installing } else { self.number.is_some_and(is_compile_error) }
+    }
+
+    /// Whether this may be a compile error of the pump. SQL Server logs an uncaught error of an activated procedure
+    /// without its number.
+    pub(super) fn may_be_compile_error(&self) -> bool {
+        self.number.is_none()
+            && self.source == ERROR_LOG
+            && self.message.contains("pump_queue")
+            && !EXPECTED_IN_LOG.iter().any(|text| self.message.contains(text))
     }
 
     /// Whether both are one error of one statement. Several scripts can have the same batch.
@@ -92,6 +105,20 @@ fn read_uncaught(text: &str) -> Option<Refusal> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_logged_error_of_the_pump_without_a_number_may_be_a_compile_error() {
+        for (queue, text, expected) in [
+            ("pump_queue", "Invalid column name 'x'.", true),
+            ("pump_queue", "Error 1205 in relay, line 5: Deadlock.", false),
+            ("pump_queue", "Warning: Null value is eliminated by an aggregate.", false),
+            ("pump_queue", "Cannot continue the execution because the session is in the kill state.", false),
+            ("qb_1", "Invalid column name 'x'.", false),
+        ] {
+            let line = format!("running on queue '{queue}' output the following:  '{text}'");
+            assert_eq!(Refusal::from_text(&line, ERROR_LOG).may_be_compile_error(), expected, "{line}");
+        }
+    }
 
     #[test]
     fn the_origin_is_read_from_the_pumps_texts() {

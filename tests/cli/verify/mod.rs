@@ -2,6 +2,8 @@
 
 #[cfg(unix)]
 mod coverage;
+#[cfg(unix)]
+mod pump_errors;
 mod refusals;
 
 use serde_json::Value;

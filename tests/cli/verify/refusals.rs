@@ -32,7 +32,7 @@ async fn run_and_save(server: &Embedded, only: &str) -> (Verification, String) {
 
 impl Verification {
     /// The sources of a check's errors with this number.
-    fn sources(&self, id: &str, number: i32) -> Vec<&str> {
+    pub(super) fn sources(&self, id: &str, number: i32) -> Vec<&str> {
         let check = self.report["checks"].as_array().unwrap().iter().find(|check| check["id"] == id);
         let errors =
             check.and_then(|it| it["errors"].as_array()).unwrap_or_else(|| panic!("{}", self.ended.err));

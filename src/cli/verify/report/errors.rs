@@ -26,6 +26,9 @@ impl Report {
         let fatal = errors.iter().find(|error| error.fails_check(is_about_installing));
         let outcome = match (outcome, fatal) {
             (Ok(_) | Err(Problem::Skipped(_) | Problem::Absent(_)), Some(error)) => Err(refused(error)),
+            (Ok(_), None) if errors.iter().any(Refusal::may_be_compile_error) => {
+                Err(Problem::Skipped("the pump has logged a message that may be a compile error".to_owned()))
+            }
             (outcome, _) => outcome,
         };
         lines.extend(self.add_outcome(&check.id, outcome));

@@ -49,8 +49,12 @@ impl Report {
         let recorded = self.errors.iter().map(|(id, error)| (id.as_str(), error));
 
         let mut lines = Vec::new();
-        for (id, error) in recorded.chain(returned).filter(|(_, error)| error.number.is_some()) {
-            let line = format!("# error in {id}\t{}", error.origin());
+        for (id, error) in recorded.chain(returned) {
+            let line = match error.number {
+                Some(_) => format!("# error in {id}\t{}", error.origin()),
+                // The source of such an error is a table or the log, never a statement.
+                None => format!("# error in {id}\ta message in {}", error.source),
+            };
             if !lines.contains(&line) {
                 lines.push(line);
             }
