@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use ssbroker::Delivery;
 use ssbroker::client::{Destination, OutgoingMessage, PoolOptions, Table};
+use ssbroker::{Body, Delivery};
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
@@ -38,6 +38,21 @@ async fn sends_continue_in_order_without_being_polled() {
         assert_eq!(shop.queued("Orders").await, numbers(5));
         assert!(join_all(calls).await.iter().all(Result::is_ok));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_send_does_not_overtake_those_that_wait_for_space_in_the_queue() {
+    let shop = Shop::start(&[]).await;
+    let sender = shop.admin.sender("web", "orders").key(1);
+    // The queue holds 16 MiB, so the last two of these calls wait for space.
+    let large: Vec<_> =
+        (0..258).map(|_| begin(sender.send("DEFAULT", Body::bytes(vec![0; 64 << 10])))).collect();
+    let earlier = begin(sender.send("DEFAULT", "0"));
+    drop(large);
+
+    sender.send("DEFAULT", "1").await.unwrap();
+    earlier.await.unwrap();
+    assert_eq!(shop.queued("Orders").await, numbers(2));
 }
 
 #[tokio::test(start_paused = true)]

@@ -45,7 +45,7 @@ const STORED_SEPARATELY: &str = "`dialog_per_message` does not apply to a delay 
 pub struct Sender {
     pool: DialogPool,
     /// An invalid name is reported by every send.
-    destination: Result<Destination>,
+    destination: Result<Arc<Destination>>,
     /// Present if messages carry the trace context.
     carrier: Option<Arc<TraceCarrier>>,
     delay: Duration,
@@ -63,7 +63,12 @@ impl DialogPool {
     }
 
     pub(crate) fn sender_to(&self, destination: Result<Destination>) -> Sender {
-        Sender { pool: self.clone(), destination, carrier: None, delay: Duration::ZERO }
+        Sender {
+            pool: self.clone(),
+            destination: destination.map(Arc::new),
+            carrier: None,
+            delay: Duration::ZERO,
+        }
     }
 }
 
@@ -83,13 +88,13 @@ impl Sender {
         C: TryInto<ContractName>,
         Error: From<C::Error>,
     {
-        Self { destination: self.destination.and_then(|to| to.contract(contract)), ..self }
+        self.change_destination(|to| to.contract(contract))
     }
 
     /// Sets the target's broker instance: its identifier, or `CURRENT DATABASE`. Default: any that a route leads to.
     #[must_use]
     pub fn broker_instance(self, instance: impl Into<String>) -> Self {
-        Self { destination: self.destination.map(|to| to.broker_instance(instance)), ..self }
+        self.change_destination(|to| Ok(to.broker_instance(instance)))
     }
 
     /// Sets the key of messages that belong together, such as those about one customer. They use the same dialog, so
@@ -108,12 +113,7 @@ impl Sender {
     /// ```
     #[must_use]
     pub fn key(&self, key: impl ToString) -> Self {
-        Self {
-            destination: self.destination.clone().map(|to| to.key(key.to_string())),
-            pool: self.pool.clone(),
-            carrier: self.carrier.clone(),
-            delay: self.delay,
-        }
+        self.clone().change_destination(|to| Ok(to.key(key.to_string())))
     }
 
     /// Sends each message on a dialog of its own, also in a transaction or from a handler. Use it for a target that ends
@@ -137,9 +137,14 @@ impl Sender {
     #[must_use]
     pub fn dialog_per_message(mut self) -> Self {
         if let Ok(destination) = &mut self.destination {
-            destination.has_dialog_per_message = true;
+            Arc::make_mut(destination).has_dialog_per_message = true;
         }
         self
+    }
+
+    fn change_destination(self, change: impl FnOnce(Destination) -> Result<Destination>) -> Self {
+        let changed = self.destination.map(Arc::unwrap_or_clone).and_then(change);
+        Self { destination: changed.map(Arc::new), ..self }
     }
 
     /// Sends each message only after this time, also in a transaction or from a handler. Until then it is stored in
@@ -218,7 +223,8 @@ impl Sender {
         M: TryInto<MessageTypeName>,
         Error: From<M::Error>,
     {
-        let outcomes = self.send_all([(message_type, body)]).await?;
+        let messages = vec![OutgoingMessage::new(message_type.try_into()?, body)];
+        let outcomes = continue_in_task(|continuation| self.clone().publish(messages, continuation)).await?;
         outcomes.into_iter().try_for_each(SendOutcome::into_result)
     }
 

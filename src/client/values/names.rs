@@ -29,7 +29,7 @@ macro_rules! object_name {
             /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) when it is empty, too long or holds a
             /// control character.
             pub fn new(name: impl Into<String>) -> Result<Self> {
-                check($what, name.into(), $longest).map(|name| Self(name.into()))
+                name.into().parse()
             }
 
             /// The name as written.
@@ -61,7 +61,7 @@ macro_rules! object_name {
             type Err = Error;
 
             fn from_str(name: &str) -> Result<Self> {
-                Self::new(name)
+                check($what, name, $longest).map(|name| Self(name.into()))
             }
         }
 
@@ -69,7 +69,7 @@ macro_rules! object_name {
             type Error = Error;
 
             fn try_from(name: &str) -> Result<Self> {
-                Self::new(name)
+                name.parse()
             }
         }
 
@@ -85,7 +85,7 @@ macro_rules! object_name {
             type Error = Error;
 
             fn try_from(name: &String) -> Result<Self> {
-                Self::new(name)
+                name.parse()
             }
         }
 
@@ -237,17 +237,18 @@ pub(crate) fn quote(identifier: &str) -> String {
     format!("[{}]", identifier.replace(']', "]]"))
 }
 
-fn check(what: &str, name: String, longest: usize) -> Result<String> {
-    if name.is_empty() {
+fn check<N: AsRef<str>>(what: &str, name: N, longest: usize) -> Result<N> {
+    let text = name.as_ref();
+    if text.is_empty() {
         return Err(Error::config(format!("the {what} is empty")));
     }
-    let length = name.encode_utf16().count();
+    let length = text.encode_utf16().count();
     if length > longest {
         return Err(Error::config(format!(
             "the {what} has {length} characters, more than the {longest} allowed"
         )));
     }
-    if let Some(control) = name.chars().find(|character| character.is_control()) {
+    if let Some(control) = text.chars().find(|character| character.is_control()) {
         return Err(Error::config(format!("the {what} contains the control character {control:?}")));
     }
     Ok(name)

@@ -4,9 +4,11 @@
 //! A call that finds the queue empty sends at once. `waiting_calls.rs` decides which calls go next, and tasks that
 //! run while calls are waiting (`shared_request.rs`) carry that out.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::task::unconstrained;
 
 use super::shared_request;
 use super::waiting_calls::{Call, WaitingCalls};
@@ -31,8 +33,11 @@ pub(crate) struct CallQueue {
     /// Whether its messages get a dialog each. The slots then only divide the calls among requests.
     pub(crate) is_separate: bool,
     state: Mutex<QueueState>,
-    /// Keeps calls in their order of arrival, including while they wait for free space.
+    /// Keeps the calls that wait for free space in their order of arrival. Other calls avoid it, because each call that
+    /// finds it locked needs a task.
     entrance: tokio::sync::Mutex<()>,
+    /// How many calls hold `entrance` or wait for it. No later call may overtake them.
+    at_entrance: AtomicUsize,
     room: Arc<Semaphore>,
     /// Notified when a call arrives or leaves, or a turn or a task ends.
     pub(crate) changed: Notify,
@@ -90,8 +95,12 @@ pub(crate) struct Turn {
 /// Takes a call out of the queue when its caller stops waiting.
 struct Ticket<'q> {
     queue: &'q CallQueue,
-    number: u64,
+    /// `None` once the call is known to have left.
+    number: Option<u64>,
 }
+
+/// Counts a call in [`CallQueue::at_entrance`] until it is dropped.
+struct AtEntrance<'q>(&'q AtomicUsize);
 
 /// Waits until the messages have been sent in a shared request, or the caller may send them.
 pub(crate) async fn admit(
@@ -112,7 +121,7 @@ pub(crate) async fn admit(
     if queue.try_start_turn(slot, message.is_some()) {
         return Ok(Admission::Turn(Turn { queue, slot }));
     }
-    Box::pin(queue.wait(pool, slot, message, continuation)).await
+    queue.wait(pool, slot, message, continuation).await
 }
 
 impl CallQueue {
@@ -124,6 +133,7 @@ impl CallQueue {
             is_separate,
             state: Mutex::new(state),
             entrance: tokio::sync::Mutex::default(),
+            at_entrance: AtomicUsize::new(0),
             room: Arc::new(Semaphore::new(MAX_WAITING_BYTES)),
             changed: Notify::new(),
         }
@@ -133,10 +143,13 @@ impl CallQueue {
         held(&self.state)
     }
 
+    fn is_entrance_free(&self) -> bool {
+        self.at_entrance.load(Ordering::Acquire) == 0
+    }
+
     fn try_start_turn(&self, slot: Option<usize>, can_share: bool) -> bool {
-        let Ok(_entrance) = self.entrance.try_lock() else { return false };
         let mut state = self.state();
-        state.tasks == 0 && state.calls.try_start_turn(slot, can_share)
+        state.tasks == 0 && self.is_entrance_free() && state.calls.try_start_turn(slot, can_share)
     }
 
     async fn wait(
@@ -148,63 +161,86 @@ impl CallQueue {
     ) -> Result<Admission> {
         let (answer, mut admission) = oneshot::channel();
         let mut timeout = std::pin::pin!(tokio::time::sleep(pool.options.place_timeout));
-        // Tokio's cooperative scheduling could otherwise let a later call go first.
-        let enqueue = tokio::task::unconstrained(self.enqueue(
-            pool,
-            slot,
-            timeout.deadline(),
-            message,
-            answer,
-            continuation,
-        ));
-        let ticket = tokio::select! {
-            biased;
-            ticket = enqueue => ticket?,
-            () = &mut timeout => return Err(pool.exhausted(&self.route)),
+        let (deadline, shared_bytes) = (timeout.deadline(), message.map(|message| message.body.len()));
+        let enqueue = move |room| {
+            let continuation = continuation.postpone();
+            let caller = Caller { message: message.cloned(), answer, deadline, continuation, _room: room };
+            self.enqueue(pool, Call { slot, shared_bytes, caller })
         };
+
+        let charge = (shared_bytes.unwrap_or(0) + BYTES_FOR_EACH_CALL) as u32;
+        let mut ticket = match self.try_reserve(charge) {
+            Some(room) => enqueue(room),
+            None => tokio::select! {
+                biased;
+                // Tokio's cooperative scheduling could otherwise let a later call go first.
+                ticket = Box::pin(unconstrained(self.wait_for_space(charge, enqueue))) => ticket?,
+                () = &mut timeout => return Err(pool.exhausted(&self.route)),
+            },
+        };
+
         let admitted = tokio::select! {
             biased;
             admitted = &mut admission => admitted,
             // A call that cannot be withdrawn is already in a request, so only its answer says whether it was sent.
             () = timeout => if ticket.withdraw() { return Err(pool.exhausted(&self.route)) } else { admission.await },
         };
+        ticket.number = None;
         admitted.unwrap_or_else(|_dropped| Err(task_stopped()))
     }
 
-    async fn enqueue(
-        self: &Arc<Self>,
-        pool: &Arc<Pool>,
-        slot: Option<usize>,
-        deadline: Instant,
-        message: Option<&OutgoingMessage>,
-        answer: oneshot::Sender<Result<Admission>>,
-        continuation: &SendContinuation,
-    ) -> Result<Ticket<'_>> {
-        let shared_bytes = message.map(|message| message.body.len());
-        let charge = (shared_bytes.unwrap_or(0) + BYTES_FOR_EACH_CALL) as u32;
+    fn try_reserve(&self, bytes: u32) -> Option<OwnedSemaphorePermit> {
+        if !self.is_entrance_free() {
+            return None;
+        }
+        Arc::clone(&self.room).try_acquire_many_owned(bytes).ok()
+    }
+
+    /// Waits behind the earlier calls for free space. Later calls wait until `enqueue` has run.
+    async fn wait_for_space<'q>(
+        &self,
+        bytes: u32,
+        enqueue: impl FnOnce(OwnedSemaphorePermit) -> Ticket<'q>,
+    ) -> Result<Ticket<'q>> {
+        let _counted = AtEntrance::new(&self.at_entrance);
         let _entrance = self.entrance.lock().await;
-        let room = Arc::clone(&self.room).acquire_many_owned(charge).await.map_err(|_| task_stopped())?;
-        let continuation = continuation.postpone();
-        let caller = Caller { message: message.cloned(), answer, deadline, continuation, _room: room };
+        let room = Arc::clone(&self.room).acquire_many_owned(bytes).await.map_err(|_| task_stopped())?;
+        Ok(enqueue(room))
+    }
+
+    fn enqueue(self: &Arc<Self>, pool: &Arc<Pool>, call: Call<Caller>) -> Ticket<'_> {
         let (number, had_task) = {
             let mut state = self.state();
             let had_task = state.tasks > 0;
             state.tasks += usize::from(!had_task);
-            (state.calls.push(Call { slot, shared_bytes, caller }), had_task)
+            (state.calls.push(call), had_task)
         };
         if had_task {
             self.changed.notify_one();
         } else {
             shared_request::start(Arc::clone(pool), Arc::clone(self));
         }
-        Ok(Ticket { queue: self, number })
+        Ticket { queue: self, number: Some(number) }
+    }
+}
+
+impl<'q> AtEntrance<'q> {
+    fn new(count: &'q AtomicUsize) -> Self {
+        count.fetch_add(1, Ordering::AcqRel);
+        Self(count)
+    }
+}
+
+impl Drop for AtEntrance<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::AcqRel);
     }
 }
 
 impl Ticket<'_> {
     /// Returns false if the call has left the queue, so that its message may be on its way.
     fn withdraw(&self) -> bool {
-        let was_waiting = self.queue.state().calls.remove(self.number).is_some();
+        let was_waiting = self.number.is_some_and(|number| self.queue.state().calls.remove(number).is_some());
         if was_waiting {
             self.queue.changed.notify_one();
         }

@@ -224,7 +224,7 @@ impl QueueTask {
             }
         };
         let mut answers = Vec::with_capacity(calls.len());
-        let mut unusable_slot = None;
+        let (mut unusable_slot, mut noted_slot) = (None, None);
         let now = Instant::now();
         for ((number, slot, call), outcome) in calls.into_iter().zip(outcomes) {
             if outcome.error().is_some_and(Error::is_lock_timeout) {
@@ -235,7 +235,9 @@ impl QueueTask {
             } else if !outcome.error().is_some_and(is_fault_of_dialog) {
                 if let Some(lease) = leases[slot].as_mut().filter(|_| outcome.is_sent()) {
                     lease.sent(1, call.shared_bytes.unwrap_or(0) as u64, now);
-                    if let Some(dialog) = lease.dialog() {
+                    if noted_slot.replace(slot) != Some(slot)
+                        && let Some(dialog) = lease.dialog()
+                    {
                         self.pool.state().note_sent(&self.queue.route, dialog);
                     }
                 }

@@ -164,6 +164,8 @@ impl<T> WaitingCalls<T> {
         let mut plan = Plan {
             has_ready_slot: in_flight > 0
                 || slots.iter().any(|slot| matches!(slot, Some(SlotState::Ready(_)))),
+            lacks_dialogs: slots.contains(&Some(SlotState::NeedsDialog)),
+            takes_unordered: true,
             slots,
             shares: vec![0; width],
             fair_share: (without_key + in_flight).div_ceil(width),
@@ -184,7 +186,7 @@ impl<T> WaitingCalls<T> {
             }
         }
         self.next_slot = plan.next_slot;
-        let mut round = Round { shared: Vec::new(), turns: Vec::new() };
+        let mut round = Round { shared: Vec::with_capacity(plan.messages), turns: Vec::new() };
         for (number, choice) in chosen {
             match (choice, self.calls.remove(&number)) {
                 (Choice::Share(slot), Some(call)) => {
@@ -231,6 +233,10 @@ struct Plan {
     slots_left: usize,
     /// Whether a slot is ready, or will be when its request is over.
     has_ready_slot: bool,
+    /// Whether any slot needed a dialog when the round began.
+    lacks_dialogs: bool,
+    /// False once a message without a key has found no slot, because later ones would find none either.
+    takes_unordered: bool,
     openings: usize,
     next_slot: usize,
     messages: usize,
@@ -249,7 +255,8 @@ impl Plan {
     fn choose<T>(&mut self, call: &Call<T>) -> Choice {
         let slot = match (call.slot, call.shared_bytes) {
             (Some(slot), _) => Some(slot),
-            (None, Some(_)) => self.any_slot(),
+            (None, Some(_)) if self.takes_unordered => self.any_slot(),
+            (None, Some(_)) => None,
             (None, None) => return Choice::Turn(None),
         };
         let Some((slot, state)) = slot.and_then(|slot| Some((slot, self.slots[slot].take()?))) else {
@@ -283,16 +290,21 @@ impl Plan {
         let width = self.slots.len();
         let first = self.next_slot;
         let mut in_turn = (0..width).map(|step| (first + step) % width);
-        if let Some(slot) = in_turn.clone().find(|slot| self.slots[*slot] == Some(SlotState::NeedsDialog)) {
+        if self.lacks_dialogs
+            && let Some(slot) = in_turn.clone().find(|slot| self.slots[*slot] == Some(SlotState::NeedsDialog))
+        {
             return Some(slot);
         }
         let slot = in_turn.find(|slot| match self.slots[*slot] {
             Some(SlotState::Ready(_)) => self.may_use(*slot) && self.shares[*slot] < self.fair_share,
             Some(SlotState::Taken) => !self.has_ready_slot,
             Some(SlotState::NeedsDialog) | None => false,
-        })?;
-        self.next_slot = slot + 1;
-        Some(slot)
+        });
+        match slot {
+            Some(slot) => self.next_slot = slot + 1,
+            None => self.takes_unordered = false,
+        }
+        slot
     }
 }
 
