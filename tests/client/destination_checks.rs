@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ssbroker::client::{Broker, ErrorKind, PoolOptions, Table};
 use ssbroker_emulator::{Fault, Trigger};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::shared_dialogs::Shop;
 use crate::support::Log;
@@ -106,6 +106,17 @@ async fn a_failed_check_fails_no_send() {
         tx.commit().await.unwrap();
         assert_eq!((shop.count("Orders").await, of_send.struck(), of_transaction.struck()), (2, 1, 1));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_check_does_not_fail_every_send_that_has_a_timeout() {
+    let shop = Shop::start(&[]).await;
+    let check = Trigger::statement().containing("sys.routes").always();
+    shop.server.emulator.faults().plan(check, Fault::Delay(3 * SECOND));
+
+    assert!(timeout(SECOND, send(&shop.admin, "orders")).await.is_err());
+    assert!(timeout(SECOND, send(&shop.admin, "orders")).await.is_ok());
+    assert_eq!(shop.count("Orders").await, 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -12,9 +12,28 @@ use crate::client::statements::{DialogSpec, precheck};
 use crate::client::values::MessageTypeName;
 
 impl Pool {
+    /// A check whose caller stopped waiting is not repeated. A slow one would otherwise fail every send with a shorter timeout.
     pub(super) async fn check_once(&self, session: &mut Session, route: &Route) {
-        if self.state().checked.get(route).is_none() {
+        if self.state().checked.get(route).is_some() {
+            return;
+        }
+        let was_cancelled =
+            self.state().routes.target(route, |target| std::mem::replace(&mut target.has_begun_check, true));
+        if was_cancelled {
+            self.prepare_without_check(session).await;
+        } else {
             self.check(session, route).await;
+        }
+    }
+
+    /// Reads only what `flush` needs.
+    async fn prepare_without_check(&self, session: &mut Session) {
+        if let Err(error) = self.read_clock_once(session).await {
+            tracing::debug!(%error, "the server's clock could not be read");
+            self.state().note_first_send(None);
+        }
+        if self.state().unsent.last_id.is_none() {
+            self.read_last_unsent(session).await;
         }
     }
 
@@ -31,8 +50,8 @@ impl Pool {
         Some(check)
     }
 
-    /// A pool's first send can be the repair of another process's dialog, which checks no destination.
-    pub(super) async fn prepare_resend(&self, session: &mut Session) -> Result<()> {
+    /// Call it before a send that checks no destination, such as the repair of another process's dialog.
+    pub(super) async fn read_clock_once(&self, session: &mut Session) -> Result<()> {
         let is_first = !self.state().may_have_sent;
         if is_first {
             let results = session.execute(&precheck::since()).await?;

@@ -187,7 +187,7 @@ impl<'a> MovedSearch<'a> {
 
 impl Pool {
     /// Reads the last id of `ssbroker.unsent`. A failure is only logged, because it can only make `flush` report more.
-    async fn read_last_unsent(&self, session: &mut Session) {
+    pub(crate) async fn read_last_unsent(&self, session: &mut Session) {
         let results = session.execute(&statements::last_unsent()).await;
         let noted = results.and_then(|it| it.first_row().map_or(Ok(()), |row| self.note_last_unsent(row)));
         if let Err(error) = noted {

@@ -457,7 +457,7 @@ async fn resend<'p>(
     ended: &mut EndedDialog,
 ) -> Result<Vec<Refused<'p>>> {
     let messages: Vec<&OutgoingMessage> = page.iter().map(|(_, message)| message).collect();
-    pool.prepare_resend(session).await?;
+    pool.read_clock_once(session).await?;
     // A separate dialog belongs to no pool either, and its only message stays separate.
     let stays_together = ended.successor.is_some() || (cause.is_single_dialog && messages.len() > 1);
     let answer = if !stays_together && pool.resends_separately(&Route::of(spec), cause.is_peers_end()) {

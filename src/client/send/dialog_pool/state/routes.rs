@@ -49,6 +49,8 @@ pub(crate) struct Target {
     pub(crate) reading_unsent: Arc<tokio::sync::Mutex<()>>,
     /// Whether a call has relied on a single dialog to it, as one with a key does.
     pub(crate) needs_order: bool,
+    /// Whether a send has begun to check the destination.
+    pub(crate) has_begun_check: bool,
     pub(crate) has_warned_of_sharing: bool,
     pub(crate) has_warned_of_end: bool,
     pub(crate) warned_of_loss: Option<Instant>,
