@@ -44,7 +44,8 @@ impl Broker {
     ///
     /// # Errors
     /// Connection errors; [`PoolExhausted`](crate::ErrorKind::PoolExhausted) if no transaction finishes in time.
-    /// Cancelling is safe.
+    /// Cancelling is safe, but closes the connection if a request is running. So a timeout around a transaction must
+    /// also allow for a new login.
     ///
     /// # Examples
     /// ```no_run

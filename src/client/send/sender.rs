@@ -190,6 +190,9 @@ impl Sender {
     ///
     /// The context travels in an [`Envelope`](crate::client::Envelope), which `Body::to_text`, `to_json` and `to_xml_text`
     /// unpack. T-SQL and `Body::as_bytes` do not. A message type that has a validation is sent without it.
+    ///
+    /// The first traced calls read those validations before they take their places, so they can overtake each other even
+    /// with a key. If the order matters, let one traced call finish before you start concurrent ones.
     #[cfg(feature = "opentelemetry")]
     #[must_use]
     pub fn propagate_trace(self) -> Self {
