@@ -9,7 +9,7 @@ use super::sender::Sender;
 use crate::client::conversation::check_body_sizes;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::schedules::{SCHEDULE, UNSCHEDULE};
-use crate::client::telemetry::{self, Publishing};
+use crate::client::telemetry;
 use crate::client::values::{
     Body, ContractName, MessageTypeName, OutgoingMessage, SqlValue, windows_time_zone,
 };
@@ -105,7 +105,7 @@ impl Schedule {
         // Later runs do not belong to the trace of the program that registered them.
         let span = match self.when {
             Some(When::Cron(_)) => tracing::Span::none(),
-            _ => self.sender.begin_publishing(Publishing::AtCommit, &mut messages).await?.1,
+            _ => self.sender.begin_publishing(&mut messages).await?.1,
         };
         check_body_sizes(self.sender.pool().sessions().options().max_body, &messages)?;
         let [message] = messages;

@@ -1,8 +1,11 @@
 //! The sender, which holds a destination and leaves the dialogs to a pool.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::poll_immediate;
+use tokio::task::unconstrained;
 use tracing::{Instrument as _, Span};
 
 use super::delayed::due_after;
@@ -191,8 +194,8 @@ impl Sender {
     /// The context travels in an [`Envelope`](crate::client::Envelope), which `Body::to_text`, `to_json` and `to_xml_text`
     /// unpack. T-SQL and `Body::as_bytes` do not. A message type that has a validation is sent without it.
     ///
-    /// The first traced calls read those validations before they take their places, so they can overtake each other even
-    /// with a key. If the order matters, let one traced call finish before you start concurrent ones.
+    /// The first traced call reads those validations, so call this once and clone the sender. Concurrent calls of its
+    /// clones keep their order meanwhile.
     #[cfg(feature = "opentelemetry")]
     #[must_use]
     pub fn propagate_trace(self) -> Self {
@@ -284,11 +287,31 @@ impl Sender {
         mut messages: Vec<OutgoingMessage>,
         continuation: SendContinuation,
     ) -> Result<Vec<SendOutcome>> {
-        let (destination, span) = self.begin_publishing(Publishing::Now, &mut messages).await?;
-        let sent = match self.delay.is_zero() {
-            true => self.pool.send_now(destination, &messages, &continuation).instrument(span.clone()).await,
-            false => Box::pin(self.send_later(destination, messages).instrument(span.clone())).await,
+        let destination = self.destination()?;
+        let span = telemetry::publish_span(Some(destination.target().as_str()), Publishing::Now, &messages);
+        let mut turn = None;
+        if let Some(carrier) = &self.carrier {
+            let (sessions, contract) = (self.pool.sessions(), destination.contract_name());
+            turn = Box::pin(carrier.add_trace_in_order(sessions, contract, &span, &mut messages)).await?;
+        }
+
+        let sent = if self.delay.is_zero() {
+            let mut sending =
+                pin!(self.pool.send_now(destination, &messages, &continuation).instrument(span.clone()));
+            // The first poll takes the call's place in the pool, and only then may the next call go on.
+            let early = match turn {
+                Some(_turn) => unconstrained(poll_immediate(&mut sending)).await,
+                None => None,
+            };
+            match early {
+                Some(sent) => sent,
+                None => sending.await,
+            }
+        } else {
+            drop(turn);
+            Box::pin(self.send_later(destination, messages).instrument(span.clone())).await
         };
+
         let failure = match &sent {
             Ok(outcomes) => outcomes.iter().find_map(SendOutcome::error),
             Err(error) => Some(error),
@@ -366,7 +389,7 @@ impl Sender {
     /// Checks a message and prepares it for a transaction, which sends it when it commits.
     pub(crate) async fn stage(&self, message_type: Result<MessageTypeName>, body: Body) -> Result<Staged> {
         let mut messages = [OutgoingMessage::new(message_type?, body)];
-        let (destination, span) = self.begin_publishing(Publishing::AtCommit, &mut messages).await?;
+        let (destination, span) = self.begin_publishing(&mut messages).await?;
         let [message] = messages;
         if let Err(error) = self.pool.precheck(destination, &message).instrument(span.clone()).await {
             telemetry::record_failure(&span, error.kind());
@@ -380,14 +403,14 @@ impl Sender {
         Ok(Staged { pool: self.pool.clone(), destination: destination.clone(), message, due })
     }
 
-    /// Opens the span of a call, and puts its context on the messages if that is wanted.
+    /// Opens the span of messages that are sent at a commit, and puts its context on them if that is wanted.
     pub(super) async fn begin_publishing(
         &self,
-        when: Publishing,
         messages: &mut [OutgoingMessage],
     ) -> Result<(&Destination, Span)> {
         let destination = self.destination()?;
-        let span = telemetry::publish_span(Some(destination.target().as_str()), when, messages);
+        let span =
+            telemetry::publish_span(Some(destination.target().as_str()), Publishing::AtCommit, messages);
         if let Some(carrier) = &self.carrier {
             let sessions = self.pool.sessions();
             Box::pin(carrier.add_trace(sessions, destination.contract_name(), &span, messages)).await?;

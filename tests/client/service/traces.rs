@@ -1,9 +1,13 @@
 //! One trace across sender, worker and reply, recorded by the OpenTelemetry SDK.
 
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
 use opentelemetry::trace::{SpanKind, Status, TracerProvider};
 use opentelemetry_sdk::trace::{InMemorySpanExporter, SdkTracerProvider, SpanData};
 use ssbroker::client::Envelope;
 use ssbroker::{Delivery, HandlerError, HandlerResult, Sender, with_state};
+use ssbroker_emulator::{Fault, Trigger};
 use tracing::subscriber::DefaultGuard;
 use tracing::{Dispatch, Instrument, Level, info_span};
 use tracing_subscriber::filter::Targets;
@@ -146,4 +150,21 @@ async fn bodies_stay_as_they_are_without_the_option_and_under_a_validation() {
     work(shop.worker("Incoming", expect_teapot), 1).await;
     let failed = recorder.span("process orders");
     assert!(matches!(failed.status, Status::Error { .. }) && attribute(&failed, "error.type").is_some());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_concurrent_sends_keep_the_order_of_their_key() {
+    let (shop, _recorder) = (shop().await, Recorder::install());
+    let sender = orders(&shop).propagate_trace().key(1);
+    let slow = Fault::DelayAnswer(Duration::from_secs(1));
+    shop.emulator().faults().plan(Trigger::request().containing("validation"), slow);
+
+    let numbers: Vec<String> = (0..20).map(|number| number.to_string()).collect();
+    let sends = numbers.iter().map(|number| sender.send("order", number.clone()));
+    try_join_all(sends).instrument(info_span!("checkout")).await.unwrap();
+
+    let messages = shop.peek(ssbroker::QueueName::new("Incoming").unwrap(), None, 99).await.unwrap();
+    let received: Vec<String> = messages.iter().map(|message| message.body.to_text().unwrap()).collect();
+    assert_eq!(received, numbers);
+    assert!(messages.iter().all(|message| message.envelope().unwrap().is_some()));
 }
