@@ -164,12 +164,17 @@ ELSE IF @count <= 256 AND @are_initiators = 0 AND LEFT(@far_broker, 8) = @owner
     AND SCHEMA_ID(N'ssbroker_internal') IS NULL AND ISNULL(@asks_procedure, 0) = 0
     AND ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 AND NOT EXISTS (SELECT 1 FROM @checked)
     SET @are_hidden = 1;
+DECLARE @checks_stored bit = CASE WHEN 'CO' = 'CO' THEN 1 ELSE 0 END;
 IF IS_MEMBER(N'db_owner') = 1
+BEGIN
     IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK))
-    SET @all_pending = 0;
-IF @all_pending = 0 AND 'CO' = 'CO' AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-    IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
-    SET @all_pending = NULL;
+        SET @all_pending = 0;
+    IF @all_pending = 0 AND @checks_stored = 1 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
+        SET @all_pending = NULL;
+END
+ELSE IF @count > 1 AND HAS_PERMS_BY_NAME(N'ssbroker.any_pending', N'OBJECT', N'EXECUTE') = 1
+    EXEC [ssbroker].[any_pending] @checks_stored, @all_pending OUTPUT;
 WHILE @position < @count
 BEGIN
     SELECT
