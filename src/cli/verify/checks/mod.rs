@@ -9,6 +9,7 @@ mod deferred;
 mod first_jobs;
 mod idle_jobs;
 mod installation;
+mod job_commits;
 mod job_limits;
 mod job_names;
 mod launching;
@@ -254,6 +255,9 @@ fn in_own_databases() -> Vec<Check> {
         of_areas("jobs-contention", &[Receiving, Roles], &Setup::OWN, |it| Box::pin(contention::jobs(it))),
         of_areas("jobs-contention-row-versions", &[Receiving, Roles], &ROW_VERSIONS, |it| {
             Box::pin(contention::jobs(it))
+        }),
+        of_areas("jobs-commit", &[Receiving, Roles], &Setup::OWN, |it| {
+            Box::pin(job_commits::need_no_procedure(it))
         }),
         of_areas("jobs-limits", &[Receiving, Roles], &ROW_VERSIONS, |it| Box::pin(job_limits::hold(it))),
         of_areas("pump-open-writer", Area::PUMP, &Setup::OWN, |it| Box::pin(pump::beside_open_writer(it))),
