@@ -78,8 +78,8 @@ fn link(page: &str, mark: &str) -> String {
 #[tokio::test]
 async fn every_cause_is_shown_and_a_cancelled_one_is_not_requeued_with_the_others() {
     let server = start_with_jobs().await;
-    let busy = "SELECT TOP (1100) N'mail', CONCAT(N'mailbox ', ROW_NUMBER() OVER (ORDER BY a.name), N' is busy') FROM \
-                sys.objects AS a, sys.types AS b, sys.types AS c";
+    let busy = "SELECT TOP (1100) N'mail', CONCAT(N'mailbox ', ROW_NUMBER() OVER (ORDER BY (SELECT NULL)), N' is busy') \
+                FROM sys.objects AS a, sys.types AS b, sys.types AS c";
     add_jobs(&server, busy).await;
     add_jobs(&server, "VALUES (N'to <ann>', N'KeyError: 7'), (N'to bob', N'KeyError: address')").await;
     let console = Console::start(&server).await;

@@ -210,15 +210,16 @@ async fn an_upgrade_installs_nothing_new_and_downgrades_nothing() {
         include_str!("../written/sql/07-sending.sql"),
         include_str!("../leases_and_snapshots/written/sql/07-sending.sql"),
     ] {
-        stage.sql("DROP PROCEDURE IF EXISTS ssbroker.count_pending, ssbroker.pending_messages, ssbroker.is_shared_dialog;").await;
+        stage.sql("DROP PROCEDURE IF EXISTS ssbroker.count_pending, ssbroker.pending_messages;").await;
+        stage.sql("DROP PROCEDURE IF EXISTS ssbroker.is_shared_dialog, ssbroker.any_pending;").await;
         run_script(&stage.broker, script).await;
         let objects = stage.count("sys.objects").await;
         assert!(stage.finding("objects-outdated").await.is_some());
         assert!(stage.succeed(&UPGRADE).await.contains("pending messages"));
-        // That script has gained one procedure.
+        // That script has gained two procedures.
         assert_eq!(
             (
-                stage.count("sys.objects WHERE name <> N'is_shared_dialog'").await,
+                stage.count("sys.objects WHERE name NOT IN (N'is_shared_dialog', N'any_pending')").await,
                 stage.finding("objects-outdated").await
             ),
             (objects, None)
