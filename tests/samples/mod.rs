@@ -15,22 +15,29 @@ use crate::support::{Backend, OwnDatabase};
 pub(crate) fn programs() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(|| {
-        let mut cargo = Command::new(env!("CARGO"));
-        cargo.current_dir(env!("CARGO_MANIFEST_DIR")).args([
-            "build",
-            "--workspace",
-            "--examples",
-            "--locked",
-            "--quiet",
-        ]);
-        if !cfg!(debug_assertions) {
-            cargo.arg("--release");
+        // The gate has built them already, and its other builds lock Cargo's folder for minutes.
+        if std::env::var_os("SSBROKER_TEST_SAMPLES_BUILT").is_none() {
+            build_samples();
         }
-        assert!(cargo.status().unwrap().success(), "the samples do not build");
         // The test binary is in `deps` under the profile's folder.
         let test = std::env::current_exe().unwrap();
         test.parent().unwrap().parent().unwrap().join("examples")
     })
+}
+
+fn build_samples() {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(env!("CARGO_MANIFEST_DIR")).args([
+        "build",
+        "--workspace",
+        "--examples",
+        "--locked",
+        "--quiet",
+    ]);
+    if !cfg!(debug_assertions) {
+        cargo.arg("--release");
+    }
+    assert!(cargo.status().unwrap().success(), "the samples do not build");
 }
 
 /// Runs a sample, and returns its output lines.
