@@ -88,6 +88,30 @@ async fn the_handler_of_a_reply_stores_it_with_either_kind_of_end() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn ending_several_conversations_stores_the_errors_that_wait_as_retries() {
+    let (stage, first) = with_waiting_error().await;
+    let copied = "queue_name, due, attempts, conversation_group_id, message_sequence_number, service_name,
+        service_contract_name, message_type_name, validation, priority, message_body";
+    // The worker takes one reply, and then two in one batch.
+    for _ in 0..3 {
+        let dialog = send_on_own_dialog(&stage).await;
+        stage.sql(REPLY_AND_REJECT).await;
+        stage
+            .sql(&format!(
+                "RECEIVE TOP (1) * FROM dbo.Replies WHERE conversation_handle = '{dialog}';
+                INSERT INTO ssbroker.retries (conversation_handle, retries, {copied})
+                SELECT '{dialog}', 1, {copied} FROM ssbroker.work_items;"
+            ))
+            .await;
+    }
+    stage.sql(&format!("DELETE FROM ssbroker.work_items; END CONVERSATION '{first}';")).await;
+
+    let handler = |delivery: Delivery| async move { delivery.end().await };
+    stage.broker.worker("dbo.Replies", handler).run_until(stage.has(0, INITIATORS)).await.unwrap();
+    assert_eq!(codes(&stage).await, [402; 3]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn every_form_of_the_command_end_stores_it() {
     for options in ["", "--error 1 --text no", "--cleanup --yes"] {
         let (stage, dialog) = with_waiting_error().await;

@@ -12,7 +12,7 @@ DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @are_a
 $(check_all_shared)
 
 -- An empty transmission queue, which is the usual case, saves a count for each conversation. It also saves reading their
--- states, unless an Error message may wait as a job.
+-- states, unless an Error message may wait as a job or a retry.
 DECLARE @checks_stored bit = CASE WHEN '$(assumed_state)' = 'CO' THEN 1 ELSE 0 END;
 IF IS_MEMBER(N'db_owner') = 1
 BEGIN
@@ -20,6 +20,9 @@ BEGIN
         SET @all_pending = 0;
     IF @all_pending = 0 AND @checks_stored = 1 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
         IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
+            SET @all_pending = NULL;
+    IF @all_pending = 0 AND @checks_stored = 1 AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK))
             SET @all_pending = NULL;
 END
 -- Other logins ask a procedure of sql/07-sending.sql. A single conversation would gain nothing from that.

@@ -172,6 +172,9 @@ BEGIN
     IF @all_pending = 0 AND @checks_stored = 1 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
         IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (NOLOCK))
         SET @all_pending = NULL;
+    IF @all_pending = 0 AND @checks_stored = 1 AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (NOLOCK))
+        SET @all_pending = NULL;
 END
 ELSE IF @count > 1 AND HAS_PERMS_BY_NAME(N'ssbroker.any_pending', N'OBJECT', N'EXECUTE') = 1
     EXEC [ssbroker].[any_pending] @checks_stored, @all_pending OUTPUT;
