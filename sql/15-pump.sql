@@ -1183,7 +1183,12 @@ BEGIN
     FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_handle = @handle;
     SET @is_ended = 1;
-    IF ISNULL(@state, 'CD') IN ('CD', 'DO') RETURN;
+    IF ISNULL(@state, 'CD') IN ('CD', 'DO')
+    BEGIN
+        IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL
+            EXEC [ssbroker_internal].[note_rejected_run] @handle, NULL, NULL;
+        RETURN;
+    END;
     IF @state = 'ER'
         IF EXISTS (SELECT 1 FROM [ssbroker_internal].[unread_errors] WITH (NOLOCK) WHERE conversation_handle = @handle)
             RETURN;

@@ -392,11 +392,14 @@ END;
 GO
 -- The pump calls this for each dialog that is over, before it ends our side. It sets last_error if the dialog has carried the last
 -- run of a schedule, and the broker has rejected that run or the target has answered with an error of its own.
+-- The pump also calls it if other code has ended our side.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejected_run] @handle uniqueidentifier, @code int, @reason nvarchar(max) AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @route binary(32), @to nvarchar(256), @contract nvarchar(256), @is_retired bit, @hash binary(32);
-    SELECT @route = route, @to = to_service_name, @contract = contract_name, @is_retired = is_retired
+    DECLARE @route binary(32), @to nvarchar(256), @contract nvarchar(256), @is_retired bit, @hash binary(32),
+        @conversation uniqueidentifier, @target uniqueidentifier, @is_rejected bit = 0;
+    SELECT @route = route, @to = to_service_name, @contract = contract_name, @is_retired = is_retired,
+        @conversation = conversation_id, @target = target_handle
     FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
     IF @route IS NULL RETURN;
     DECLARE @lowest binary(32) = SUBSTRING(@route, 1, 16), @highest binary(32) = SUBSTRING(@route, 1, 16) + 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF;
@@ -409,13 +412,43 @@ BEGIN
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0 AND route = @route)
     BEGIN
         -- The target's side is in error if the broker has rejected the body, which will happen again.
-        DECLARE @conversation uniqueidentifier = (SELECT conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
         IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0 AND state = 'ER') RETURN;
         UPDATE s SET last_error = NULL, rejection = NULL FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK)
         WHERE name_hash = @hash AND rejection IS NOT NULL;
         RETURN;
     END;
+
     IF @code > 0 OR EXISTS (SELECT 1 FROM [ssbroker_internal].[pending_runs] WHERE conversation_handle = @handle)
+        SET @is_rejected = 1;
+    -- A reader of the sender's queue has ended our side, which deletes a rejected run. Only the target's side can tell.
+    ELSE IF NOT EXISTS (
+        SELECT 1
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO'))
+    BEGIN
+        DECLARE @state char(2), @error nvarchar(max);
+        SELECT @target = conversation_handle, @state = state
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_id = @conversation AND is_initiator = 0;
+
+        -- follow_run has no transaction for this, and leaves it to close_dialog.
+        IF @state = 'ER' AND @@TRANCOUNT > 0
+        BEGIN
+            EXEC [ssbroker_internal].[check_unread] @target, NULL, NULL, @error OUTPUT;
+            SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
+                @reason = [ssbroker_internal].[error_part](@error, N'Description');
+            -- -9615 and -8499: the body is invalid.
+            IF @code IN (-9615, -8499) SET @is_rejected = 1;
+        END
+        -- A target in this database would have had a side if it had accepted a run.
+        ELSE IF @target IS NULL AND [ssbroker_internal].[queue_of](@to) IS NOT NULL AND NOT EXISTS (
+            SELECT 1
+            FROM sys.routes
+            WHERE remote_service_name = @to COLLATE Latin1_General_BIN2 AND UPPER(address) <> N'LOCAL')
+            SET @is_rejected = 1;
+    END;
+
+    IF @is_rejected = 1
         UPDATE s SET last_error = N'The last run was rejected' + ISNULL(N' with error ' + CAST(@code AS nvarchar(11)), N'') + N'.',
             rejection = ISNULL(LEFT(@reason, 1900), N'')
         FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
@@ -478,6 +511,13 @@ BEGIN
         BEGIN
             INSERT INTO @dialog (handle, schedule) VALUES (@handle, @hash);
             EXEC [ssbroker_internal].[note_last_targets] @dialog;
+
+            -- A reader of the sender's queue may have been faster than the check above.
+            IF NOT EXISTS (
+                SELECT 1
+                FROM sys.conversation_endpoints WITH (NOLOCK)
+                WHERE conversation_handle = @handle AND state NOT IN ('CD', 'DO'))
+                EXEC [ssbroker_internal].[close_dialog] @handle;
         END;
     END TRY
     BEGIN CATCH

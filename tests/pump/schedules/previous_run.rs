@@ -124,24 +124,66 @@ async fn the_error_of_a_job_needs_receive_on_its_queue() {
     assert_eq!(text(&sender, DESCRIBE, "reason").await.unwrap(), "card 4111 was declined");
 }
 
+/// Gives a queue an activation procedure that ends the conversation of each message.
+async fn end_every_conversation(stage: &Stage, queue: &str) {
+    let procedure = format!(
+        "CREATE PROCEDURE dbo.tidy_{queue} AS DECLARE @h uniqueidentifier;
+         WHILE 1 = 1 BEGIN WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM dbo.{queue}); END CONVERSATION @h; END;"
+    );
+    let activation = format!(
+        "ALTER QUEUE dbo.{queue}
+         WITH ACTIVATION (STATUS = ON, PROCEDURE_NAME = dbo.tidy_{queue}, MAX_QUEUE_READERS = 1, EXECUTE AS OWNER);"
+    );
+    stage.sql(&procedure).await;
+    stage.sql(&activation).await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_rejection_is_noticed_beside_a_procedure_that_ends_the_senders_dialogs() {
     let stage = Stage::on_any_server().await;
-    stage
-        .sql(
-            "CREATE PROCEDURE dbo.tidy AS DECLARE @h uniqueidentifier;
-             WHILE 1 = 1 BEGIN WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM dbo.Replies); END CONVERSATION @h; END;",
-        )
-        .await;
     stage.sql(&schedule("n", "go", LEAP_DAY)).await;
-    stage
-        .sql(
-            "ALTER SERVICE orders (DROP CONTRACT [DEFAULT]); ALTER QUEUE dbo.Replies
-             WITH ACTIVATION (STATUS = ON, PROCEDURE_NAME = dbo.tidy, MAX_QUEUE_READERS = 1, EXECUTE AS OWNER);",
-        )
-        .await;
+    stage.sql("ALTER SERVICE orders (DROP CONTRACT [DEFAULT]);").await;
+    end_every_conversation(&stage, "Replies").await;
     for _ in 0..3 {
         stage.says("run n", 1, "rejected").await;
         assert!(text(&stage.broker, LAST_ERROR, "last_error").await.is_some());
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dialog_that_has_ended_before_the_check_counts_only_if_its_run_was_rejected() {
+    const OBJECTS: &str = "CREATE MESSAGE TYPE report;
+        CREATE CONTRACT reports (report SENT BY ANY);
+        ALTER SERVICE orders (ADD CONTRACT reports);
+        EXEC sp_rename N'ssbroker_internal.follow_run', N'follow_at_once';";
+    const LATE_CHECK: &str =
+        "CREATE PROCEDURE ssbroker_internal.follow_run @hash binary(32), @handle uniqueidentifier, @by_hand bit AS
+         WAITFOR DELAY '00:00:00.200';
+         EXEC ssbroker_internal.follow_at_once @hash, @handle, @by_hand;";
+    let stage = Stage::start().await;
+    stage.sql(OBJECTS).await;
+    stage.sql(LATE_CHECK).await;
+    end_every_conversation(&stage, "Replies").await;
+
+    let options = format!("@contract = N'reports', @type = N'report', {LEAP_DAY}");
+    stage.sql(&schedule("n", "<", &options)).await;
+    let is_rejected = async || {
+        assert_eq!(stage.change("n", "run").await, "sent");
+        text(&stage.broker, LAST_ERROR, "last_error").await.is_some()
+    };
+
+    stage.sql("ALTER SERVICE orders (DROP CONTRACT reports);").await;
+    assert!(is_rejected().await, "the target lacks the contract");
+
+    stage.sql("ALTER SERVICE orders (ADD CONTRACT reports);").await;
+    for validation in ["WELL_FORMED_XML", "EMPTY"] {
+        assert!(!is_rejected().await, "the run waits in the queue");
+        stage.sql(&format!("{TAKE} ALTER MESSAGE TYPE report VALIDATION = {validation};")).await;
+        assert!(is_rejected().await, "{validation}, on a dialog that has worked");
+        assert!(is_rejected().await, "{validation}, on a new dialog");
+        stage.sql("ALTER MESSAGE TYPE report VALIDATION = NONE;").await;
+    }
+
+    end_every_conversation(&stage, "Inbox").await;
+    assert!(!is_rejected().await, "the target has ended the dialog");
 }
