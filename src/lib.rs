@@ -101,6 +101,7 @@
 //! | receive without a worker | [`Receiver`] |
 //! | declare queues and services in your program | [`Broker::ensure_objects`] |
 //! | test your handlers | [`testing`] |
+//! | let the activator start your worker when messages arrive | [`Launch`] |
 //! | run handlers in other languages | [`activator`] |
 //! | log and measure | [`client::telemetry`] |
 //! | find anything else | [`client`], and the manual in the repository's folder `docs` |
@@ -120,7 +121,7 @@ pub mod client;
 
 pub use client::{
     Batch, Body, Broker, BrokerOptions, ContractName, ConversationHandle, DeliveryRef, Dialog, Error,
-    ErrorKind, Executor, Handler, HandlerContext, HandlerError, HandlerResult, JobQueue, Message,
+    ErrorKind, Executor, Handler, HandlerContext, HandlerError, HandlerResult, JobQueue, Launch, Message,
     MessageKind, MessageTypeName, OutgoingMessage, OwnedDelivery as Delivery, QueueName, Receiver, Reply,
     Request, Result, Sender, ServiceName, StopReason, Table, Transaction, Worker, try_handler, with_state,
 };

@@ -76,6 +76,9 @@ async fn run_sales(broker: &Broker) -> Result<(), Box<dyn Error>> {
     for number in 1..=INVOICE_COUNT {
         invoices.key(number).send("DEFAULT", number.to_string()).await?;
     }
+    // Unlike `close`, this leaves the dialogs open, so `end_with_error` for one invoice spares those behind it.
+    pool.flush().await?;
+
     // An Error message ends a whole dialog, so a message that may get one needs a dialog of its own.
     broker.dialog(SALES, INVOICES).begin().await?.send("DEFAULT", "-1").await?;
     println!("sent {INVOICE_COUNT} invoices, one bad message and one invalid number");
@@ -85,7 +88,7 @@ async fn run_sales(broker: &Broker) -> Result<(), Box<dyn Error>> {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     println!("stored {} invoices", count_invoices(broker).await? - stored_before);
-    Ok(pool.close().await?)
+    Ok(())
 }
 
 /// Runs a worker on the sender's own queue until it gets an Error message.

@@ -25,6 +25,7 @@ pub(crate) mod conversation;
 pub(crate) mod engine;
 pub(crate) mod error;
 pub mod inspect;
+mod launch;
 mod limits;
 mod on_demand;
 pub(crate) mod receive;
@@ -77,6 +78,11 @@ pub(crate) use work::{JOB_TABLES, as_in_catalog, verify_tables};
 pub mod test_hooks {
     pub use super::connect::{Connector, Transport};
     pub use super::runtime::Simulation;
+
+    /// Makes a worker handle failures as one of `Launch` does, without variables or signals.
+    pub fn with_launch_defaults<H: super::Handler>(worker: super::Worker<H>) -> super::Worker<H> {
+        worker.with_launch_defaults()
+    }
 }
 
 /// Connecting: server addresses, logins, the broker instance, and limits.
@@ -176,6 +182,7 @@ pub use self::{
     connect::BrokerOptions,
     engine::{DeliveryRef, HandlerContext, HandlerError},
     error::{Error, ErrorKind, Result},
+    launch::Launch,
     receive::{Batch, Receiver},
     request::{Reply, Request},
     send::{Dialog, Executor, Sender, Transaction},

@@ -27,7 +27,7 @@ pub(crate) const CONNECTION: &str = "server=tcp:db1,14330;database=Sales;user id
 #[cfg(unix)]
 pub(crate) const NO_RELAUNCH: &str = "backoff = { first = \"1h\", max = \"1h\" }";
 
-struct NoReferences;
+pub(super) struct NoReferences;
 
 impl Resolver for NoReferences {
     fn environment(&self, _name: &str) -> Option<String> {

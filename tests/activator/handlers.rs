@@ -97,6 +97,7 @@ async fn the_environment_tells_what_the_handler_is_for() {
         "SSBROKER_SCHEMA=dbo",
         "SSBROKER_SERVER=db1,14330",
         "SSBROKER_SERVER_NAME=DB1\\SALES",
+        "SSBROKER_STOP_GRACE=30000",
     ];
     assert_eq!(ours, expected);
     assert!(seen.lines().any(|line| line.starts_with("PATH=")), "the rest is inherited");

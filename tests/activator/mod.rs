@@ -29,6 +29,8 @@ mod http;
 #[cfg(unix)]
 mod internal;
 #[cfg(unix)]
+mod launched_worker;
+#[cfg(unix)]
 mod limits;
 mod listeners;
 #[cfg(target_os = "linux")]

@@ -1,4 +1,4 @@
-//! Imports run one way in the client, and only its top layer names `Broker`.
+//! Imports run one way in the client, and only its top layers name `Broker`.
 
 use std::fs;
 
@@ -22,6 +22,7 @@ const LAYERS: &[&[&str]] = &[
     &["request"],
     &["limits"],
     &["broker", "on_demand"],
+    &["launch"],
 ];
 
 fn layer_of(module: &str) -> Option<usize> {

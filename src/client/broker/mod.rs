@@ -1,6 +1,6 @@
 //! The entry point of the library. It owns the connection pool, is cheap to clone, and is shared by tasks.
 //!
-//! This is the top layer of the client. Its methods are in one file for each subject. They hand the connection
+//! Only `launch` is above this layer. Its methods are in one file for each subject. They hand the connection
 //! pool to the lower modules, which never name [`Broker`].
 
 // The API reference lists the methods in the order of these modules. The blank lines keep rustfmt from sorting them.

@@ -75,6 +75,8 @@ pub(crate) struct RetryRule {
     /// Whether attempts are counted before they are made.
     pub(crate) has_ledger: bool,
     pub(crate) outage_patience: Duration,
+    /// The shortest and the longest wait of a young message, if an outage gets time to show (`failure/young_failures.rs`).
+    pub(crate) outage_waits: Option<(Duration, Duration)>,
 }
 
 impl RetryRule {

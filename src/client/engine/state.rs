@@ -9,7 +9,8 @@ use super::absent_requesters::AbsentRequesters;
 use super::denied_ends::DeniedEnds;
 use super::endings::Endings;
 use super::failure::{
-    Admission, Deferrals, FailedMessages, LastAttempts, LostTransactions, Outage, Probe, Rollbacks,
+    Admission, Deferrals, FailedMessages, LastAttempts, LostTransactions, Outage, Probe, Rollbacks, Ticket,
+    YoungFailures,
 };
 use super::health::Connections;
 use super::jobs::Slowdown;
@@ -34,6 +35,7 @@ pub(super) struct State {
     pub(super) failed: FailedMessages,
     pub(super) lost_transactions: LostTransactions,
     pub(super) outage: Outage,
+    pub(super) young_failures: YoungFailures,
     pub(super) last_attempts: LastAttempts,
     pub(super) rollbacks: Rollbacks,
     pub(super) deferrals: Deferrals,
@@ -140,6 +142,24 @@ impl State {
     /// Records that the last attempt of a message has to wait.
     pub(super) fn note_wait(&mut self, key: MessageKey) {
         self.failed.entry(key).wait.get_or_insert(self.last_attempts.begin_wait());
+    }
+
+    /// Records a failure in a launched worker. Returns whether nothing has succeeded since the message's first one.
+    pub(super) fn note_young_failure(&mut self, key: MessageKey, ticket: Ticket) -> bool {
+        if !std::mem::replace(&mut self.failed.entry(key).was_young_failure, true) {
+            self.young_failures.add(key, ticket);
+        }
+        self.young_failures.contains(key)
+    }
+
+    /// Makes the messages due that have waited for an outage which this success disproves. Returns whether there were any.
+    pub(super) fn end_outage_waits(&mut self, success: Ticket, now: Instant) -> bool {
+        let mut waiting = self.young_failures.succeeded(success);
+        waiting.retain(|(unit, message)| self.deferrals.cause_of(*unit, now) == Some(*message));
+        for (unit, message) in &waiting {
+            self.deferrals.defer(*unit, *message, Duration::ZERO, now);
+        }
+        !waiting.is_empty()
     }
 
     /// Returns which work item a long worker may take now.

@@ -235,11 +235,15 @@ impl Delivery {
     /// Ending with an error deletes pending messages. So after a reply, the conversation is ended in a second
     /// transaction, once that reply is delivered.
     ///
-    /// The dialogs of a [`Sender`] and of `ssbroker.send` can be shared with other senders. On those, this acts as
+    /// The dialogs of a [`Sender`] and of `ssbroker.send` can be shared with other senders. While they are, this acts as
     /// [`HandlerError::refuse`]: the handler's work is undone, and only this message is dead-lettered. If such a message has
     /// a dialog of its own, which the pump manages, the work commits and the error is sent. The message is then also kept
     /// as a dead letter, if the login can store one. So is a message whose conversation has already ended or failed,
     /// because its error reaches no sender.
+    ///
+    /// **A dialog no longer counts as shared once its pool has closed or retired it.** The messages behind this one then
+    /// become dead letters too, and `ssbroker dlq requeue` runs them again. To reject only this message on any dialog,
+    /// return [`HandlerError::refuse`].
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for a code below 1 or a description of more than 3,000 characters. Cancelling is

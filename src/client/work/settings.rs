@@ -22,6 +22,9 @@ pub(crate) const DEFAULT_SHUTDOWN_BUDGET: Duration = Duration::from_secs(30);
 /// The delays of a long worker if its policy has none.
 const ITEM_DELAYS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
+/// The shortest and the longest time for which a launched worker lets a message wait for an outage to show.
+const OUTAGE_WAITS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+
 /// The settings that all readers of a worker share.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Settings {
@@ -32,6 +35,8 @@ pub(super) struct Settings {
     pub(super) poison: PoisonPolicy,
     /// Whether the caller chose that policy. The default policy also works if the tables are missing.
     pub(super) poison_is_chosen: bool,
+    /// Set while `poison` is the default of a launched worker.
+    pub(super) outage_waits: Option<(Duration, Duration)>,
     pub(super) idle: Option<Duration>,
     pub(super) shutdown_budget: Duration,
     /// How long a shutdown may take before the service manager kills the process.
@@ -55,6 +60,7 @@ impl Default for Settings {
             max_messages: None,
             poison: PoisonPolicy::default(),
             poison_is_chosen: false,
+            outage_waits: None,
             idle: None,
             shutdown_budget: DEFAULT_SHUTDOWN_BUDGET,
             stopped_within: None,
@@ -101,7 +107,7 @@ impl Settings {
         let retries = match (self.runs_jobs, self.poison_is_chosen) {
             (true, false) => RetryRule::for_jobs(),
             (true, true) => self.poison.for_jobs(),
-            (false, _) => self.poison.in_order(),
+            (false, _) => RetryRule { outage_waits: self.outage_waits, ..self.poison.in_order() },
         };
         EngineSettings {
             retries: RetryRule { delays_last_attempt: !self.poison.has_own_timing(), ..retries },
@@ -128,8 +134,9 @@ impl Settings {
     /// The library's tables that these settings require.
     pub(super) fn needed_tables(&self) -> Vec<&'static str> {
         let policy = self.poison;
-        let (parks, is_ordered) =
-            (self.poison_is_chosen && policy.action() == PoisonAction::Park, !self.runs_jobs);
+        let is_binding = self.poison_is_chosen || self.outage_waits.is_some();
+        let parks = is_binding && policy.action() == PoisonAction::Park;
+        let is_ordered = !self.runs_jobs;
         [
             (self.runs_jobs, "work_items"),
             (self.runs_jobs, "jobs"),
@@ -173,6 +180,10 @@ impl<H: Handler> Worker<H> {
     ///
     /// The function runs like a handler: its statements commit with the receipt of the message, and it is tried again
     /// if it fails. The worker ends our side of the conversation afterwards.
+    ///
+    /// While only Error messages fail, a success of this function counts as proof that there is no outage. If it ignores
+    /// some codes, it can therefore hide its own outage, and the other Errors become dead letters. Return
+    /// [`HandlerError::retry_after`](crate::HandlerError::retry_after) when a dependency is down.
     ///
     /// # Examples
     /// ```no_run
@@ -290,11 +301,31 @@ impl<H: Handler> Worker<H> {
     pub fn poison(mut self, policy: PoisonPolicy) -> Self {
         self.settings.poison = policy;
         self.settings.poison_is_chosen = true;
+        self.settings.outage_waits = None;
         self
     }
 
-    /// Stops the worker when the queue is empty, no message has arrived for this long and none is deferred. Use it in a
-    /// program that an activator starts. By default the worker never stops when idle. All readers stop together. While
+    /// Handles failures as suits a process with a short life: it requires the dead-letter table, counts crashes, and
+    /// gives an outage time to show. [`poison`](Self::poison) and [`jobs`](Self::jobs) take precedence.
+    pub(crate) fn with_launch_defaults(mut self) -> Self {
+        if !self.settings.poison_is_chosen {
+            self.settings.poison = PoisonPolicy::default().with_ledger();
+            self.settings.outage_waits = Some(OUTAGE_WAITS);
+        }
+        self
+    }
+
+    /// Replaces every delay of [`with_launch_defaults`](Self::with_launch_defaults), for a check that has little time.
+    pub(crate) fn with_launch_delay(mut self, delay: Duration) -> Self {
+        if let Some(waits) = &mut self.settings.outage_waits {
+            *waits = (delay, delay);
+            self.settings.poison = self.settings.poison.with_retry_delay(delay);
+        }
+        self
+    }
+
+    /// Stops the worker when the queue is empty, no message has arrived for this long and none is deferred. A worker of
+    /// [`Launch`](crate::Launch) has it set. By default the worker never stops when idle. All readers stop together. While
     /// a message is deferred, even for hours and even by another process, the worker keeps reading, because another
     /// program might not be started for that message.
     ///

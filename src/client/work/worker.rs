@@ -7,6 +7,8 @@ use std::future::Future;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use tokio_util::sync::CancellationToken;
+
 use super::control::{Control, WorkerHandle};
 use super::handler::Handler;
 use super::handlers::Handlers;
@@ -46,6 +48,8 @@ pub struct Worker<H> {
     pub(super) routes: Routes,
     pub(super) settings: Settings,
     control: Arc<Control>,
+    /// A request from outside the program, which stops the worker as its caller's shutdown does.
+    stop_request: CancellationToken,
     /// The type of the main handler, which `routes` holds.
     handler: PhantomData<H>,
 }
@@ -53,7 +57,19 @@ pub struct Worker<H> {
 impl<H: Handler> Worker<H> {
     pub(crate) fn new(sessions: SessionPool, queue: Result<QueueName>, handler: H) -> Self {
         let (routes, control) = (Routes::new(Box::new(handler)), Arc::new(Control::new()));
-        Self { sessions, queue, routes, settings: Settings::default(), control, handler: PhantomData }
+        Self {
+            sessions,
+            queue,
+            routes,
+            settings: Settings::default(),
+            control,
+            stop_request: CancellationToken::new(),
+            handler: PhantomData,
+        }
+    }
+
+    pub(crate) fn stopped_by(self, stop_request: CancellationToken) -> Self {
+        Self { stop_request, ..self }
     }
 
     /// Returns a handle to pause, resume or stop this worker while it runs, and to read its statistics.
@@ -94,9 +110,10 @@ impl<H: Handler> Worker<H> {
     /// # Ok(()) }
     /// ```
     pub async fn run_until<S: IntoFuture>(self, shutdown: S) -> Result<StopReason> {
-        let Self { sessions, queue, routes, settings, control, .. } = self;
+        let Self { sessions, queue, routes, settings, control, stop_request, .. } = self;
         let tasks = spawn_tasks(sessions, queue, routes, settings, Arc::clone(&control))?;
-        supervise(tasks, &control, settings.shutdown_budget, async { drop(shutdown.await) }).await
+        let shutdown = async { drop(stop_request.run_until_cancelled(shutdown.into_future()).await) };
+        supervise(tasks, &control, settings.shutdown_budget, shutdown).await
     }
 
     /// Runs until an error occurs that retrying does not fix, or [`WorkerHandle::stop`] is called.

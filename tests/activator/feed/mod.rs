@@ -14,3 +14,4 @@ mod samples;
 mod schedule;
 mod soak;
 mod stage;
+mod system_messages;

@@ -9,12 +9,14 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::super::objects::Objects;
-use super::{ALL_TABLES, DEAD_LETTERS, NO_TABLES, numbers, store, text_of, virtual_shop};
+use super::{
+    ALL_TABLES, DEAD_LETTERS, NO_TABLES, ROLLBACK, numbers, shop_without_poison_handling, store, text_of,
+    virtual_shop,
+};
 
 const SECOND: Duration = Duration::from_secs(1);
 const OUTAGE: Duration = Duration::from_secs(5);
 const ERROR: &str = "RAISERROR (N'x', 16, 1)";
-const ROLLBACK: &str = "SELECT CAST('x' AS int)";
 
 /// Sends three messages to idle replicas whose handlers run the failing `sql` during an outage.
 async fn outlast(shop: &Objects, replicas: usize, policy: Option<PoisonPolicy>, sql: &'static str) {
@@ -46,11 +48,7 @@ async fn an_outage_of_five_seconds_makes_no_dead_letter_with_any_number_of_repli
         outlast(&virtual_shop(NO_TABLES).await, replicas, None, ERROR).await;
         for policy in [None, Some(two_attempts), Some(PoisonPolicy::default().with_ledger())] {
             outlast(&virtual_shop(DEAD_LETTERS).await, replicas, policy, ERROR).await;
-
-            let shop = virtual_shop(DEAD_LETTERS).await;
-            let alter = format!("ALTER QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.queue());
-            shop.broker.batch(&alter).await.unwrap();
-            outlast(&shop, replicas, policy, ROLLBACK).await;
+            outlast(&shop_without_poison_handling().await, replicas, policy, ROLLBACK).await;
         }
     }
 }

@@ -8,6 +8,8 @@ mod health;
 mod idle_exit;
 mod isolation;
 mod last_attempt;
+mod launched;
+mod ledger;
 mod locks;
 mod outages;
 mod poison;
@@ -18,6 +20,7 @@ mod savepoints;
 mod shared_batches;
 mod shared_sends;
 mod stopping;
+mod system_messages;
 mod waiting;
 
 use std::sync::Arc;
@@ -31,6 +34,9 @@ use crate::support::{Backend, Embedded, Log};
 const NO_TABLES: &[Table] = &[];
 const DEAD_LETTERS: &[Table] = &[Table::DeadLetters];
 const ALL_TABLES: &[Table] = &[Table::DeadLetters, Table::Retries, Table::Sending, Table::WorkItems];
+
+/// A statement that rolls back the whole transaction.
+const ROLLBACK: &str = "SELECT CAST('x' AS int)";
 
 /// The usual objects with these tables of the library, and a table in which handlers store their messages.
 async fn shop(tables: &[Table]) -> Objects {
@@ -46,6 +52,14 @@ async fn virtual_shop(tables: &[Table]) -> Objects {
 async fn emulated_shop(tables: &[Table]) -> (Objects, Arc<Embedded>) {
     let embedded = Arc::new(Embedded::start().await);
     (shop_on(embedded.clone(), tables).await, embedded)
+}
+
+/// A shop on the emulator with dead letters, whose queue no rollback can disable.
+async fn shop_without_poison_handling() -> Objects {
+    let shop = virtual_shop(DEAD_LETTERS).await;
+    let alter = format!("ALTER QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.queue());
+    shop.broker.batch(&alter).await.unwrap();
+    shop
 }
 
 async fn shop_on(backend: Arc<dyn Backend>, tables: &[Table]) -> Objects {

@@ -99,7 +99,10 @@ pub(super) async fn run_worker(world: &Arc<World>, queue: Queue, signal: StopSig
     if let Some(settings) = world.scenario.settings {
         worker = worker.readers(settings.readers).max_messages(settings.batch);
     }
-    if let Some(policy) = policy(world.scenario.poison()) {
+    // A launched worker also counts first, so it takes half of those scenarios.
+    if world.scenario.poison() == Poison::CountFirst && world.scenario.seed.is_multiple_of(2) {
+        worker = client::test_hooks::with_launch_defaults(worker);
+    } else if let Some(policy) = policy(world.scenario.poison()) {
         worker = worker.poison(policy);
     }
     supervise(worker.handle(), worker.run_forever(), signal).await

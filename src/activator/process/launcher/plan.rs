@@ -174,7 +174,7 @@ impl Plan {
     }
 
     /// The variables that say what a handler was launched for.
-    fn variables(&self) -> [(&'static str, String); 8] {
+    fn variables(&self) -> [(&'static str, String); 9] {
         let LaunchOrder { launch, app, target, .. } = &self.order;
         [
             ("SSBROKER_SERVER", self.endpoint.address.clone()),
@@ -185,6 +185,7 @@ impl Plan {
             ("SSBROKER_APP", app.name.clone()),
             ("SSBROKER_LAUNCH_ID", launch.to_string()),
             ("SSBROKER_KIND", app.kind.name().to_owned()),
+            ("SSBROKER_STOP_GRACE", app.stop_grace.as_millis().to_string()),
         ]
     }
 }
@@ -284,6 +285,7 @@ mod tests {
             "SSBROKER_SCHEMA=s",
             "SSBROKER_SERVER=x,1433",
             "SSBROKER_SERVER_NAME=S",
+            "SSBROKER_STOP_GRACE=30000",
             "TZ=UTC",
         ];
         assert_eq!(environment(app, &own, None), expected);

@@ -112,7 +112,8 @@ impl BatchRun<'_> {
     async fn count_rollback(&mut self) -> Result<()> {
         // If rollbacks can disable the queue, there is no time to read the table, and every rollback counts anyway. The
         // next attempt then reads the counts of other replicas.
-        let read = self.undecided.as_ref().filter(|_| self.shares_delay() && !self.engine.detects_poison());
+        let needs_row = self.shares_delay() || (self.in_ledger > 0 && self.counts_in_table());
+        let read = self.undecided.as_ref().filter(|_| needs_row && !self.engine.detects_poison());
         let in_table = match read.map(|(position, _)| statements::read_attempts(&self.messages[*position])) {
             Some(statement) => Counted::read(&self.sessions.get().await?.execute(&statement).await?)?,
             None => Counted::default(),

@@ -122,7 +122,7 @@ impl BatchRun<'_> {
     }
 
     /// Whether it is decided that the first message gets no further attempt.
-    fn has_verdict(&self) -> bool {
+    pub(super) fn has_verdict(&self) -> bool {
         self.engine.state().failed.get(self.messages[0].key()).is_some_and(|tries| tries.verdict.is_some())
     }
 

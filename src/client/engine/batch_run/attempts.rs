@@ -1,6 +1,6 @@
 //! Tracks how often the messages of a batch have failed, in this process and in others. The replicas of a consumer
-//! share their counts in `ssbroker.attempts`. With `with_ledger`, each attempt is counted there before the handler
-//! runs.
+//! share their counts in `ssbroker.attempts`. With `with_ledger`, `ledger.rs` counts each attempt there before the
+//! handler runs.
 
 use std::time::Duration;
 
@@ -10,13 +10,13 @@ use super::admit::is_from_queue;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
-use crate::client::statements::{self, Selection, Statement};
+use crate::client::statements::{self, Selection};
 use crate::client::values::{Message, Results};
 
 /// How long another replica may take to count a rollback: at least this time, and at least this many round trips.
 const COUNTING_TIME: Duration = Duration::from_millis(100);
 const COUNTING_ROUND_TRIPS: u32 = 8;
-const LONGEST_COUNTING_TIME: Duration = Duration::from_secs(2);
+pub(super) const LONGEST_COUNTING_TIME: Duration = Duration::from_secs(2);
 
 impl BatchRun<'_> {
     /// Reads the attempts of other replicas if the first message may have failed before. Returns whether there were new
@@ -43,8 +43,7 @@ impl BatchRun<'_> {
         let begun = Instant::now();
         let mut has_learned = self.read_attempts_on(batch, first).await?;
         if has_learned || known.is_some_and(|tries| tries.was_rolled_back && tries.verdict.is_none()) {
-            let pause = begun.elapsed() * COUNTING_ROUND_TRIPS;
-            tokio::time::sleep(pause.clamp(COUNTING_TIME, LONGEST_COUNTING_TIME)).await;
+            tokio::time::sleep(counting_time(begun.elapsed())).await;
             has_learned |= self.read_attempts_on(batch, first).await?;
         }
         Ok(has_learned)
@@ -131,54 +130,11 @@ impl BatchRun<'_> {
             && is_from_queue(self.selection)
             && self.counts_in_table()
     }
+}
 
-    /// Counts an attempt for each message on another connection. Returns how many messages may be handled.
-    pub(super) async fn open_ledger(&mut self, batch: &mut Batch, mut count: usize) -> Result<usize> {
-        let engine = self.engine;
-        let first = &self.messages[0];
-        let mut session = self.sessions.get().await?;
-        while engine.state().failed.get(first.key()).is_none() {
-            let tried_before = session.execute(&statements::open_ledger(&self.messages[..count])).await?;
-            if !engine.note_attempts(tried_before)? {
-                self.in_ledger = count;
-                return Ok(count);
-            }
-            count = self.isolated(count);
-        }
-        if self.next_attempt(first).is_ok() {
-            // The earlier attempts may have been crashes, which the server counts as rollbacks.
-            if !self.can_disable_queue() && self.defers_last_attempt(batch).await? {
-                return Ok(0);
-            }
-            let statement = statements::count_in_advance(first, &engine.queue);
-            let counted = Counted::read(&session.execute(&statement).await?)?;
-            engine.state().failed.entry(first.key()).attempts = counted.attempts.saturating_sub(1);
-            self.in_ledger = 1;
-        }
-        Ok(1)
-    }
-
-    /// The statements that update `ssbroker.attempts`. They delete the rows of messages that leave the queue. For
-    /// messages that return to the queue without having failed, they undo the attempt that was counted in advance.
-    pub(super) fn close_ledger(&self) -> Vec<Statement<'static>> {
-        if !self.engine.counts_in_table() || self.is_work_item() {
-            return Vec::new();
-        }
-        let mut statements: Vec<_> = if self.in_ledger > 0 {
-            let runs =
-                self.messages[..self.held].chunk_by(|left, right| left.conversation == right.conversation);
-            runs.map(|run| statements::forget_attempts_between(&run[0], &run[run.len() - 1])).collect()
-        } else {
-            let failed = &self.engine.state().failed;
-            let known = self.messages[..self.held].iter().filter(|it| failed.get(it.key()).is_some());
-            known.map(statements::forget_attempts).collect()
-        };
-        let counted =
-            self.failure.as_ref().filter(|it| it.verdict.counts_in_place() && self.counts_in_table());
-        let returned = (self.held..self.in_ledger).filter(|at| counted.is_none_or(|it| it.position != *at));
-        statements.extend(returned.map(|position| statements::uncount_attempt(&self.messages[position])));
-        statements
-    }
+/// How long to wait for another replica to count a rollback.
+pub(super) fn counting_time(round_trip: Duration) -> Duration {
+    (round_trip * COUNTING_ROUND_TRIPS).clamp(COUNTING_TIME, LONGEST_COUNTING_TIME)
 }
 
 /// The row of `ssbroker.attempts` for one message.

@@ -44,8 +44,7 @@ impl BatchRun<'_> {
         self.note_successes();
         self.note_failure(position, attempt);
         batch.check_transaction().await?;
-        // Counting in advance has already shown what other processes have counted, but not when.
-        let in_table = if self.shares_delay() || (self.counts_in_table() && self.in_ledger == 0) {
+        let in_table = if self.counts_in_table() {
             Counted::read(&batch.run(statements::read_attempts(&self.messages[position])).await?)?
         } else {
             Counted::default()
@@ -136,6 +135,9 @@ impl BatchRun<'_> {
             state.note_wait(message.key());
         }
 
+        let waiting_unit =
+            engine.settings.retries.outage_wait(&facts).map(|_| engine.settings.unit_of(message));
+        state.young_failures.set_waiting_unit(message.key(), waiting_unit);
         if !engine.settings.retries.only_waits(&facts) {
             state.outage.expect_retry(verdict.delay, now);
         }
@@ -204,8 +206,13 @@ impl BatchRun<'_> {
         let tries = state.failed.entry(message.key());
         // Counting in advance includes this attempt, and after a rollback perhaps that of the next replica too.
         let in_advance = u32::from(self.in_ledger > 0);
-        let shared = if in_advance == 0 { in_table.attempts } else { 0 };
-        let known = tries.attempts.max(shared).max(self.consumer.recorded_failures(message));
+        let counted = if in_advance > 0 && in_table.attempts > 0 {
+            // The previous replica may have taken its count back since this attempt began.
+            tries.attempts.min(in_table.attempts - in_advance)
+        } else {
+            tries.attempts.max(in_table.attempts)
+        };
+        let known = counted.max(self.consumer.recorded_failures(message));
         let attempts = self.attempts_in_row().saturating_add(known);
         // If this process made the last attempt, it has already deferred the message. If another process did, its
         // jitter is unknown, so assume the longest delay.
@@ -236,7 +243,7 @@ impl BatchRun<'_> {
             attempts,
             uncounted,
             retries: if self.is_work_item() { rule.retries_among(attempts) } else { self.earlier.retries },
-            age: message.age(),
+            age: message.known_age(),
             delay: rule.delay.after(attempts, random_fraction()),
             is_scheduled: rule.delay.is_scheduled(),
             delay_left,
@@ -260,8 +267,8 @@ impl BatchRun<'_> {
         let rule = &settings.retries;
         let message = &self.messages[position];
         // Earlier successes explain nothing once another message has begun to fail.
-        let is_explained =
-            state.last_attempts.explains(message.key(), facts.age, now) && !state.outage.has_evidence();
+        let is_explained = state.last_attempts.explains(message.key(), facts.age.unwrap_or_default(), now)
+            && !state.outage.has_evidence();
 
         // A requester never pauses, because its callers are waiting.
         if settings.own_group().is_some() || !rule.suggests_outage(facts, attempt.presumption) {
@@ -274,6 +281,9 @@ impl BatchRun<'_> {
         let subject =
             Subject { message: message.key(), unit, ticket: self.ticket(position), is_new_evidence };
         (facts.kind, facts.health) = state.outage.failed(subject, attempt, rule.outage_patience, now);
+        state.outage.failed_kinds.add(&message.kind);
+        facts.has_no_success_since =
+            rule.outage_waits.is_some() && state.note_young_failure(subject.message, subject.ticket);
         if rule.only_waits(facts) {
             // This confirms the outage, so the time paused so far must not count against a message that fails later.
             state.outage.restart_patience(now);

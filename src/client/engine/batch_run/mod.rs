@@ -1,7 +1,7 @@
 //! Processing one batch, from the first handler to the commit.
 //!
 //! 1. `admit.rs` decides how many of the messages may be handled now. `attempts.rs` reads and writes how
-//!    often they have failed in any process.
+//!    often they have failed in any process, and `ledger.rs` counts attempts in advance.
 //! 2. The consumer handles them in order, until one fails or it is stopping.
 //! 3. `fail.rs` gathers the facts about a failure and gets the verdict.
 //! 4. `settle.rs` returns the unhandled messages to the queue, undoes the work of the failed one, carries the
@@ -17,6 +17,7 @@ mod deferred;
 mod end;
 mod fail;
 mod forward;
+mod ledger;
 mod lost_savepoint;
 mod salvage;
 mod settle;
@@ -357,11 +358,21 @@ impl BatchRun<'_> {
 
     /// A success ends an outage, even if a later message of the batch fails.
     fn note_successes(&self) {
-        let handled = &self.messages[..self.handled];
-        let Some(last) = handled.iter().rposition(|it| self.consumer.proves_health(it)) else { return };
-        self.engine.state().last_attempts.succeeded(last + 1);
-        if self.engine.state().outage.succeeded(self.ticket(last)) {
+        let mut state = self.engine.state();
+        let failed_kinds = state.outage.failed_kinds;
+        let proves_health =
+            |it: &Message| self.consumer.proves_health(it) || failed_kinds.are_all_of_system_kind(&it.kind);
+        let Some(last) = self.messages[..self.handled].iter().rposition(proves_health) else { return };
+
+        state.last_attempts.succeeded(last + 1);
+        let ends_waits = state.end_outage_waits(self.ticket(last), Instant::now());
+        let ends_pause = state.outage.succeeded(self.ticket(last));
+        drop(state);
+
+        if ends_pause {
             tracing::info!(queue = &*self.engine.queue, "a message was handled; the consumer resumes");
+        }
+        if ends_pause || ends_waits {
             self.engine.changed.notify_waiters();
         }
     }

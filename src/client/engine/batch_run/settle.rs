@@ -183,12 +183,16 @@ impl BatchRun<'_> {
         let message = &self.messages[failure.position];
         let reason = failure.attempt.reason.as_str();
         let Verdict { decision, delay, is_counted, attempts, retries } = failure.verdict;
-        let in_attempts = if !failure.verdict.counts_in_place() {
+        let in_attempts = if self.stays_in_ledger(failure) {
+            Some(statements::note_reason(
+                message,
+                &self.engine.queue,
+                reason,
+                failure.verdict.counts_in_place(),
+            ))
+        } else if !failure.verdict.counts_in_place() {
             is_from_queue(self.selection)
                 .then(|| statements::note_uncounted(message, &self.engine.queue, reason))
-        } else if failure.position < self.in_ledger {
-            // The attempt was counted in advance.
-            Some(statements::note_reason(message, &self.engine.queue, reason))
         } else if self.shares_delay() && !self.engine.detects_poison() {
             // After a rollback, the next replica may have failed with the message and counted the same attempt.
             Some(statements::count_attempt_once(message, &self.engine.queue, reason, attempts))

@@ -158,7 +158,7 @@ fn panic_reason(panic: &(dyn Any + Send)) -> String {
 }
 
 /// Truncates a reason to fit the reason columns.
-fn shortened(reason: &str) -> String {
+pub(crate) fn shortened(reason: &str) -> String {
     truncate_utf16(reason, MAX_REASON).to_owned()
 }
 

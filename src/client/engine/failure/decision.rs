@@ -21,6 +21,8 @@ const SHORTEST_RETRY: Duration = Duration::from_millis(10);
 /// Without a number of attempts, a job is dead-lettered once it has failed for this long and this many times.
 const RETRY_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 const MIN_FAILURES: u32 = 10;
+/// Below this age, a launched worker lets a failed message wait for an outage to show.
+const YOUNG: Duration = Duration::from_secs(120);
 
 /// The kind of failure, which determines what happens to the message next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -65,8 +67,10 @@ pub(crate) struct Facts {
     pub(crate) uncounted: u32,
     /// How often the message has been moved to the retries.
     pub(crate) retries: u32,
-    /// The time since the message was enqueued.
-    pub(crate) age: Duration,
+    /// The time since the message was enqueued, unless that time is unknown or in the future.
+    pub(crate) age: Option<Duration>,
+    /// Whether this process has handled nothing since it first failed the message. Only a launched worker tracks that.
+    pub(crate) has_no_success_since: bool,
     /// How long it would wait before its next attempt, and whether that is a step of `http.retry_schedule`.
     pub(crate) delay: Duration,
     pub(crate) is_scheduled: bool,
@@ -202,7 +206,8 @@ impl RetryRule {
     pub(crate) fn decide(&self, facts: Facts, jitter: f64) -> Verdict {
         use DeadLetterCause::{Attempts, Expired, Refused, Retries, TimedOut};
         use FailureKind::{BreakerOpen, RetryAfter};
-        let facts = facts.protecting_queue(self.max_attempts());
+        let kind = self.outage_wait(&facts).map_or(facts.kind, RetryAfter);
+        let facts = Facts { kind, ..facts }.protecting_queue(self.max_attempts());
         let Facts { kind, retries, health, delay, .. } = facts;
         let is_excused = facts.is_transient && self.attempts.is_some() && facts.transient < MAX_TRANSIENT;
         if is_excused && !facts.is_last_rollback() {
@@ -213,7 +218,7 @@ impl RetryRule {
                 RetryAfter(asked) | BreakerOpen(asked) => asked,
                 _ => schedule.pause(retries, jitter),
             };
-            if schedule.is_over(facts.age, pause) {
+            if schedule.is_over(facts.age.unwrap_or_default(), pause) {
                 facts.give_up(Expired, counts)
             } else {
                 facts.move_to_retries(pause, counts)
@@ -271,7 +276,18 @@ impl RetryRule {
 
     /// Whether the message waits in place without an attempt being counted, whatever the state of the consumer.
     pub(crate) fn only_waits(&self, facts: &Facts) -> bool {
-        matches!(facts.kind, FailureKind::RetryAfter(_)) && self.schedule.is_none()
+        let waits = matches!(facts.kind, FailureKind::RetryAfter(_)) || self.outage_wait(facts).is_some();
+        waits && self.schedule.is_none()
+    }
+
+    /// How long the message waits for an outage to show, if its failure acts as `retry_after`. Waiting for as long as
+    /// the message is old doubles the delays, in whichever process it fails.
+    pub(crate) fn outage_wait(&self, facts: &Facts) -> Option<Duration> {
+        let (shortest, longest) = self.outage_waits?;
+        let age = facts.age.filter(|age| *age < YOUNG)?;
+        let is_error = matches!(facts.kind, FailureKind::Error | FailureKind::TimedOut);
+        let endangers_queue = facts.rollbacks.is_some();
+        (is_error && facts.has_no_success_since && !endangers_queue).then(|| age.clamp(shortest, longest))
     }
 
     /// How a message leaves the queue after its last attempt.
@@ -427,7 +443,7 @@ mod tests {
     fn a_message_that_would_be_too_old_at_its_next_attempt_is_given_up() {
         let schedule = RetrySchedule::new(Backoff::new(SECOND, SECOND), 10).with_max_age(MINUTE);
         let policy = PoisonPolicy::new(1, PoisonAction::Park).with_retries(schedule);
-        let aged = |age, kind| after(policy, Facts { age, kind, ..failed(0) });
+        let aged = |age, kind| after(policy, Facts { age: Some(age), kind, ..failed(0) });
         assert_eq!(aged(MINUTE - SECOND, FailureKind::Error), (RetryLater, 1, 1, 1));
         assert_eq!(aged(MINUTE, FailureKind::Error), (GiveUp(Expired), 1, 0, 0));
         let wait = FailureKind::BreakerOpen(SECOND);
@@ -482,6 +498,28 @@ mod tests {
             Facts { transient: 1, ..failed(0) },
         ];
         assert!(!later.iter().any(Facts::is_new_evidence));
+    }
+
+    #[test]
+    fn only_the_error_of_a_young_message_that_no_success_has_followed_waits_for_an_outage() {
+        let rule =
+            RetryRule { outage_waits: Some((SECOND, 30 * SECOND)), ..PoisonPolicy::default().in_order() };
+        let wait =
+            |facts| Some(rule.decide(facts, 1.0)).filter(|it| !it.is_counted).map(|it| it.delay.as_secs());
+        let aged =
+            |seconds: u32| Facts { age: Some(seconds * SECOND), has_no_success_since: true, ..failed(2) };
+        assert_eq!([0, 7, 119, 120].map(aged).map(wait), [Some(1), Some(7), Some(30), None]);
+        assert_eq!(wait(Facts { kind: FailureKind::TimedOut, ..aged(7) }), Some(7));
+        assert_eq!(wait(Facts { kind: ASKS_TO_WAIT, ..aged(7) }), Some(60));
+
+        let counted = [
+            Facts { age: None, ..aged(7) },
+            Facts { has_no_success_since: false, ..aged(7) },
+            Facts { kind: FailureKind::Refused, ..aged(7) },
+            Facts { is_rolled_back: true, rollbacks: Some((1, 1)), ..aged(7) },
+        ];
+        assert_eq!(counted.map(wait), [None; 4]);
+        assert_eq!(after(PoisonPolicy::default(), aged(7)).0, GiveUp(Attempts));
     }
 
     #[test]

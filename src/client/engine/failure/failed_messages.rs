@@ -33,6 +33,8 @@ pub(crate) struct Tries {
     pub(crate) counted_here: u32,
     /// The earliest counted failure that this process knows of.
     pub(crate) first_failure: Option<Instant>,
+    /// Whether it has been added to `YoungFailures`.
+    pub(crate) was_young_failure: bool,
     /// Set once its last attempt has had to wait.
     pub(crate) wait: Option<Wait>,
     /// Calls that asked for a later attempt, or failed during an outage or within the delay after an attempt.

@@ -23,6 +23,7 @@ use super::attempt::{FailedAttempt, Presumption};
 use super::circuit::{Admission, Circuit};
 use super::decision::FailureKind;
 use super::deferrals::LONGEST_DEFERRAL;
+use super::failed_kinds::FailedKinds;
 use crate::client::runtime::{HashMap, HashSet, Instant};
 use crate::client::values::{Backoff, MessageKey};
 
@@ -59,6 +60,12 @@ pub(crate) struct Ticket {
     success_before: u64,
 }
 
+impl Ticket {
+    pub(super) fn began_before(self, other: Self) -> bool {
+        self.number < other.number
+    }
+}
+
 /// The message of a failed attempt.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Subject {
@@ -84,6 +91,7 @@ pub(crate) enum Probe {
 pub(crate) struct Outage {
     /// The numbers of the latest attempts in which a message failed for the first time, unless a later one has succeeded.
     in_a_row: Vec<u64>,
+    pub(crate) failed_kinds: FailedKinds,
     /// Both circuits open and close together, and only their pauses differ.
     failed_probes: Circuit,
     untried_probes: Circuit,
@@ -115,6 +123,7 @@ impl Default for Outage {
     fn default() -> Self {
         Self {
             in_a_row: Vec::new(),
+            failed_kinds: FailedKinds::None,
             failed_probes: Circuit::new(1, FAILED_PAUSES),
             untried_probes: Circuit::new(1, UNTRIED_PAUSES),
             unexplained: HashSet::default(),
@@ -259,6 +268,11 @@ impl Outage {
     }
 
     fn resume(&mut self) -> bool {
+        // A late success leaves the failures of the attempts that began after it.
+        if !self.has_evidence() {
+            self.failed_kinds = FailedKinds::None;
+        }
+
         self.unexplained.clear();
         self.waiting_since = None;
         self.last_outage = None;

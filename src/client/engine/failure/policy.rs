@@ -205,6 +205,7 @@ impl PoisonPolicy {
             action: self.action,
             has_ledger: self.ledger,
             outage_patience: self.outage_patience,
+            outage_waits: None,
         }
     }
 }

@@ -83,7 +83,7 @@ pub(super) fn facts(
         transient: tries.transient,
         attempts: row.attempts,
         retries: rule.retries_among(row.attempts),
-        age: row.message.age(),
+        age: row.message.known_age(),
         delay,
         // A waiting job holds up no other, so its wait is never skipped. Its first retry keeps the usual delay.
         wait_left: if row.attempts == 0 {

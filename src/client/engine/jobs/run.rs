@@ -274,7 +274,10 @@ impl Attempt<'_> {
     }
 
     fn note_success(&self) {
-        if !self.consumer.proves_health(&self.row.message) {
+        let message = &self.row.message;
+        if !self.consumer.proves_health(message)
+            && !self.engine.state().slowdown.failed_kinds.are_all_of_system_kind(&message.kind)
+        {
             return;
         }
         let ends_slowdown = {
@@ -326,8 +329,11 @@ impl Attempt<'_> {
             tracing::debug!(queue, job = row.key.0, conversation = %key.0, sequence = key.1, reason, "a job was postponed");
             return verdict;
         }
-        let slows_down = failure.kind != FailureKind::Refused
-            && state.slowdown.failed(reason, retries::shows_outage(failure), now);
+        let is_evidence = failure.kind != FailureKind::Refused;
+        let slows_down = is_evidence && state.slowdown.failed(reason, retries::shows_outage(failure), now);
+        if is_evidence {
+            state.slowdown.failed_kinds.add(&row.message.kind);
+        }
         drop(state);
         count(&engine.counters.failures);
         tracing::warn!(queue, job = row.key.0, conversation = %key.0, sequence = key.1, reason, "a job failed");

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use super::super::failure::FailedKinds;
 use crate::client::runtime::Instant;
 
 /// After `FAILURES_IN_A_ROW` consecutive failures, each handler starts one retry per `PACE` until a job succeeds.
@@ -18,6 +19,7 @@ const BACK_AFTER: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 pub(in super::super) struct Slowdown {
     failures: u32,
+    pub(super) failed_kinds: FailedKinds,
     /// The time and the reason of the last failure.
     last: Option<(Instant, String)>,
     /// The last failure that has proved an outage, unless the dependency is back.
@@ -29,8 +31,11 @@ impl Slowdown {
     /// outage.
     pub(super) fn failed(&mut self, reason: &str, is_outage: bool, now: Instant) -> bool {
         let was_active = self.is_active(now);
-        let earlier = if self.recent_reason(now).is_some() { self.failures } else { 0 };
-        self.failures = if is_outage { FAILURES_IN_A_ROW } else { earlier.saturating_add(1) };
+        if self.recent_reason(now).is_none() {
+            *self = Self::default();
+        }
+
+        self.failures = if is_outage { FAILURES_IN_A_ROW } else { self.failures.saturating_add(1) };
         self.last = Some((now, reason.to_owned()));
         self.last_outage =
             if is_outage { Some(now) } else { self.last_outage.filter(|at| now < *at + BACK_AFTER) };

@@ -116,8 +116,8 @@ pub(crate) fn count_attempt_once(
 }
 
 /// Counts an attempt before the handler runs. If the attempt fails, [`note_reason`] starts the retry delay.
-pub(crate) fn count_in_advance(message: &Message, queue: &str) -> Statement<'static> {
-    add_attempt(message, Some(queue), "the attempt did not finish", u32::MAX, false)
+pub(crate) fn count_in_advance(message: &Message, queue: &str, reason: &str) -> Statement<'static> {
+    add_attempt(message, Some(queue), reason, u32::MAX, false)
 }
 
 /// Records why a message waits without counting an attempt, so that `doctor` can name it.
@@ -147,15 +147,18 @@ fn add_attempt(
         .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
 
-/// Records why an attempt that was counted in advance has failed, and starts the retry delay.
-pub(crate) fn note_reason(message: &Message, queue: &str, reason: &str) -> Statement<'static> {
-    Statement::new(format!(
-        "{NAME_QUEUE} UPDATE [ssbroker].[attempts] SET last_reason = @reason, last_attempt = SYSUTCDATETIME() WHERE \
-         conversation_handle = @handle AND message_sequence_number = @sequence;"
-    ))
-    .bind_message(message)
-    .bind_receiver(message, Some(queue))
-    .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
+/// Records why an attempt that was counted in advance has failed. It starts the retry delay, or takes the count back.
+pub(crate) fn note_reason(
+    message: &Message,
+    queue: &str,
+    reason: &str,
+    is_counted: bool,
+) -> Statement<'static> {
+    Statement::new(template!("sql/note_reason.sql", name_queue = NAME_QUEUE).text())
+        .bind_count("@is_counted", is_counted.into())
+        .bind_message(message)
+        .bind_receiver(message, Some(queue))
+        .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
 
 /// Counts the first attempt of each message before the handler runs. If any of the messages was tried before, it counts

@@ -319,7 +319,7 @@ fn message_table_texts() -> Vec<String> {
         recent_attempts(3),
         park_if_possible(&failed, "expired"),
         count_attempt(&message, None, "reason"),
-        note_reason(&message, "[dbo].[q]", "reason"),
+        note_reason(&message, "[dbo].[q]", "reason", true),
         uncount_attempt(&message),
         forget_attempts(&message),
         forget_attempts_between(&message, &message),

@@ -162,8 +162,13 @@ impl Message {
     /// How long ago it was put on the queue, comparing this machine's clock with the server's timestamp. Zero if the
     /// timestamp is unknown or in the future.
     pub(crate) fn age(&self) -> Duration {
+        self.known_age().unwrap_or_default()
+    }
+
+    /// Like [`age`](Self::age), but `None` if the timestamp is unknown or in the future.
+    pub(crate) fn known_age(&self) -> Option<Duration> {
         let enqueued = self.enqueued_at.and_then(SqlDateTime::to_system_time);
-        enqueued.and_then(|at| system_time().duration_since(at).ok()).unwrap_or_default()
+        enqueued.and_then(|at| system_time().duration_since(at).ok())
     }
 
     /// Whether it is the application's, not the broker's.

@@ -1,0 +1,112 @@
+//! The entry point of a program that the activator launches.
+//!
+//! `variables.rs` reads what the program was launched for, and `stop_signal.rs` hears the request to exit.
+
+mod stop_signal;
+mod variables;
+
+use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
+
+use super::broker::Broker;
+use super::connect::BrokerOptions;
+use super::error::Result;
+use super::work::{Handler, Worker};
+use variables::{Assignment, Variables};
+
+/// How long the queue has to be empty before the worker stops.
+const IDLE: Duration = Duration::from_secs(2);
+
+/// Connects a program that the activator has launched to its queue.
+///
+/// ```no_run
+/// # async fn example(store_invoice: impl ssbroker::Handler) -> ssbroker::Result<()> {
+/// ssbroker::Launch::connect().await?.worker(store_invoice).run_forever().await?;
+/// # Ok(()) }
+/// ```
+///
+/// It reads these variables, which the activator sets. To start the program by hand, set the first four.
+///
+/// | Variable | Meaning |
+/// |---|---|
+/// | `SSBROKER_CONNECTION` | The connection string, for [`connect`](Self::connect). |
+/// | `SSBROKER_DATABASE`, `SSBROKER_SCHEMA`, `SSBROKER_QUEUE` | The queue. Its database replaces that of the connection. |
+/// | `SSBROKER_KIND` | With `resident`, the worker keeps running when the queue is empty. `feed` is an error. |
+/// | `SSBROKER_STOP_GRACE` | The milliseconds from the request to exit to the kill. Activators up to 0.9.0 do not set it, and 30 seconds are then assumed. |
+///
+/// Once it has connected, SIGTERM, or Ctrl-Break on Windows, stops its workers instead of ending the process. So return
+/// from `main` when the worker has stopped. It installs no logger, and never exits the process.
+#[derive(Debug)]
+pub struct Launch {
+    broker: Broker,
+    assignment: Assignment,
+    stop_request: CancellationToken,
+}
+
+impl Launch {
+    /// Connects with the activator's connection string, which needs `pass_connection = true` in `activator.toml`.
+    ///
+    /// # Errors
+    /// [`ErrorKind::Config`](crate::ErrorKind::Config) if a variable is missing or invalid, or if the application is of
+    /// kind `feed`. Otherwise as [`Broker::connect`]. Cancelling is safe.
+    pub async fn connect() -> Result<Self> {
+        let (assignment, connection) = Variables::of_process().assignment_and_connection()?;
+        Self::open(assignment, BrokerOptions::from_connection_string(&connection)?).await
+    }
+
+    /// Connects with your own options, to the database of the queue. Use it for a login of the program's own, and with
+    /// `EAService.config`, which passes no connection string.
+    ///
+    /// # Errors
+    /// As [`connect`](Self::connect). Cancelling is safe.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(connection_string: &str) -> ssbroker::Result<()> {
+    /// use ssbroker::{BrokerOptions, Launch};
+    ///
+    /// let launch = Launch::connect_with(BrokerOptions::from_connection_string(connection_string)?).await?;
+    /// # Ok(()) }
+    /// ```
+    pub async fn connect_with(options: BrokerOptions) -> Result<Self> {
+        let assignment = Variables::of_process().assignment()?;
+        Self::open(assignment, options).await
+    }
+
+    async fn open(assignment: Assignment, options: BrokerOptions) -> Result<Self> {
+        let broker = Broker::with_options(options.with_database(&*assignment.database)).await?;
+        // Until here the signal ends the process at once, so that an unreachable server does not delay a shutdown.
+        Ok(Self { broker, assignment, stop_request: stop_signal::listen()? })
+    }
+
+    /// The connection to the queue's database, for senders and your own SQL.
+    #[must_use]
+    pub fn broker(&self) -> &Broker {
+        &self.broker
+    }
+
+    /// Builds a worker for the queue. It stops when the queue has been empty for two seconds, unless the application is
+    /// of kind `resident`, and when the activator asks it to. Its [`shutdown_budget`](Worker::shutdown_budget) is the
+    /// activator's `stop_grace`, less half of it or ten seconds, whichever is shorter.
+    ///
+    /// Unless you call [`poison`](Worker::poison) or [`jobs`](Worker::jobs), it differs from other workers in three ways:
+    ///
+    /// - It does not start without the dead-letter table.
+    /// - It counts crashes, as with [`PoisonPolicy::with_ledger`](crate::client::PoisonPolicy::with_ledger).
+    /// - It gives an outage time to show. While a message is under two minutes old, and the worker has handled nothing
+    ///   since it first failed that message, an error, a panic or a timeout counts no attempt. The message waits for as
+    ///   long as it is old, between 1 and 30 seconds, or until another one succeeds. The age compares this machine's
+    ///   clock with the server's. An enqueue time that is in the future, or unknown as after a requeue, counts as old.
+    ///
+    /// Turn off the queue's poison message handling. "Launching a program" in the manual says what these defaults cost.
+    pub fn worker<H: Handler>(&self, handler: H) -> Worker<H> {
+        let worker = self
+            .broker
+            .worker(self.assignment.queue.clone(), handler)
+            .with_launch_defaults()
+            .shutdown_budget(self.assignment.shutdown_budget)
+            .stopped_by(self.stop_request.clone());
+        if self.assignment.is_resident { worker } else { worker.drain_then_exit(IDLE) }
+    }
+}

@@ -1,0 +1,208 @@
+//! The failure handling of a launched worker, whose process may be too short-lived to notice an outage.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+use ssbroker::client::PoisonPolicy;
+use ssbroker::client::test_hooks::{Simulation, with_launch_defaults};
+use ssbroker::{Broker, Delivery, Handler, HandlerError, HandlerResult, Worker};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use super::super::objects::Objects;
+use super::{
+    ALL_TABLES, DEAD_LETTERS, NO_TABLES, ROLLBACK, shop_without_poison_handling, store, text_of, virtual_shop,
+};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Sets the client's clock this many seconds ahead of the server's.
+async fn clock_ahead_by(shop: &Objects, seconds: f64) -> Simulation {
+    let sql = "SELECT DATEDIFF_BIG(millisecond, '1970-01-01', SYSUTCDATETIME())";
+    let millis: i64 = shop.broker.batch(sql).await.unwrap().first_row().unwrap().get(0).unwrap();
+    let now = SystemTime::UNIX_EPOCH + Duration::from_secs_f64(millis as f64 / 1000.0 + seconds);
+    let mut random = fastrand::Rng::with_seed(1);
+    Simulation::enter(now, move || random.u128(..))
+}
+
+/// Keeps `count` workers running. Like a process, each forgets everything when the queue is empty.
+async fn launch<H: Handler + Clone>(
+    shop: &Objects,
+    count: usize,
+    handler: H,
+    configure: fn(Worker<H>) -> Worker<H>,
+) -> JoinSet<()> {
+    let mut processes = JoinSet::new();
+    for _ in 0..count {
+        let broker = Broker::connect(&shop.backend().connection_string()).await.unwrap();
+        let (queue, handler) = (shop.queue(), handler.clone());
+        processes.spawn(async move {
+            loop {
+                let worker = configure(broker.worker(queue.clone(), handler.clone()));
+                worker.drain_then_exit(2 * SECOND).run_forever().await.unwrap();
+            }
+        });
+    }
+    processes
+}
+
+async fn obey(delivery: Delivery) -> HandlerResult {
+    match text_of(&delivery).as_str() {
+        "bad" => Err("no such customer".into()),
+        "later" if delivery.attempt() == 1 => Err("no such customer".into()),
+        "later" if delivery.attempt() == 2 => Err(HandlerError::retry_after(60 * SECOND, "not yet")),
+        _ => store(&delivery).await,
+    }
+}
+
+/// Sends a message every 20 seconds while the handlers run the failing `sql`, and expects all to be stored afterwards.
+async fn outlast(processes: usize, messages: u32, sql: &'static str) {
+    let shop = shop_without_poison_handling().await;
+    let _clock = clock_ahead_by(&shop, 0.01).await;
+    let end = Instant::now() + messages * 20 * SECOND;
+    let handler = move |delivery: Delivery| async move {
+        if Instant::now() < end {
+            delivery.execute(sql, &[]).await?;
+        }
+        store(&delivery).await
+    };
+    let _processes = launch(&shop, processes, handler, with_launch_defaults).await;
+
+    for _ in 0..messages {
+        shop.begin_with(&["order"]).await;
+        sleep(20 * SECOND).await;
+    }
+    sleep(35 * SECOND).await;
+    let outcome = (shop.rows("dead_letters").await, shop.stored().await.len());
+    assert_eq!(outcome, (0, messages as usize), "{processes} processes, {sql}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_outage_of_a_quiet_queue_makes_no_dead_letter() {
+    outlast(2, 2, ROLLBACK).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
+async fn an_outage_of_ten_minutes_makes_no_dead_letter() {
+    for (processes, sql) in [(1, ROLLBACK), (4, ROLLBACK), (4, "RAISERROR (N'x', 16, 1)")] {
+        outlast(processes, 30, sql).await;
+    }
+}
+
+/// Sends a bad message, and returns for how many seconds it keeps this worker running.
+async fn seconds_until_dead(shop: &Objects, worker: Worker<impl Handler>) -> u64 {
+    shop.begin_with(&["bad"]).await;
+    let start = Instant::now();
+    worker.drain_then_exit(SECOND / 10).run_until(sleep(300 * SECOND)).await.unwrap();
+
+    let letters = shop.broker.dead_letters().list(None, 0, 9).await.unwrap();
+    assert_eq!((letters[0].attempts, letters[0].reason.as_str()), (3, "no such customer"));
+    start.elapsed().as_secs()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lone_bad_message_waits_until_it_looks_two_minutes_old_unless_it_is_from_the_future() {
+    for (ahead, expected) in
+        [(0.01, 126..157), (-3.0, 123..154), (100.0, 36..38), (3600.0, 6..8), (-3600.0, 6..8)]
+    {
+        let shop = virtual_shop(DEAD_LETTERS).await;
+        let _clock = clock_ahead_by(&shop, ahead).await;
+        let took =
+            seconds_until_dead(&shop, with_launch_defaults(shop.broker.worker(shop.queue(), obey))).await;
+        assert!(expected.contains(&took), "{took} s with a clock that is {ahead} s ahead");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_success_ends_the_wait_for_an_outage_but_not_a_postponement() {
+    let shop = shop_without_poison_handling().await;
+    let _clock = clock_ahead_by(&shop, 0.01).await;
+    let ended = shop.begin_with(&["first"]).await;
+    shop.begin_with(&["bad", "behind"]).await;
+    shop.begin_with(&["later"]).await;
+    let _process = launch(&shop, 1, obey, with_launch_defaults).await;
+
+    sleep(5 * SECOND).await;
+    ended.end().await.unwrap();
+    sleep(35 * SECOND).await;
+    assert_eq!(shop.stored().await, ["first"], "an EndDialog is no such success");
+
+    shop.begin_with(&["good"]).await;
+    sleep(8 * SECOND).await;
+    assert_eq!(shop.stored().await, ["first", "good", "behind"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_explicit_policy_and_jobs_keep_their_own_rules() {
+    let shop = virtual_shop(ALL_TABLES).await;
+    let _clock = clock_ahead_by(&shop, 0.01).await;
+    let worker = || with_launch_defaults(shop.broker.worker(shop.queue(), obey));
+    assert_eq!(seconds_until_dead(&shop, worker().poison(PoisonPolicy::default())).await, 6);
+
+    shop.begin_with(&["bad"]).await;
+    worker().jobs(1).run_until(sleep(20 * SECOND)).await.unwrap();
+    assert_eq!(shop.count("SELECT COUNT(*) AS n FROM ssbroker.work_items WHERE attempts > 3").await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn it_does_not_start_without_the_dead_letter_table() {
+    let without_one = virtual_shop(DEAD_LETTERS).await;
+    without_one.broker.batch("DROP TABLE ssbroker.dead_letters").await.unwrap();
+    for shop in [virtual_shop(NO_TABLES).await, without_one] {
+        let worker = with_launch_defaults(shop.broker.worker(shop.queue(), obey));
+        let error = worker.run_until(sleep(SECOND)).await.unwrap_err().to_string();
+        assert!(error.contains("05-dead-letters.sql"), "{error}");
+    }
+}
+
+/// Sends 20 messages a second on 16 shared dialogs, of which 1 % are bad. Returns the sorted delays of the good ones.
+async fn delays_in_a_pool(processes: usize, is_launched: bool) -> Vec<Duration> {
+    let shop = shop_without_poison_handling().await;
+    let _clock = clock_ahead_by(&shop, 0.01).await;
+    let start = Instant::now();
+    let delays = Arc::new(Mutex::new(Vec::new()));
+    let noted = Arc::clone(&delays);
+    let handler = move |delivery: Delivery| {
+        let noted = Arc::clone(&noted);
+        async move {
+            let text = text_of(&delivery);
+            obey(delivery).await?;
+            let sent = Duration::from_millis(text.parse().unwrap());
+            noted.lock().unwrap().push(start.elapsed() - sent);
+            Ok(())
+        }
+    };
+    let configure = if is_launched { with_launch_defaults } else { std::convert::identity };
+    let _processes = launch(&shop, processes, handler, configure).await;
+
+    let sender = shop.default_sender();
+    for number in 0..1200 {
+        let text =
+            if number % 100 == 50 { "bad".to_owned() } else { start.elapsed().as_millis().to_string() };
+        sender.key(number).send(&*shop.request, ssbroker::Body::utf8(text)).await.unwrap();
+        sleep(SECOND / 20).await;
+    }
+    sleep(8 * SECOND).await;
+
+    let mut delays = delays.lock().unwrap().clone();
+    delays.sort_unstable();
+    delays
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
+async fn bad_messages_hold_up_a_busy_pool_no_longer_than_with_other_workers() {
+    for processes in [1, 4] {
+        let usual = delays_in_a_pool(processes, false).await;
+        let launched = delays_in_a_pool(processes, true).await;
+        let late = |delays: &[Duration]| delays.iter().filter(|delay| **delay > SECOND).count();
+        for (name, delays) in [("usual", &usual), ("launched", &launched)] {
+            let (median, longest) = (delays[delays.len() / 2], delays[delays.len() - 1]);
+            println!("{processes} {name}: {} late, median {median:?}, longest {longest:?}", late(delays));
+        }
+
+        assert_eq!((usual.len(), launched.len()), (1188, 1188));
+        assert!(late(&launched) <= late(&usual) + 5 && launched[1187] < 7 * SECOND);
+    }
+}
