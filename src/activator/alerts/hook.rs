@@ -157,24 +157,14 @@ async fn post(client: &HttpClient, url: &AlertUrl, body: Bytes) -> Result<(), St
 mod tests {
     use super::Hook;
     use crate::activator::alerts::alert::{Alert, Event};
-    use crate::activator::config::{AlertSettings, Resolver, parse};
+    use crate::activator::config::testing::Nothing;
+    use crate::activator::config::{AlertSettings, parse};
     use crate::activator::monitoring::status::Warning;
     use crate::activator::platform::HAS_DRIVES;
     use crate::activator::process::reaper::Reaper;
     use std::path::Path;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
-
-    struct Nothing;
-
-    impl Resolver for Nothing {
-        fn environment(&self, _name: &str) -> Option<String> {
-            None
-        }
-        fn file(&self, _path: &Path) -> std::io::Result<String> {
-            Err(std::io::ErrorKind::NotFound.into())
-        }
-    }
 
     fn alert() -> Alert {
         let warning = Warning {

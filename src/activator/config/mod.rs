@@ -18,6 +18,8 @@ mod raw;
 mod reading;
 mod secret;
 mod source;
+#[cfg(test)]
+pub(crate) mod testing;
 mod toml;
 mod unique;
 mod validate;

@@ -1,22 +1,10 @@
 //! Configurations as written on Windows, with drives, shares, spaces, line endings and code pages. They are parsed
 //! the same way on every system.
 
-use super::{Config, Resolver, parse};
+use super::{Config, parse};
+use crate::activator::config::testing::Nothing;
 use crate::activator::platform::HAS_DRIVES;
-use std::io;
 use std::path::Path;
-
-struct Nothing;
-
-impl Resolver for Nothing {
-    fn environment(&self, _name: &str) -> Option<String> {
-        None
-    }
-
-    fn file(&self, _path: &Path) -> io::Result<String> {
-        Err(io::Error::from(io::ErrorKind::NotFound))
-    }
-}
 
 const FOLDER: &str = r"C:\Program Files\Service Broker\External Activator\Config";
 

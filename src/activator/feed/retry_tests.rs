@@ -1,27 +1,15 @@
 //! What every combination of the settings about retries does, for each kind of consumer. `retry_tests.txt` has the table.
 
-use std::io;
 use std::path::Path;
 use std::time::Duration;
 
 use super::engine_settings;
-use crate::activator::config::{Resolver, parse};
+use crate::activator::config::parse;
+use crate::activator::config::testing::Nothing;
 use crate::client::engine::{EngineSettings, FailedAttempt, FailureKind, Presumption, retry_trace};
 use crate::client::{Backoff, PoisonAction, PoisonPolicy, QueueName, RetrySchedule, settings_of_mode};
 
 const SECOND: Duration = Duration::from_secs(1);
-
-struct Nothing;
-
-impl Resolver for Nothing {
-    fn environment(&self, _name: &str) -> Option<String> {
-        None
-    }
-
-    fn file(&self, _path: &Path) -> io::Result<String> {
-        Err(io::ErrorKind::NotFound.into())
-    }
-}
 
 fn queue() -> QueueName {
     QueueName::new("q").unwrap()

@@ -81,21 +81,9 @@ pub(super) fn listener_for(services: &[NotificationService], database: &str) -> 
 #[cfg(test)]
 mod tests {
     use super::{home, wanted};
-    use crate::activator::config::{Config, Resolver, parse};
-    use std::io;
+    use crate::activator::config::testing::Nothing;
+    use crate::activator::config::{Config, parse};
     use std::path::Path;
-
-    struct Nothing;
-
-    impl Resolver for Nothing {
-        fn environment(&self, _name: &str) -> Option<String> {
-            None
-        }
-
-        fn file(&self, _path: &Path) -> io::Result<String> {
-            Err(io::Error::from(io::ErrorKind::NotFound))
-        }
-    }
 
     fn config(services: &str, app: &str) -> Config {
         let text = format!(

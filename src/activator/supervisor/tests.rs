@@ -1,25 +1,13 @@
 //! Single decisions of the supervisor. Each test checks the actions and log records of one scenario.
 
 use super::{Action, Event, LaunchOrder, Record, Supervisor};
-use crate::activator::config::{Config, Resolver, parse};
+use crate::activator::config::testing::Nothing;
+use crate::activator::config::{Config, parse};
 use crate::activator::launch::{LaunchId, Outcome, Target};
 use crate::activator::notification::{Notice, QueueEvent};
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-
-struct Nothing;
-
-impl Resolver for Nothing {
-    fn environment(&self, _name: &str) -> Option<String> {
-        None
-    }
-
-    fn file(&self, _path: &Path) -> io::Result<String> {
-        Err(io::Error::from(io::ErrorKind::NotFound))
-    }
-}
 
 /// A configuration with the given applications. Each string adds keys to an application that reads queue `q0`, `q1` and
 /// so on.

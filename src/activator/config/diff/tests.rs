@@ -1,21 +1,9 @@
 //! How a changed configuration is reported, and which positions its notification services get.
 
-use super::super::{Config, Resolver, parse};
+use super::super::{Config, parse};
 use super::{Change, lost_secrets, plan};
-use std::io;
+use crate::activator::config::testing::Nothing;
 use std::path::Path;
-
-struct Nothing;
-
-impl Resolver for Nothing {
-    fn environment(&self, _name: &str) -> Option<String> {
-        None
-    }
-
-    fn file(&self, _path: &Path) -> io::Result<String> {
-        Err(io::Error::from(io::ErrorKind::NotFound))
-    }
-}
 
 fn config(text: &str) -> Config {
     parse(Path::new("a.toml"), Path::new("/"), text.as_bytes(), &Nothing).unwrap().config

@@ -2,24 +2,12 @@
 
 use super::super::{
     Account, DeadLetter, FeedSettings, Kind, LoadError, Loaded, LogFormat, LogLevel, LogRotation,
-    MacroValues, Resolver, parse,
+    MacroValues, parse,
 };
+use crate::activator::config::testing::Nothing;
 use crate::activator::platform::STATE_FOLDER;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-
-struct Nothing;
-
-impl Resolver for Nothing {
-    fn environment(&self, _name: &str) -> Option<String> {
-        None
-    }
-
-    fn file(&self, _path: &Path) -> io::Result<String> {
-        Err(io::Error::from(io::ErrorKind::NotFound))
-    }
-}
 
 const NOTIFICATION: &str = "[[notification]]\nname = \"n\"\nconnection = \"server=x\"\n";
 const APP: &str =

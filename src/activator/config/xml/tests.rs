@@ -1,22 +1,10 @@
 //! How valid XML configurations are read. `activator-config/invalid/` has the rejected ones.
 
-use super::super::{LoadError, Loaded, LogLevel, Resolver, parse};
+use super::super::{LoadError, Loaded, LogLevel, parse};
 use super::NAMESPACE;
+use crate::activator::config::testing::Nothing;
 use crate::activator::platform::HAS_DRIVES;
-use std::io;
 use std::path::Path;
-
-struct Nothing;
-
-impl Resolver for Nothing {
-    fn environment(&self, _name: &str) -> Option<String> {
-        None
-    }
-
-    fn file(&self, _path: &Path) -> io::Result<String> {
-        Err(io::Error::from(io::ErrorKind::NotFound))
-    }
-}
 
 /// A file like the published examples for Microsoft's External Activator, with Windows paths.
 fn published(filter: &str) -> String {

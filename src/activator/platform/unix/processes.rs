@@ -230,7 +230,8 @@ mod tests {
         let marked: Vec<u32> =
             super::system::pids().filter(|pid| super::system::has_variable(*pid, mark.as_bytes())).collect();
         for pid in marked {
-            let _ = Command::new("kill").args(["-KILL", &pid.to_string()]).status();
+            let pid = rustix::process::Pid::from_raw(pid.cast_signed()).unwrap();
+            let _ = rustix::process::kill_process(pid, rustix::process::Signal::KILL);
         }
         shell.wait().unwrap();
         assert_eq!(found.map(|process| process.pid), Some(shell.id()));
