@@ -51,7 +51,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        check: [seeds, disturb, rehearsal, refusals, repairs, targets, api-docs, features, minimum-rust, licences, advisories, crates, optimised, stacks, liquibase, scaler, manual]
+        check: [bare, seeds, disturb, rehearsal, refusals, repairs, targets, api-docs, features, minimum-rust, licences, advisories, crates, optimised, stacks, liquibase, scaler, manual]
         include:
           - { check: licences, tool: cargo-deny@0.19.0 }
           - { check: advisories, tool: cargo-deny@0.19.0 }

@@ -83,6 +83,15 @@ pub mod test_hooks {
     pub fn with_launch_defaults<H: super::Handler>(worker: super::Worker<H>) -> super::Worker<H> {
         worker.with_launch_defaults()
     }
+
+    /// Runs the batches of a script on one session, so that a batch's settings reach the next one.
+    pub async fn run_script(broker: &super::Broker, script: &str) -> super::Result<()> {
+        let mut session = broker.session().await?;
+        for batch in script.split("\nGO\n").filter(|batch| !batch.trim().is_empty()) {
+            session.run_user_batch(batch).await?;
+        }
+        Ok(())
+    }
 }
 
 /// Connecting: server addresses, logins, the broker instance, and limits.

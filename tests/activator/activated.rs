@@ -2,6 +2,7 @@
 
 use super::daemon::{program, signal, within};
 use crate::activator::endpoint::ReservedPort;
+use crate::support::require;
 use ssbroker::client::{Broker, Message};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -93,6 +94,7 @@ fn copy(from: &Path, to: &Path) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_commands_of_the_page_lead_to_a_running_daemon() {
+    require!("python3");
     let mut place = Place::new();
     let blocks = place.blocks();
     let [look, convert, server, check, start, stop, clean] = &blocks[..] else {
@@ -120,6 +122,7 @@ async fn the_commands_of_the_page_lead_to_a_running_daemon() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_day_of_moving_goes_as_its_page_says_and_back() {
+    require!("python3");
     let mut place = Place::new();
     let setting = place.blocks();
     // Sets up the existing server and the activator's login.

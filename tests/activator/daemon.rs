@@ -6,7 +6,6 @@ use ssbroker::activator::notification::{Notice, QueueEvent};
 use ssbroker::activator::{Activator, ActivatorError, EventSender, NotHandled, Record, ReloadHandle};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
@@ -16,7 +15,7 @@ pub(crate) use crate::support::within;
 /// The `ssbroker` binary, which has the subcommand that starts handlers. When it is cross-compiled for Windows, Cargo's
 /// path lacks the drive letter.
 pub(crate) fn program() -> PathBuf {
-    std::path::absolute(env!("CARGO_BIN_EXE_ssbroker")).unwrap()
+    std::path::absolute(crate::support::PROGRAM).unwrap()
 }
 
 /// The connection string of the only notification service. The daemon does not listen on that service.
@@ -226,12 +225,14 @@ fn failure(record: &Record) -> Option<(LaunchId, String)> {
 /// Sends a signal to a process, or to a process group if `to` begins with a minus. Windows has no signals and can only
 /// kill the process.
 pub(crate) fn signal(to: &str, name: &str) {
-    if cfg!(windows) {
-        let _ = Command::new("taskkill").args(["/f", "/pid", to.trim_start_matches('-')]).output();
-        return;
-    }
-    let kill = format!("kill -s {name} -- {to} 2>/dev/null");
-    Command::new("sh").args(["-c", &kill]).status().unwrap();
+    #[cfg(windows)]
+    let _ = (
+        name,
+        std::process::Command::new("taskkill").args(["/f", "/pid", to.trim_start_matches('-')]).output(),
+    );
+    #[cfg(unix)]
+    let _ =
+        crate::support::signals::try_send(to.trim().parse().unwrap(), format!("SIG{name}").parse().unwrap());
 }
 
 /// Whether a process is running. A zombie (exited but not yet reaped) does not count.

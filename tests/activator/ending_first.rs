@@ -10,7 +10,7 @@ use tokio::process::{Child, Command};
 use super::daemon::{program, signal, within};
 use super::endpoint::{Answer, Endpoint};
 use super::site::{Site, config_text, cured, login, warning};
-use crate::support::{run_script, until, until_number};
+use crate::support::{require, run_script, until, until_number};
 
 /// Writes each message to a file, like `receive`. It rejects "bad", and postpones the first attempt at "later".
 const HANDLER: &str = r#"
@@ -224,12 +224,14 @@ async fn serves_every_initiator(consumer: Consumer) {
 #[tokio::test]
 #[ignore = "slow, portable"]
 async fn a_feed_serves_every_initiator() {
+    require!("python3");
     serves_every_initiator(Consumer::Feed).await;
 }
 
 #[tokio::test]
 #[ignore = "slow, portable"]
 async fn a_feed_of_jobs_serves_every_initiator() {
+    require!("python3");
     serves_every_initiator(Consumer::FeedJobs).await;
 }
 
@@ -292,6 +294,7 @@ async fn a_login_that_cannot_see_the_initiators_ends_and_warns_once() {
 #[tokio::test]
 #[ignore = "slow, portable"]
 async fn a_last_message_with_a_body_is_handled_and_a_dead_letter_ends_nothing() {
+    require!("python3");
     for consumer in [Consumer::Feed, Consumer::FeedJobs, Consumer::Http, Consumer::HttpJobs] {
         let peers = Peers::new(consumer).await;
         peers.send(&["Work (N'bad')"]).await;
@@ -307,6 +310,7 @@ async fn a_last_message_with_a_body_is_handled_and_a_dead_letter_ends_nothing() 
 
 #[tokio::test]
 async fn a_stream_of_jobs_ends_after_its_last_job_even_across_a_restart() {
+    require!("python3");
     for consumer in [Consumer::FeedJobs, Consumer::HttpJobs] {
         let peers = Peers::new(consumer).await;
         peers.send(&["Work (N'later')", "NoMore"]).await;
@@ -394,6 +398,7 @@ async fn a_login_that_may_not_end_handles_the_message_and_says_so() {
 
 #[tokio::test]
 async fn an_activator_that_may_not_end_says_so_once_and_warns_until_an_end_succeeds() {
+    require!("python3");
     for consumer in [Consumer::Feed, Consumer::HttpJobs] {
         let mut peers = Peers::new(consumer).await;
         peers.connection = login(&peers.site).await;

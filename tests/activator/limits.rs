@@ -1,6 +1,7 @@
 //! The settings and limits that the activator applies to a process: account, resource limits, run time and output.
 
 use super::daemon::{Daemon, config, eventually, is_running, number_in, outcomes, program, shell};
+use crate::support::require;
 use ssbroker::activator::launch::Outcome;
 use ssbroker::activator::{ActivatorError, ProcessRecord, Record};
 use std::fs;
@@ -68,6 +69,7 @@ async fn limits_and_mask_hold_for_the_handler() {
 
 #[tokio::test]
 async fn a_handler_that_wants_more_memory_than_it_may_have_fails_by_itself() {
+    require!("python3");
     let script = "exec python3 -c 'x = bytearray(256 * 1024 * 1024)'";
     let (outcome, _) = Place::new().run(script, "limits = { memory = \"64MiB\" }").await;
     assert_eq!(outcome, Outcome::Code(1));
@@ -201,6 +203,7 @@ async fn c076_a_program_that_is_missing_or_not_executable_is_tried_until_it_is_t
 
 #[tokio::test]
 async fn as_process_one_it_reaps_orphans_and_keeps_the_status_of_its_own_children() {
+    require!("ps");
     let namespace = ["--fork", "--pid", "--mount-proc", "--kill-child"];
     let works = Command::new("unshare").args(namespace).arg("true").stderr(Stdio::null()).status();
     if !works.is_ok_and(|status| status.success()) {

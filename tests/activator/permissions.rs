@@ -2,7 +2,7 @@
 //! that is missing.
 
 use super::daemon::{Daemon, parse, program, within};
-use crate::support::{Embedded, run_script};
+use crate::support::{Embedded, require, run_script};
 use ssbroker::activator::config::Config;
 use ssbroker::activator::{LiveFinding, Severity, check_live};
 use ssbroker::client::Broker;
@@ -176,6 +176,7 @@ async fn faults(config: &Config) -> Vec<LiveFinding> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_shipped_permissions_suffice_for_every_kind_of_handler() {
+    require!("python3");
     let shop = Shop::as_packaged().await;
     shop.run_feed(1, "").await;
     for kind in ["launch", "resident"] {
@@ -185,6 +186,7 @@ async fn the_shipped_permissions_suffice_for_every_kind_of_handler() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_printed_permissions_suffice_for_a_feed_with_a_history_and_keep_those_of_senders() {
+    require!("python3");
     let shop = Shop::as_printed("").await;
     shop.run_feed(0, "[history]\ntable = \"//orders/Notifications\"").await;
     shop.has(1, "ssbroker.runs WHERE exit_code = 1").await;
@@ -192,6 +194,7 @@ async fn the_printed_permissions_suffice_for_a_feed_with_a_history_and_keep_thos
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_printed_permissions_suffice_for_a_feed_whose_login_is_named_as_the_receiver() {
+    require!("python3");
     Shop::as_printed("--to-user OrderDesk --to-login ea").await.run_feed(0, "").await;
 }
 
@@ -210,6 +213,7 @@ async fn the_printed_permissions_suffice_for_handlers_with_a_login_of_their_own(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_fixes_of_check_live_make_a_feed_work_and_keep_the_permissions_of_senders() {
+    require!("python3");
     let tables = ssbroker(&["setup", "print", "tables"]).await;
     let listener =
         "CREATE USER ea FOR LOGIN ea; GRANT RECEIVE ON NotificationQueue TO ea; GRANT VIEW DEFINITION TO ea;";

@@ -3,7 +3,7 @@
 
 use super::daemon::{eventually, program, shell, signal, within};
 use super::site::{Site, config_text, cured, login, order, until, warning};
-use crate::support::until_number;
+use crate::support::{run_script, until_number};
 use ssbroker::activator::Record;
 use ssbroker::activator::control::Request;
 use ssbroker::activator::status::Warning;
@@ -278,9 +278,7 @@ async fn crash(site: &Site, mut activator: tokio::process::Child) {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_successor_in_a_pair_acts_on_the_event_and_its_predecessor_then_does_not() {
     let (one, two, site) = (TempDir::new().unwrap(), TempDir::new().unwrap(), site().await);
-    for batch in include_str!("../../sql/14-leases.sql").split("\nGO\n").filter(|batch| !batch.is_empty()) {
-        site.run(batch).await;
-    }
+    run_script(&site.owner, include_str!("../../sql/14-leases.sql")).await;
     let first = paired(&site, one.path(), "{ after = \"1h\" }");
     poison(&site).await;
     plans(one.path(), "at ").await;

@@ -2,22 +2,19 @@
 //! unreadable one.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Output;
+
+use crate::support::blocking_command;
 
 fn check(file: &Path) -> Output {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    Command::new(env!("CARGO_BIN_EXE_ssbroker"))
-        .current_dir(root)
-        .args(["activator", "check"])
-        .arg(file)
-        .output()
-        .unwrap()
+    blocking_command(&[]).current_dir(root).args(["activator", "check"]).arg(file).output().unwrap()
 }
 
 #[test]
 fn the_reference_files_are_valid() {
     for file in ["activator-config/EAService.config", "activator-config/activator.toml"] {
-        let output = Command::new(env!("CARGO_BIN_EXE_ssbroker"))
+        let output = blocking_command(&[])
             .current_dir(env!("CARGO_MANIFEST_DIR"))
             .args(["activator", "check", file])
             .env("EA_PASSWORD", "secret")
@@ -151,11 +148,7 @@ fn whoever_asks_a_daemon_needs_its_state_folder_and_no_secret() {
     let file =
         written(folder.path(), "server=x;user id=u;password=${env:NO_SUCH_SECRET}", "command = \"sh\"");
     for command in ["status", "reload", "pause", "resume"] {
-        let output = Command::new(env!("CARGO_BIN_EXE_ssbroker"))
-            .args(["activator", command, "--config"])
-            .arg(&file)
-            .output()
-            .unwrap();
+        let output = blocking_command(&["activator", command, "--config"]).arg(&file).output().unwrap();
         let said = String::from_utf8_lossy(&output.stderr);
         let socket = folder.path().join("state/activator.sock");
         assert!(output.status.code() == Some(3) && said.contains(&socket.display().to_string()), "{said}");

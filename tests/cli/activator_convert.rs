@@ -3,12 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use crate::support::blocking_command;
+
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("activator-config")
 }
 
 fn activator(arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let mut command = blocking_command(&[]);
     command.current_dir(folder()).arg("activator").args(arguments).env("EA_PASSWORD", "secret");
     command.output().unwrap()
 }

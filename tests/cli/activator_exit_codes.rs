@@ -5,15 +5,15 @@
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use crate::support::signals::{Signal, heed};
-use crate::support::{DEADLINE, Embedded, Unprivileged};
+use crate::support::signals::{self, Signal, heed};
+use crate::support::{DEADLINE, Embedded, Unprivileged, blocking_command};
 use ssbroker::client::Broker;
 use ssbroker_emulator::{Fault, Trigger};
 use tempfile::TempDir;
 use tokio::net::{TcpListener, UnixListener};
 
 fn activator(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let mut command = blocking_command(&[]);
     command.arg("activator").args(arguments);
     command
 }
@@ -146,8 +146,7 @@ async fn interrupted<T>(mut command: Command, connected: impl Future<Output = T>
     heed(&mut command, Signal::SIGINT);
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let _silent = tokio::time::timeout(DEADLINE, connected).await.expect("it does not connect");
-    let pid = child.id().to_string();
-    assert!(Command::new("kill").args(["-s", "INT", &pid]).status().unwrap().success());
+    signals::send(child.id(), Signal::SIGINT);
     let ended = tokio::task::spawn_blocking(move || child.wait().unwrap());
     tokio::time::timeout(DEADLINE, ended).await.expect("it does not end").unwrap().code()
 }

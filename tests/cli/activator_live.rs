@@ -1,13 +1,12 @@
 //! `activator check --live` reports each missing permission, missing object and mismatch with a name, a fix and an exit
 //! code.
 
-use crate::support::Embedded;
 use crate::support::twofold::Twofold;
+use crate::support::{Embedded, without_server};
 use ssbroker::client::Broker;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 use tempfile::TempDir;
-use tokio::process::Command;
 
 const SET_UP: &str = "CREATE QUEUE dbo.Notifications; CREATE QUEUE dbo.Orders;
 GO
@@ -57,12 +56,7 @@ impl Place {
 const ORDERS: &str = r#"on = { database = "Sales", schema = "dbo", queue = "Orders" }"#;
 
 async fn check(file: &Path) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_ssbroker"))
-        .args(["activator", "check", "--live"])
-        .arg(file)
-        .output()
-        .await
-        .unwrap()
+    without_server(&["activator", "check", "--live"]).arg(file).output().await.unwrap()
 }
 
 fn told(output: &Output) -> (i32, String) {
@@ -233,7 +227,7 @@ async fn c132_a_name_with_a_dead_address_is_reached_by_the_command_line() {
     let there = place.embedded.emulator.connection_string("Sales");
     for connection in twofold.connection_strings(&there) {
         let file = place.write(&connection, ORDERS);
-        let mut command = twofold.command(Path::new(env!("CARGO_BIN_EXE_ssbroker")));
+        let mut command = twofold.command(Path::new(crate::support::PROGRAM));
         let output = command.args(["activator", "check", "--live"]).arg(&file).output().await.unwrap();
         let (code, text) = told(&output);
         assert!(code == 0 && text.contains("no problems were found on the servers"), "{code}\n{text}");
@@ -504,7 +498,7 @@ async fn a_stop_that_can_leave_the_queue_disabled_is_a_warning() {
 
     let eight = format!("{ORDERS}\nmax = 8").replace("on = {", "on = { server = \"SSBROKER\",");
     let toml = place.write(&place.embedded.emulator.connection_string("Sales"), &eight);
-    let mut convert = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let mut convert = without_server(&[]);
     let xml = place.folder.path().join("EAService.config");
     std::fs::write(&xml, convert.args(["activator", "convert"]).arg(toml).output().await.unwrap().stdout)
         .unwrap();

@@ -7,10 +7,10 @@ use std::process::Stdio;
 use ssbroker::client::Broker;
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
-use tokio::process::{Child, ChildStderr, Command};
+use tokio::process::{Child, ChildStderr};
 
-use crate::support::signals::{Signal, heed};
-use crate::support::{Backend, DEADLINE, Embedded};
+use crate::support::signals::{self, Signal, heed};
+use crate::support::{Backend, DEADLINE, Embedded, without_server};
 
 struct Daemon {
     process: Child,
@@ -20,8 +20,8 @@ struct Daemon {
 
 impl Daemon {
     fn start(config: &Path, variables: &[(&str, &str)]) -> Self {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-        command.args(["activator", "run", "--config"]).arg(config).envs(variables.iter().copied());
+        let mut command = without_server(&["activator", "run", "--config"]);
+        command.arg(config).envs(variables.iter().copied());
         heed(command.as_std_mut(), Signal::SIGHUP);
         let mut process = command.stderr(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
         let log = BufReader::new(process.stderr.take().unwrap()).lines();
@@ -46,7 +46,7 @@ impl Daemon {
 
     /// Sends SIGTERM, and returns all output of the process.
     async fn stop(mut self) -> String {
-        self.signal("TERM");
+        self.signal(Signal::SIGTERM);
         let rest = async {
             while let Some(line) = self.log.next_line().await.unwrap() {
                 self.said.push(line);
@@ -58,9 +58,8 @@ impl Daemon {
         self.said.join("\n")
     }
 
-    fn signal(&self, name: &str) {
-        let pid = self.process.id().unwrap().to_string();
-        assert!(std::process::Command::new("kill").args(["-s", name, &pid]).status().unwrap().success());
+    fn signal(&self, signal: Signal) {
+        signals::send(self.process.id().unwrap(), signal);
     }
 }
 
@@ -101,7 +100,7 @@ async fn notification_services_come_and_go_with_the_file_and_sighup_has_it_read_
     daemon.says("listening on //b, queue").await;
     save(&["b"]);
     daemon.says("configuration: notification service //a is removed").await;
-    daemon.signal("HUP");
+    daemon.signal(Signal::SIGHUP);
     daemon.says("the configuration was reloaded and is unchanged").await;
     daemon.stop().await;
 }

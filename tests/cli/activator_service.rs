@@ -1,7 +1,7 @@
 //! `ssbroker activator service` without registering anything: its output on Linux, and its response to invalid input on
 //! every system. `.ci/windows` registers, starts and stops the service with Wine's service manager.
 
-use super::at_server::{Ended, without_server};
+use crate::support::{Ended, without_server};
 
 async fn service(arguments: &[&str]) -> Ended {
     let words: Vec<&str> = ["activator", "service"].iter().chain(arguments).copied().collect();

@@ -1,13 +1,13 @@
 //! Test fixture for commands that connect to a server: runs the program against an emulator, as users run it.
 
-use std::process::{Output, Stdio};
+use std::process::Stdio;
 
 use ssbroker::client::Broker;
 use ssbroker::client::sql::Results;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
-use crate::support::{AnyServer, Backend};
+use crate::support::{AnyServer, Backend, Ended, without_server};
 
 /// A database, which on the emulator is called `Sales`.
 pub(super) struct AtServer {
@@ -87,31 +87,5 @@ impl AtServer {
         let _ = stdin.write_all(input).await;
         drop(stdin);
         child.wait_with_output().await.unwrap().into()
-    }
-}
-
-/// A command for the program with no connection settings in its environment.
-pub(super) fn without_server(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-    command.env_remove("SSBROKER_CONNECTION").env_remove("SQLCMDPASSWORD").stdin(Stdio::null());
-    command.kill_on_drop(true).args(arguments);
-    command
-}
-
-/// The exit code and output of a command.
-#[derive(Debug)]
-pub(super) struct Ended {
-    pub(super) code: Option<i32>,
-    pub(super) out: String,
-    pub(super) err: String,
-}
-
-impl From<Output> for Ended {
-    fn from(output: Output) -> Self {
-        Self {
-            code: output.status.code(),
-            out: String::from_utf8(output.stdout).unwrap(),
-            err: String::from_utf8(output.stderr).unwrap(),
-        }
     }
 }

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
+use crate::support::{Ended, without_server};
 
 #[tokio::test]
 async fn without_a_server_it_brings_its_own() {

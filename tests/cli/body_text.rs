@@ -4,9 +4,10 @@ use serde_json::{Value, json};
 use ssbroker::Delivery;
 use ssbroker::client::{Body, Charset, Envelope, HandlerError, PoisonAction, PoisonPolicy, TextEncoding};
 
-use super::at_server::{AtServer, Ended};
+use super::at_server::AtServer;
 use super::messages::SHOP;
 use super::stored::start_with_tables;
+use crate::support::Ended;
 
 const TO_ORDERS: [&str; 4] = ["//shop/web", "//shop/orders", "--contract=//shop/order", "--type=//shop/new"];
 const WORDS: &str = include_str!("../../src/client/values/body/detect/tests/words.txt");

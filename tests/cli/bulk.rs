@@ -2,10 +2,10 @@
 
 use ssbroker::client::Table;
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
 use super::jobs::add_jobs;
 use super::stored::{after_requeue_advice, start_with_tables};
-use crate::support::{Backend, Link, until_number};
+use crate::support::{Backend, Ended, Link, until_number, without_server};
 
 const LETTERS: &str = "SELECT COUNT(*) FROM ssbroker.dead_letters";
 const RETRIES: &str = "SELECT COUNT(*) FROM ssbroker.retries";

@@ -1,7 +1,8 @@
 //! Connection URLs on the command line and in the activator's configuration, and passwords in the wrong place.
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
 use super::messages::SHOP;
+use crate::support::{Ended, without_server};
 
 const MARK: &str = "Zq7marked";
 

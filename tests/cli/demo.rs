@@ -14,7 +14,9 @@ use std::time::Instant;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::support::{Unprivileged, until_number, within};
+#[cfg(unix)]
+use crate::support::signals::{self, Signal};
+use crate::support::{Unprivileged, blocking_command, until_number, within};
 
 struct Demo {
     code: Option<i32>,
@@ -37,8 +39,8 @@ impl Demo {
 }
 
 fn command(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-    command.args(["demo", "--json"]).args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut command = blocking_command(&["demo", "--json"]);
+    command.args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
 
@@ -126,7 +128,7 @@ async fn a_demo_that_keeps_running_has_jobs_in_every_state_and_prints_the_addres
     assert!(later_line.is_err(), "{later_line:?}");
     until_number(&broker, "SELECT COUNT(*) FROM ssbroker.finished_jobs", |count| count > 0).await;
     // What the shutdown logs depends on the work that it interrupts.
-    assert!(Command::new("kill").arg(demo.id().unwrap().to_string()).status().unwrap().success());
+    signals::send(demo.id().unwrap(), Signal::SIGTERM);
     while within(lines.next_line()).await.unwrap().is_some() {}
     assert_eq!(within(demo.wait()).await.unwrap().code(), Some(0));
 }
@@ -205,7 +207,7 @@ fn handlers_grow_with_the_backlog_each_step_after_a_notification() {
 fn an_interruption_kills_no_busy_handler_and_cuts_no_connection() {
     let child = command(&["--messages", "8", "--work", "5m", "--min", "2"]).spawn().unwrap();
     wait_for(|| (handlers_of(child.id()).len() >= 2).then_some(()));
-    assert!(Command::new("kill").arg(child.id().to_string()).status().unwrap().success());
+    signals::send(child.id(), Signal::SIGTERM);
     let demo = finish(child);
     let has_warned = ["killing", "lost its connection"].iter().any(|warning| demo.said.contains(warning));
     assert!(demo.code == Some(5) && !has_warned, "{}", demo.said);
@@ -221,7 +223,7 @@ fn a_killed_handler_leaves_every_message_verified_once() {
     let handler = wait_for(|| handlers_of(demo_pid).first().copied());
     // Wait until the handler is mid-run: it has opened its connection and is working.
     wait_for(|| has_worked(handler).then_some(()));
-    assert!(Command::new("kill").args(["-KILL", &handler.to_string()]).status().unwrap().success());
+    signals::send(handler, Signal::SIGKILL);
     let demo = finish(child);
     demo.assert_well();
     assert!(demo.number("launches") >= 2, "{}", demo.numbers);

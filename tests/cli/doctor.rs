@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::at_server::{AtServer, without_server};
+use super::at_server::AtServer;
+use crate::support::without_server;
 
 const SET_UP: &str = "CREATE QUEUE dbo.Web; CREATE QUEUE dbo.Orders; CREATE QUEUE dbo.Other;
 GO

@@ -5,6 +5,10 @@ use std::process::{Child, Command, Stdio};
 
 use ssbroker::client::Broker;
 
+use crate::support::blocking_command;
+#[cfg(unix)]
+use crate::support::signals::{self, Signal};
+
 /// Kills and reaps the program when dropped, even if the test fails.
 pub(super) struct Running(Child);
 
@@ -16,7 +20,7 @@ impl Drop for Running {
 }
 
 pub(super) fn start(arguments: &[&str], password: Option<&str>) -> (Running, String, Option<String>) {
-    start_with(Command::new(env!("CARGO_BIN_EXE_ssbroker")), arguments, password)
+    start_with(blocking_command(&[]), arguments, password)
 }
 
 /// Like `start`, for a command that has the program and its environment.
@@ -68,8 +72,7 @@ async fn without_a_password_it_prints_a_random_one_and_its_certificate_can_be_tr
 #[test]
 fn it_ends_well_on_sigterm() {
     let (mut running, _, _) = start(&[], Some("Ch0sen-by-me"));
-    let pid = running.0.id().to_string();
-    assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
+    signals::send(running.0.id(), Signal::SIGTERM);
     assert_eq!(running.0.wait().unwrap().code(), Some(0));
 }
 
@@ -77,10 +80,7 @@ fn it_ends_well_on_sigterm() {
 fn an_address_in_use_is_named() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
-    let output = Command::new(env!("CARGO_BIN_EXE_ssbroker"))
-        .args(["emulator", "--listen", &address])
-        .output()
-        .unwrap();
+    let output = blocking_command(&["emulator", "--listen", &address]).output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2));
     assert!(said.starts_with(&format!("error: cannot listen on {address}: ")), "{said}");
@@ -117,7 +117,7 @@ fn a_script_that_fails_or_is_missing_ends_it_with_the_reason() {
     let file = folder.path().join("wrong.sql");
     std::fs::write(&file, "SELECT 1;\nGO\nCREATE SERVICE s ON QUEUE none;\n").unwrap();
     let run = |script: &str| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+        let mut command = blocking_command(&[]);
         let output =
             command.args(["emulator", "--listen", "127.0.0.1:0", "--script", script]).output().unwrap();
         assert!(output.stdout.is_empty(), "nobody is told where it listens");

@@ -1,11 +1,11 @@
 //! `ssbroker emulator --fault`, and a reset to the state after `--script`, as a test in another language uses them.
 
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use ssbroker::client::{Broker, QueueLocation, QueueName};
 
 use super::emulator::{Running, start};
+use crate::support::blocking_command;
 
 const PASSWORD: &str = "Ch0sen-by-me";
 
@@ -69,10 +69,7 @@ async fn more_queues_are_polled_than_one_query_can_name() {
 
 #[test]
 fn an_invalid_fault_is_a_usage_error() {
-    let output = Command::new(env!("CARGO_BIN_EXE_ssbroker"))
-        .args(["emulator", "--fault", "failover,at=3"])
-        .output()
-        .unwrap();
+    let output = blocking_command(&["emulator", "--fault", "failover,at=3"]).output().unwrap();
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&output.stderr).contains("'at' is not an option"));
 }

@@ -7,11 +7,11 @@ use ssbroker::client::{Broker, ConversationHandle, OutgoingMessage};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
 use super::jobs::add_jobs;
 use super::messages::SHOP;
 use super::stored::start_with_tables;
-use crate::support::ResultTypes;
+use crate::support::{Ended, ResultTypes, path_with_program, without_server};
 
 const SENDS: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; GRANT SEND ON SERVICE::[//shop/orders] TO u; \
                      GRANT REFERENCES ON CONTRACT::[//shop/order] TO u;";
@@ -248,10 +248,12 @@ async fn every_command_has_an_example_that_a_test_runs() {
 }
 
 fn shell(example: &str, folder: &Path, connection: &str) -> Command {
-    let program = Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
-    let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
     let mut shell = Command::new("sh");
-    shell.args(["-c", example]).env("PATH", path).env("SSBROKER_CONNECTION", connection).current_dir(folder);
+    shell
+        .args(["-c", example])
+        .env("PATH", path_with_program())
+        .env("SSBROKER_CONNECTION", connection)
+        .current_dir(folder);
     shell.stdin(Stdio::null()).kill_on_drop(true);
     shell
 }

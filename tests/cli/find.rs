@@ -3,11 +3,11 @@
 use serde_json::Value;
 use ssbroker::client::{Body, Envelope, Table};
 
-use super::at_server::{AtServer, Ended};
+use super::at_server::AtServer;
 use super::stored::tables_on_any_server;
 use crate::conformance::session::Session;
 use crate::conformance::sql::Sql;
-use crate::support::{Backend, run_script, until_number};
+use crate::support::{Backend, Ended, run_script, until_number};
 
 const MESSAGE: &str = "queue_name, service_name, message_type_name, conversation_handle, message_sequence_number, attempts, \
                        message_body";

@@ -1,9 +1,9 @@
 //! Commands that cannot show everything say so: a table is missing, or a list is shortened.
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
 use super::messages::SHOP;
 use super::stored::start_with_tables;
-use crate::support::TABLES_WITHOUT_PUMP;
+use crate::support::{Ended, TABLES_WITHOUT_PUMP, without_server};
 
 #[tokio::test]
 async fn a_missing_table_is_reported_with_a_command_that_creates_it() {

@@ -4,9 +4,9 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use super::at_server::{AtServer, Ended};
+use super::at_server::AtServer;
 use super::teams::PASSWORD;
-use crate::support::Backend;
+use crate::support::{Backend, Ended};
 
 /// A database and a user's folder.
 pub(super) struct Project {
@@ -244,11 +244,7 @@ async fn only_the_secret_and_the_configuration_are_private() {
 
     let folder = TempDir::new().unwrap();
     let mut shell = tokio::process::Command::new("sh");
-    shell.args([
-        "-c",
-        "umask 027; \"$0\" init mail --language node --kind http",
-        env!("CARGO_BIN_EXE_ssbroker"),
-    ]);
+    shell.args(["-c", "umask 027; \"$0\" init mail --language node --kind http", crate::support::PROGRAM]);
     assert!(
         shell.env_remove("SSBROKER_CONNECTION").current_dir(&folder).output().await.unwrap().status.success()
     );
@@ -403,7 +399,7 @@ async fn the_paths_keep_the_name_of_a_linked_folder() {
     std::os::unix::fs::symlink(&release, &link).unwrap();
 
     for (variable, expected) in [(&link, &link), (&root, &release)] {
-        let mut init = super::at_server::without_server(&["init", "orders", "--force", "--", "./reader"]);
+        let mut init = crate::support::without_server(&["init", "orders", "--force", "--", "./reader"]);
         assert!(init.current_dir(&link).env("PWD", variable).output().await.unwrap().status.success());
         let written = fs::read_to_string(link.join("activator.toml")).unwrap();
         let expected = expected.display();

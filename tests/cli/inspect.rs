@@ -55,7 +55,7 @@ async fn a_login_without_rights_is_told_what_it_does_not_see() {
     server
         .batch("CREATE LOGIN reader WITH PASSWORD = 'Reader#12345'; CREATE USER reader FOR LOGIN reader; ALTER ROLE db_datareader ADD MEMBER reader;")
         .await;
-    let look = async |look: &str| -> super::at_server::Ended {
+    let look = async |look: &str| -> crate::support::Ended {
         server.sqlcmd_style(&[look], "reader", "Reader#12345").output().await.unwrap().into()
     };
     let queues = look("queues").await;
@@ -65,7 +65,7 @@ async fn a_login_without_rights_is_told_what_it_does_not_see() {
     assert!(outbox.code == Some(0) && outbox.err.contains("db_owner"), "{outbox:?}");
     assert!(outbox.err.contains("unknown") && !outbox.err.contains("no message waits"), "{outbox:?}");
     let mut top = server.sqlcmd_style(&["top", "--rounds=1"], "reader", "Reader#12345");
-    let top = super::at_server::Ended::from(top.output().await.unwrap());
+    let top = crate::support::Ended::from(top.output().await.unwrap());
     assert!(top.out.contains("unknown: messages") && !top.out.contains("no message waits"), "{top:?}");
     let waits = look("waits").await;
     assert!(waits.code == Some(4) && waits.err.contains("VIEW SERVER STATE"), "{waits:?}");
@@ -98,7 +98,7 @@ async fn the_route_that_wins_is_explained() {
 async fn top_goes_on_until_it_is_stopped_and_that_is_no_failure() {
     use tokio::io::{AsyncBufReadExt, BufReader};
 
-    use crate::support::signals::{Signal, heed};
+    use crate::support::signals::{self, Signal, heed};
 
     let server = AtServer::start(SET_UP).await;
     let mut command = server.command(&["top", "--every", "1h", "--json"]);
@@ -106,7 +106,6 @@ async fn top_goes_on_until_it_is_stopped_and_that_is_no_failure() {
     let mut top = command.stdout(std::process::Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(top.stdout.take().unwrap()).lines();
     assert!(lines.next_line().await.unwrap().unwrap().contains("[dbo].[Orders]"));
-    let id = top.id().unwrap().to_string();
-    assert!(tokio::process::Command::new("kill").args(["-INT", &id]).status().await.unwrap().success());
+    signals::send(top.id().unwrap(), Signal::SIGINT);
     assert_eq!(top.wait().await.unwrap().code(), Some(0));
 }

@@ -7,7 +7,7 @@ use super::at_server::AtServer;
 use super::jobs::{add_jobs, start_with_jobs};
 use super::selecting::expect;
 use super::teams::{PASSWORD, start_with_teams};
-use crate::support::{Backend, until_number};
+use crate::support::{Backend, require, until_number};
 
 async fn show(server: &AtServer, login: &str, id: u32) -> Value {
     serde_json::from_str(&expect(server, login, &format!("jobs show {id} --json"), 0).await.out).unwrap()
@@ -94,6 +94,7 @@ async fn the_list_counts_the_queued_and_dead_jobs_that_match() {
 #[cfg(unix)]
 #[tokio::test]
 async fn a_dead_letter_is_text_on_a_terminal_and_json_in_a_pipe() {
+    require!("python3");
     let server = start_with_jobs().await;
     add_jobs(&server, "VALUES (N'\"ann\"' + NCHAR(27), N'KeyError\nStack trace:')").await;
     expect(&server, "sa", "jobs cancel 1", 0).await;
@@ -103,7 +104,7 @@ async fn a_dead_letter_is_text_on_a_terminal_and_json_in_a_pipe() {
     terminal.args([
         "-c",
         "import pty, sys; pty.spawn(sys.argv[1:])",
-        env!("CARGO_BIN_EXE_ssbroker"),
+        crate::support::PROGRAM,
         "dlq",
         "show",
         "1",

@@ -8,9 +8,9 @@ use ssbroker::client::{Body, Envelope, PoisonPolicy, Table};
 use ssbroker::{Delivery, HandlerResult};
 use tokio::sync::oneshot;
 
-use super::at_server::{AtServer, Ended};
+use super::at_server::AtServer;
 use super::stored::tables_on_any_server;
-use crate::support::{Backend, run_script, until, until_number};
+use crate::support::{Backend, Ended, run_script, until, until_number};
 
 const QUEUE: &str = "dbo.OrderQueue";
 const JOBS: &str = "SELECT COUNT(*) FROM ssbroker.work_items WITH (NOLOCK)";

@@ -6,8 +6,9 @@ use std::time::Duration;
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::process::Child;
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
 use super::messages::SHOP;
+use crate::support::{Ended, without_server};
 
 const GUID: &str = "00000000-0000-0000-0000-000000000001";
 const REQUEST: &str = "request //shop/web //shop/orders x --contract //shop/order --type //shop/new";

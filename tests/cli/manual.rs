@@ -1,9 +1,11 @@
 //! The man pages and completion scripts that the program generates for packages.
 
-use std::process::{Command, Output};
+use std::process::Output;
+
+use crate::support::blocking_command;
 
 fn ssbroker(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_ssbroker")).args(arguments).output().unwrap()
+    blocking_command(arguments).output().unwrap()
 }
 
 #[test]

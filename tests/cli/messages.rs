@@ -5,8 +5,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use ssbroker_emulator::{Fault, Trigger};
 
-use super::at_server::{AtServer, Ended};
-use crate::support::Backend;
+use super::at_server::AtServer;
+use crate::support::{Backend, Ended};
 
 pub(super) const SHOP: &str = include_str!("shop.sql");
 const TO_ORDERS: [&str; 5] =

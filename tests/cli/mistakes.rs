@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::at_server::{AtServer, Ended, without_server};
-use crate::support::{Backend, run_script};
+use super::at_server::AtServer;
+use crate::support::{Backend, Ended, run_script, without_server};
 
 const OBJECTS: &str = "CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo.Replies;
     CREATE QUEUE dbo.Inbox; CREATE SERVICE orders ON QUEUE dbo.Inbox ([DEFAULT]);

@@ -1,6 +1,7 @@
 //! `ssbroker queues`, and how a command reaches its server.
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
+use crate::support::{Ended, without_server};
 
 const SET_UP: &str = "CREATE QUEUE dbo.Orders;
 GO

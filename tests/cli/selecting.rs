@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex};
 use serde_json::{Value, json};
 use ssbroker::{Broker, Delivery, HandlerResult, Message};
 
-use super::at_server::{AtServer, Ended};
+use super::at_server::AtServer;
 use super::jobs::{add_jobs, start_with_jobs};
 use super::teams::{PASSWORD, run_as, start_with_teams};
-use crate::support::{Backend, until};
+use crate::support::{Backend, Ended, until};
 
 const CONSUMER: &str = "red_consumer";
 

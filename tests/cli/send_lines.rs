@@ -5,10 +5,10 @@ use std::process::Stdio;
 use ssbroker::client::{Body, Envelope, OutgoingMessage};
 use tokio::io::AsyncWriteExt;
 
-use super::at_server::{AtServer, Ended};
+use super::at_server::AtServer;
 use super::messages::SHOP;
 use super::text_files::{queued, saved_forms};
-use crate::support::{until_number, within};
+use crate::support::{Ended, until_number, within};
 
 const QUEUED: &str = "SELECT COUNT(*) FROM dbo.OrderQueue";
 const SEND: [&str; 6] =
@@ -77,7 +77,7 @@ async fn a_pipe_that_fails_reports_the_line_the_count_and_the_conversation() {
 async fn an_interrupted_pipe_reports_how_far_it_came() {
     use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
-    use crate::support::signals::{Signal, heed};
+    use crate::support::signals::{self, Signal, heed};
 
     let server = AtServer::start(SHOP).await;
     let mut command = server.command(&SEND);
@@ -90,8 +90,7 @@ async fn an_interrupted_pipe_reports_how_far_it_came() {
     while !errors.contains("line 100 is not sent") {
         assert_ne!(stderr.read_line(&mut errors).await.unwrap(), 0, "{errors}");
     }
-    let pid = child.id().unwrap().to_string();
-    assert!(std::process::Command::new("kill").args(["-s", "INT", &pid]).status().unwrap().success());
+    signals::send(child.id().unwrap(), Signal::SIGINT);
     stderr.read_to_string(&mut errors).await.unwrap();
     assert_eq!(child.wait().await.unwrap().code(), Some(5));
     assert!(errors.contains("stopped at line 101 after 99 messages were sent on conversation"), "{errors}");

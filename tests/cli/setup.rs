@@ -3,7 +3,8 @@
 use ssbroker::client::Broker;
 use tokio::process::Command;
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
+use crate::support::{Ended, without_server};
 
 const PASSWORD: &str = "Key-Password#1";
 /// Names that would break out of brackets, string literals or batches if they were not quoted.

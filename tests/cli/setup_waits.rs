@@ -6,8 +6,7 @@ use ssbroker::client::Broker;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
-use super::at_server::without_server;
-use crate::support::{Embedded, within};
+use crate::support::{Embedded, within, without_server};
 
 const ENABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/sql/01-enable-broker.sql");
 

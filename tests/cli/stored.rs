@@ -8,9 +8,10 @@ use serde_json::{Value, json};
 use ssbroker::Delivery;
 use ssbroker::client::{HandlerError, PoisonAction, PoisonPolicy, QueueName};
 
-use super::at_server::{AtServer, Ended};
+use super::at_server::AtServer;
 use super::messages::SHOP;
 use crate::client::soaks::{self, Budget};
+use crate::support::{Ended, path_with_program};
 
 const TABLES: [&str; 5] = [
     include_str!("../../sql/05-dead-letters.sql"),
@@ -52,12 +53,10 @@ fn page_commands() -> Vec<String> {
 
 /// Runs a line as a shell does.
 async fn shell(server: &AtServer, line: &str) -> Ended {
-    let program = Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
-    let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
     let mut shell = tokio::process::Command::new("sh");
     shell
         .args(["-c", line])
-        .env("PATH", path)
+        .env("PATH", path_with_program())
         .env("SSBROKER_CONNECTION", server.connection_of("sa", server.password()));
     Ended::from(shell.output().await.unwrap())
 }
@@ -163,7 +162,7 @@ async fn drain_ends_well_when_nothing_is_on_its_way() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn commands_that_are_killed_lose_and_double_nothing() {
-    let program = Path::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let program = Path::new(crate::support::PROGRAM);
     println!("{}", soaks::commands::run(Budget::times(24), program).await.unwrap());
 }
 

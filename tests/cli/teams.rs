@@ -5,8 +5,8 @@
 use clap::CommandFactory;
 use serde_json::Value;
 
-use super::at_server::{AtServer, Ended, without_server};
-use crate::support::{Backend, run_script};
+use super::at_server::AtServer;
+use crate::support::{Backend, Ended, run_script, without_server};
 
 pub(super) const PASSWORD: &str = "Just-enough-1";
 

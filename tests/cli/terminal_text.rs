@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::at_server::Ended;
 use super::stored::start_with_tables;
+use crate::support::Ended;
 
 /// An escape sequence, a C1 control, DEL, a bidi override and a carriage return.
 const HOSTILE: &str = "a\u{1b}[31m\u{9b}\u{7f}\u{202e}\rz";

@@ -5,8 +5,9 @@ use std::fs;
 use ssbroker::client::sql::SqlValue;
 use tempfile::TempDir;
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
 use super::messages::SHOP;
+use crate::support::{Ended, without_server};
 
 const SEND: [&str; 5] =
     ["send", "//shop/web", "//shop/orders", "--contract=//shop/order", "--type=//shop/new"];

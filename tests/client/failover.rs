@@ -210,7 +210,7 @@ async fn a_login_follows_ten_redirects_that_name_an_instance_and_not_eleven() {
 #[ignore = "slow"]
 async fn l12_failovers_lose_nothing_and_end_no_sender_worker_or_feed() {
     use super::soaks::{Budget, failover};
-    let program = std::path::Path::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let program = std::path::Path::new(crate::support::PROGRAM);
     println!(
         "{}",
         failover::run(Budget::times(4), program, Duration::from_millis(60), PATIENCE).await.unwrap()

@@ -4,7 +4,7 @@
 use ssbroker::client::Broker;
 
 use super::shop::found;
-use crate::support::Embedded;
+use crate::support::{Embedded, run_script};
 
 /// Two databases whose services know each other by certificates.
 const SET_UP: &str = include_str!("../../emulator/testscripts/fixtures/secured.sql");
@@ -46,13 +46,7 @@ async fn the_missing_piece_of_a_secured_dialog_is_named() {
     let embedded = Embedded::start().await;
     let connect =
         async |name: &str| Broker::connect(&embedded.emulator.connection_string(name)).await.unwrap();
-    // The script changes its database as it goes, which a pooled connection does not keep.
-    let mut database = "master".to_owned();
-    for batch in SET_UP.split("\nGO\n") {
-        let named = batch.lines().find_map(|line| line.strip_prefix("USE ")?.strip_suffix(';'));
-        database = named.map_or(database, str::to_owned);
-        connect(&database).await.batch(batch).await.unwrap_or_else(|error| panic!("{batch}: {error:?}"));
-    }
+    run_script(&connect("master").await, SET_UP).await;
     let sends = connect("sends").await;
     sends.batch("CREATE REMOTE SERVICE BINDING b TO SERVICE 'T' WITH USER = taker").await.unwrap();
     sends.batch(SEND).await.unwrap();

@@ -71,9 +71,7 @@ impl Street {
         self.master.batch("CREATE DATABASE Shop;").await.unwrap();
         let shop = self.connect("Shop").await;
         run_script(&shop, OBJECTS).await;
-        for batch in script.split("\nGO\n").filter(|batch| !batch.trim().is_empty()) {
-            shop.batch(batch).await.unwrap_or_else(|error| panic!("{batch}: {error:?}"));
-        }
+        run_script(&shop, script).await;
         shop
     }
 

@@ -5,9 +5,9 @@ use std::process::Stdio;
 use ssbroker::client::{Broker, BrokerOptions, Result, TokenProvider};
 use ssbroker_emulator::{Clock, Emulator};
 use tokio::io::{AsyncBufReadExt, BufReader};
-use tokio::process::Command;
 
 use super::server::{HOUR, LOGIN, Server, login_of};
+use crate::support::without_server;
 
 struct Fixed(String);
 
@@ -62,8 +62,7 @@ async fn an_external_login_has_no_password_and_can_be_disabled() {
 #[tokio::test]
 async fn the_command_writes_a_token_that_logs_in() {
     let folder = tempfile::tempdir().unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-    command.args(["emulator", "--listen", "127.0.0.1:0", "--certificate", "server.pem"]);
+    let mut command = without_server(&["emulator", "--listen", "127.0.0.1:0", "--certificate", "server.pem"]);
     command.args(["--token-file", "sa=token"]).current_dir(folder.path()).kill_on_drop(true);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     let first = BufReader::new(child.stdout.take().unwrap()).lines().next_line().await.unwrap().unwrap();

@@ -18,6 +18,7 @@ use tokio::process::Command;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::server::{HOUR, LOGIN, Server};
+use crate::support::without_server;
 
 /// The value of `IDENTITY_HEADER`.
 pub(super) const HEADER_SECRET: &str = "header-s3cret";
@@ -72,7 +73,7 @@ impl TokenEndpoint {
     /// The program, with an environment in which every kind of token comes from this mock. `PATH` leads nowhere,
     /// so the Azure CLI cannot be started.
     pub(super) fn program(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+        let mut command = without_server(&[]);
         command.env_clear().envs(std::env::var_os("SYSTEMROOT").map(|root| ("SYSTEMROOT", root)));
         command.env("PATH", "/nonexistent").env("AZURE_AUTHORITY_HOST", format!("http://{}/", self.address));
         command.env("IDENTITY_ENDPOINT", format!("http://{}/msi/token", self.address));

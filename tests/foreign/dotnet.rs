@@ -11,7 +11,9 @@ use ssbroker::client::Broker;
 use tempfile::TempDir;
 
 use crate::samples::database::Database;
-use crate::support::{Embedded, run_script};
+use crate::support::{Embedded, blocking_command, run_script};
+
+use crate::support::signals::{self, Signal};
 
 /// Runtime, driver and the OpenSSL that this runtime asks for.
 pub(super) struct DotNet {
@@ -96,8 +98,7 @@ struct Activator(Child);
 
 impl Drop for Activator {
     fn drop(&mut self) {
-        let pid = self.0.id().to_string();
-        let _ = Command::new("kill").args(["-s", "TERM", &pid]).status();
+        let _ = signals::try_send(self.0.id().cast_signed(), Signal::SIGTERM);
         let _ = self.0.wait();
     }
 }
@@ -119,9 +120,8 @@ async fn the_dotnet_sample_answers_an_order() {
     let address = format!("{},{}", embedded.emulator.address().ip(), embedded.emulator.address().port());
     let path = std::env::var("PATH").unwrap();
     let log = folder.path().join("log");
-    let mut activator = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let mut activator = blocking_command(&["activator", "run", "--config"]);
     activator
-        .args(["activator", "run", "--config"])
         .arg(configuration(folder.path(), &address))
         .env("PATH", format!("{}:{path}", dotnet.runtime.display()))
         .env("LD_LIBRARY_PATH", &dotnet.openssl)
@@ -215,11 +215,7 @@ fn configuration(folder: &Path, address: &str) -> PathBuf {
         .replace("encrypt=true", "encrypt=false");
     let (file, converted) = (folder.join("EAService.config"), folder.join("activator.toml"));
     fs::write(&file, old).unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_ssbroker"))
-        .args(["activator", "convert"])
-        .arg(file)
-        .output()
-        .unwrap();
+    let output = blocking_command(&["activator", "convert"]).arg(file).output().unwrap();
     let state = format!("[state]\ndir = \"{place}/state\"\n");
     fs::write(&converted, state + &String::from_utf8(output.stdout).unwrap()).unwrap();
     converted

@@ -8,6 +8,7 @@ use toml::Table;
 
 use super::assert_none;
 use super::page::{pages, read};
+use crate::support::{blocking_command, require};
 
 const CHECKED: [&str; 9] = ["rust", "sh", "console", "sql", "toml", "xml", "python", "javascript", "json"];
 const UNCHECKED: [&str; 6] = ["text", "yaml", "ini", "powershell", "bat", "csharp"];
@@ -39,7 +40,7 @@ fn run_on_file(command: &mut Command, name: &str, code: &str) -> Result<(), Stri
 }
 
 fn ssbroker() -> Command {
-    Command::new(env!("CARGO_BIN_EXE_ssbroker"))
+    blocking_command(&[])
 }
 
 #[test]
@@ -185,6 +186,7 @@ fn check_configuration(shown: Table) -> Result<(), String> {
 
 #[test]
 fn every_python_block_compiles() {
+    require!("python3");
     check_blocks("python", |code| {
         run_on_file(Command::new("python3").args(["-m", "py_compile"]), "block.py", code)
     });
@@ -192,9 +194,7 @@ fn every_python_block_compiles() {
 
 #[test]
 fn every_javascript_block_parses() {
-    if Command::new("node").arg("--version").output().is_err() {
-        return crate::support::skip("node is not installed");
-    }
+    require!("node");
     check_blocks("javascript", |code| run_on_file(Command::new("node").arg("--check"), "block.mjs", code));
 }
 

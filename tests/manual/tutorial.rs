@@ -9,6 +9,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use super::page::Page;
+use crate::support::require;
 
 /// The emulator's port, as part of a connection string in single quotes.
 const CHOSEN_PORT: &str = ",'\"$(sed -n '1s/.*://p' emulator.out)\"'";
@@ -19,7 +20,7 @@ fn run_script(script: &str) -> String {
     let file = |name: &str| directory.path().join(name);
     fs::write(file("handler.py"), Page::read("docs/activator/feed-protocol.md").code("python")[0]).unwrap();
     fs::write(file("activator.toml"), Page::read("docs/activator/handlers.md").code("toml")[0]).unwrap();
-    let programs = Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
+    let programs = Path::new(crate::support::PROGRAM).parent().unwrap();
     let mut shell = Command::new("sh");
     // The trap stops what a failed script leaves running. The shell has a process group of its own.
     shell.args(["-e", "-c", &format!("trap 'trap \"\" TERM; kill 0; wait' EXIT\n{script}")]).process_group(0);
@@ -55,6 +56,7 @@ fn sample_exchange(direction: &str) -> Vec<Value> {
 
 #[test]
 fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
+    require!("python3");
     let [_start, stop_emulator] = shell_blocks("docs/getting-started.md");
     let [create, send] = shell_blocks("docs/library/first-program.md");
     let [notify, run] = shell_blocks("docs/activator/handlers.md");
@@ -83,6 +85,7 @@ fn until_logged(text: &str, count: usize) -> String {
 // The README's Rust block is a doctest.
 #[test]
 fn the_readme_runs_jobs_in_an_empty_database() {
+    require!("python3");
     let [_build, _demo, _init, _run, jobs, _docker] = shell_blocks("README.md");
     let sql = Page::read("README.md").code("sql").concat();
     let table = "CREATE TABLE dbo.Customers (address nvarchar(200));";
@@ -142,6 +145,7 @@ fn the_lines_for_docker_run_on_the_emulator() {
 
 #[test]
 fn the_example_handler_answers_as_in_the_sample_exchange() {
+    require!("python3");
     let input: Vec<String> = sample_exchange("> ").iter().map(Value::to_string).collect();
     let stdout = run_script(&format!("python3 handler.py <<'END'\n{}\nEND", input.join("\n")));
     assert_eq!(json_lines(stdout.lines()), sample_exchange("< "));

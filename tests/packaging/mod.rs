@@ -11,6 +11,8 @@ use std::process::Command;
 
 use aws_lc_rs::digest::{SHA256, digest};
 
+use crate::support::{blocking_command, require};
+
 /// The image recipes, each with the folder it is built in.
 const RECIPES: [(&str, &str); 2] =
     [("packaging/Containerfile", "."), ("samples/dotnet/Containerfile", "samples/dotnet")];
@@ -25,7 +27,7 @@ fn read(file: &str) -> String {
 
 /// Checks a configuration as a user would, with the environment variable that our configurations refer to.
 fn check(file: &Path) {
-    let mut program = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let mut program = blocking_command(&[]);
     let output =
         program.args(["activator", "check"]).arg(file).env("EA_PASSWORD", "s3cret").output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -84,6 +86,7 @@ fn the_packaged_configuration_and_those_of_the_images_can_be_used() {
 
 #[test]
 fn the_packages_for_windows_and_macos_have_one_version_their_checksums_and_licences() {
+    require!("python3");
     let folder = tempfile::tempdir().unwrap();
     let (programs, out) = (folder.path().join("programs"), folder.path().join("out"));
     for program in ["windows-arm64/ssbroker.exe", "macos-arm64/ssbroker"] {

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use super::root;
+use crate::support::require;
 
 /// A registry in the folder of this script, which rejects a file while `reject` holds its name.
 const NPM: &str = r#"#!/bin/sh
@@ -70,6 +71,7 @@ fn published(output: Output) -> (bool, Vec<String>) {
 
 #[test]
 fn publishing_to_npm_can_be_repeated_and_publishes_the_launcher_last() {
+    require!("openssl");
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     write_tool(&folder.join("npm"), NPM);
@@ -102,6 +104,7 @@ fn publishing_to_npm_can_be_repeated_and_publishes_the_launcher_last() {
 #[test]
 #[ignore = "slow"]
 fn publishing_to_npm_waits_an_hour_for_the_scan_and_can_be_repeated_during_it() {
+    require!("openssl");
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     write_tool(&folder.join("npm"), SCANNING_NPM);
@@ -125,6 +128,7 @@ fn publishing_to_npm_waits_an_hour_for_the_scan_and_can_be_repeated_during_it() 
 
 #[test]
 fn a_program_that_needs_a_glibc_above_2_34_is_rejected_unless_the_builder_accepts_that() {
+    require!("python3");
     let folder = tempfile::tempdir().unwrap();
     let check = |newest: &str, variables: &[(&str, &str)]| {
         write_tool(

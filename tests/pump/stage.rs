@@ -7,10 +7,11 @@ use std::time::Duration;
 use ssbroker::client::{Broker, Row};
 use ssbroker::diagnosis::{Focus, judge};
 use tokio::io::AsyncWriteExt;
-use tokio::process::Command;
 use tokio::time::Instant;
 
-use crate::support::{AnyServer, Backend, Embedded, InDatabase, eventually, in_real_time, run_script};
+use crate::support::{
+    AnyServer, Backend, Embedded, InDatabase, eventually, in_real_time, run_script, without_server,
+};
 
 const OBJECTS: &str = "CREATE QUEUE dbo.Replies; CREATE SERVICE [web] ON QUEUE dbo.Replies;
     CREATE QUEUE dbo.Inbox; CREATE SERVICE [orders] ON QUEUE dbo.Inbox ([DEFAULT]);";
@@ -131,11 +132,8 @@ impl Stage {
     }
 
     pub(crate) async fn run_with(&self, arguments: &[&str], input: &str) -> Output {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-        command
-            .args(arguments)
-            .env("SSBROKER_CONNECTION", self.backend.connection_string())
-            .kill_on_drop(true);
+        let mut command = without_server(arguments);
+        command.env("SSBROKER_CONNECTION", self.backend.connection_string()).kill_on_drop(true);
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         in_real_time(async {

@@ -1,7 +1,7 @@
 //! The demo's handler deletes no request and no reply of a dialog that has failed.
 
 use super::database::Database;
-use crate::support::Backend;
+use crate::support::{Backend, without_server};
 
 /// Sends 120 requests, which are more than two batches. `@target` is the handler's side of the dialog.
 const REQUESTS: &str = "DECLARE @h uniqueidentifier, @target uniqueidentifier, @n int = 0;
@@ -18,8 +18,8 @@ const FAIL: &str = "END CONVERSATION @h WITH ERROR = 1 DESCRIPTION = 'cancelled'
 async fn handle(scenario: &str) -> (Database, u32) {
     let database = Database::with_script("sql/02-objects.sql").await;
     database.run(&format!("{REQUESTS} {scenario}")).await;
-    let mut handler = tokio::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-    handler.args(["digest-handler", "server", database.server.name, "dbo", "DigestQueue"]);
+    let mut handler =
+        without_server(&["digest-handler", "server", database.server.name, "dbo", "DigestQueue"]);
     let output =
         handler.env("SSBROKER_CONNECTION", database.server.connection_string()).output().await.unwrap();
     let log = String::from_utf8(output.stderr).unwrap();

@@ -1,7 +1,8 @@
 //! The scenarios in T-SQL: each runs by one command from a clean folder, and again on the same server.
 
 use std::path::Path;
-use std::process::Command;
+
+use crate::support::blocking_command;
 
 /// Each script with the last table it prints.
 const SCENARIOS: [(&str, &str); 3] = [
@@ -15,9 +16,9 @@ fn every_scenario_runs_by_one_command() {
     let folder = tempfile::tempdir().unwrap();
     for (name, printed) in SCENARIOS {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("samples/tsql/{name}.sql"));
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-        command.args(["setup", "run", "--embedded"]).arg(&script).current_dir(folder.path());
-        command.env("MasterKeyPassword", "Aa1-long-enough").env_remove("SSBROKER_CONNECTION");
+        let mut command = blocking_command(&["setup", "run", "--embedded"]);
+        command.arg(&script).current_dir(folder.path());
+        command.env("MasterKeyPassword", "Aa1-long-enough");
         let ended = command.output().unwrap();
         let errors = String::from_utf8_lossy(&ended.stderr);
         assert!(ended.status.success(), "{name}: {errors}");

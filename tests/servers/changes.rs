@@ -3,7 +3,7 @@
 use super::mail::{self, CLIENT, SERVICE, assert_works};
 use super::manual_steps::{EAST, Servers, Step, WEST, steps_under};
 use super::{column, output_of};
-use crate::support::{eventually, until_number};
+use crate::support::{eventually, require, until_number};
 
 /// Runs the T-SQL that `doctor` suggests on both servers, whatever its severity.
 async fn apply_fixes(servers: &Servers) {
@@ -134,6 +134,7 @@ async fn doctor_on_the_target_names_its_faults() {
 #[cfg(unix)]
 #[tokio::test]
 async fn the_manual_runs_jobs_on_a_second_server_with_a_restricted_login() {
+    require!("python3");
     use super::manual_steps::commands_under;
 
     let mut servers = Servers::in_real_time(super::manual_steps::block_under(mail::HEADING, "toml")).await;

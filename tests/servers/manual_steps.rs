@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 
 use super::{output_of, pending};
-use crate::support::{Embedded, eventually};
+use crate::support::{Embedded, eventually, without_server};
 
 const MANUAL: &str = concat!(
     include_str!("../../docs/operations/permissions.md"),
@@ -143,7 +143,7 @@ impl Servers {
 
     /// The program, connected to the database of a server's service.
     pub(super) fn command(&self, server: usize, words: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+        let mut command = without_server(&[]);
         command.current_dir(self.folder.path()).kill_on_drop(true).args(words.split(' '));
         command.env("SSBROKER_CONNECTION", self.connection_to(server, DATABASES[server]));
         command

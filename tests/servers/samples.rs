@@ -4,11 +4,12 @@
 use std::path::Path;
 use std::process::Command;
 
+use crate::support::path_with_program;
+
 fn output_of(script: &str, arguments: &[&str]) -> String {
-    let programs = Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
-    let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("samples/servers").join(script);
-    let output = Command::new("sh").arg(script).args(arguments).env("PATH", path).output().unwrap();
+    let output =
+        Command::new("sh").arg(script).args(arguments).env("PATH", path_with_program()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::output_of;
+use crate::support::blocking_command;
 
 /// Leaves out tests, and the folders that the builds of samples fill.
 fn shipped_files(path: PathBuf) -> Vec<PathBuf> {
@@ -44,7 +45,7 @@ fn no_shipped_text_needs_a_compatibility_level() {
 #[ignore = "slow, portable"]
 fn microsofts_parser_accepts_every_printed_script() {
     let print = |words: &str| {
-        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+        let mut command = blocking_command(&[]);
         output_of(command.args(["setup", "print"]).args(words.split_whitespace()).output().unwrap())
     };
     let help = print("--help").1;
@@ -85,8 +86,8 @@ fn the_parser_finds_later_syntax_in_a_recording() {
         ["script.sql", "exceptions", "recorded"].map(|it| folder.path().join(it));
     std::fs::create_dir(&recorded).unwrap();
     std::fs::write(&script, "EXEC (N'CREATE LOGIN app FROM ' + N'EXTERNAL PROVIDER');").unwrap();
-    let mut run = std::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-    run.args(["setup", "run", "--embedded"]).arg(&script).env("SSBROKER_TEST_RECORDING", &recorded);
+    let mut run = blocking_command(&["setup", "run", "--embedded"]);
+    run.arg(&script).env("SSBROKER_TEST_RECORDING", &recorded);
     let (is_success, said) = output_of(run.output().unwrap());
     assert!(is_success, "{said}");
     for (patterns, is_accepted) in [("", false), ("FROM EXTERNAL", true)] {

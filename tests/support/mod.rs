@@ -10,19 +10,21 @@ mod any_server;
 mod link;
 mod log;
 mod named_server;
+#[cfg(feature = "cli")]
+mod program;
 pub(crate) mod rerun;
 mod result_types;
 mod servers;
 #[cfg(unix)]
 pub(crate) mod signals;
 mod time;
+mod tools;
 pub(crate) mod twofold;
 #[cfg(all(unix, feature = "cli"))]
 mod unprivileged;
 mod wait;
 
 use std::borrow::Borrow;
-use std::io::Write;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
@@ -36,9 +38,12 @@ pub(crate) use any_server::AnyServer;
 pub(crate) use link::{Link, Loss, Transfer};
 pub(crate) use log::Log;
 pub(crate) use named_server::{NamedServer, OwnDatabase};
+#[cfg(feature = "cli")]
+pub(crate) use program::{Ended, PROGRAM, blocking_command, path_with_program, without_server};
 pub(crate) use result_types::ResultTypes;
 pub(crate) use servers::linked_servers;
 pub(crate) use time::{in_real_time, is_paused};
+pub(crate) use tools::{is_installed, require, skip};
 #[cfg(all(unix, feature = "cli"))]
 pub(crate) use unprivileged::Unprivileged;
 pub(crate) use wait::{DEADLINE, eventually, poll, until, until_number, within};
@@ -216,16 +221,9 @@ pub(crate) async fn all_backends() -> Vec<Arc<dyn Backend>> {
     backends
 }
 
-/// Reports a check that cannot run, for the gate's summary. The test runner would hide what `println!` writes.
-pub(crate) fn skip(reason: &str) {
-    std::io::stderr().write_all(format!("skipped: {reason}\n").as_bytes()).unwrap();
-}
-
-/// Runs a script of `sql/`, batch by batch.
+/// Runs the batches of a script on one session, as sqlcmd does.
 pub(crate) async fn run_script(broker: &Broker, script: &str) {
-    for batch in script.split("\nGO\n").filter(|batch| !batch.trim().is_empty()) {
-        broker.batch(batch).await.unwrap();
-    }
+    ssbroker::client::test_hooks::run_script(broker, script).await.unwrap();
 }
 
 /// Counts the statements that contain this text.

@@ -21,7 +21,7 @@ impl Unprivileged {
         // Another process makes the copy. If this one had it open for writing, the children of other tests would
         // inherit it, and running it would fail with "text file busy".
         let mut install = Command::new("install");
-        install.args(["-m", "755", env!("CARGO_BIN_EXE_ssbroker")]).arg(folder.path());
+        install.args(["-m", "755", super::PROGRAM]).arg(folder.path());
         assert!(install.status().unwrap().success());
         Self { folder }
     }

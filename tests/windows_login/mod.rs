@@ -88,7 +88,7 @@ fn an_old_file_logs_in_to_a_local_server_with_a_self_signed_certificate() {
             .replace("//orders/Notifications", "//notify")
             .replace("OrderQueue", "Orders");
         std::fs::write(domain.path("EAService.config"), text).unwrap();
-        let mut command = domain.command(env!("CARGO_BIN_EXE_ssbroker"));
+        let mut command = domain.command(crate::support::PROGRAM);
         command.args(["activator", "check", "--live"]).arg(domain.path("EAService.config"));
         command.env("KRB5CCNAME", domain.cache("orders")).output().unwrap()
     };
@@ -229,7 +229,7 @@ fn the_page_leads_to_a_daemon_that_logs_in_as_a_windows_account() {
         page.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap()).collect();
     let [keytab, ticket, configure, check, run] = blocks[..] else { panic!("the page has other blocks") };
     let shell = |script: &str| -> Command {
-        let program = std::path::Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
+        let program = std::path::Path::new(crate::support::PROGRAM).parent().unwrap();
         let settings = "export KRB5_CLIENT_KTNAME=FILE:$PWD/orders.keytab";
         let script = format!("PATH={}:$PATH; PASSWORD={PASSWORD}; {settings}\n{script}", program.display());
         let mut command = domain.command("sh");

@@ -31,7 +31,7 @@ impl Server {
     pub(super) fn start(domain: &Domain) -> Self {
         let (script, certificate) = (domain.path("objects.sql"), domain.path("server.pem"));
         std::fs::write(&script, OBJECTS).unwrap();
-        let mut command = domain.command(env!("CARGO_BIN_EXE_ssbroker"));
+        let mut command = domain.command(crate::support::PROGRAM);
         command.args(["emulator", "--listen", "127.0.0.1:0", "--database", "Orders", "--script"]).arg(script);
         command.arg("--keytab").arg(domain.path("server.keytab")).arg("--certificate").arg(certificate);
         let mut process =

@@ -11,6 +11,7 @@ use fastrand::Rng;
 use tokio::io::AsyncReadExt;
 use tokio::process::{ChildStdout, Command};
 
+use super::signal::Signal;
 use super::stage::Stage;
 use super::{Answer, Budget, Child, ensure};
 
@@ -124,10 +125,7 @@ async fn receive_until(
             tokio::time::sleep(Duration::from_millis(after * 3)).await;
             match end {
                 End::Killed => child.start_kill()?,
-                _ => {
-                    let id = child.id().ok_or("it has ended by itself")?.to_string();
-                    Command::new("kill").args(["-TERM", &id]).status().await?;
-                }
+                _ => Signal::Terminate.send(child.id().ok_or("it has ended by itself")?)?,
             }
             Ok::<_, Box<dyn Error>>(())
         };

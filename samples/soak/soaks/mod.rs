@@ -19,6 +19,7 @@ pub(crate) mod reconnect;
 pub(crate) mod requests;
 #[cfg(feature = "activator")]
 pub(crate) mod restart;
+mod signal;
 pub(crate) mod stage;
 
 use std::error::Error;

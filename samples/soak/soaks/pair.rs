@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::error::Error;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -20,6 +20,7 @@ use tempfile::TempDir;
 
 use super::limits::{OBJECTS, SEND, is_running, started};
 use super::proxy::Proxy;
+use super::signal::Signal;
 use super::{Answer, Budget, Child, ensure};
 
 /// The maximum number of handlers on both activators together.
@@ -93,9 +94,7 @@ impl Pair {
         for statement in OBJECTS {
             broker.batch(statement).await?;
         }
-        for batch in LEASES.split("\nGO\n").filter(|batch| !batch.trim().is_empty()) {
-            broker.batch(batch).await?;
-        }
+        ssbroker::client::test_hooks::run_script(&broker, LEASES).await?;
         let hosts = [Host::start(program, &emulator).await?, Host::start(program, &emulator).await?];
         let counter = Counter::start(hosts.each_ref().map(Host::log));
         let (sent, is_loaded) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(true)));
@@ -112,10 +111,10 @@ impl Pair {
         let host = &mut self.hosts[active];
         let begun = Instant::now();
         match blow {
-            Blow::Killed => host.signal("KILL")?,
+            Blow::Killed => host.signal(Signal::Kill)?,
             Blow::CutOff => host.network.cut(),
-            Blow::Stopped => host.signal("TERM")?,
-            Blow::Frozen => host.signal("STOP")?,
+            Blow::Stopped => host.signal(Signal::Terminate)?,
+            Blow::Frozen => host.signal(Signal::Stop)?,
         }
         let log = self.hosts[1 - active].log();
         until("the other one starts no handler", async || started(&log).len() > before).await?;
@@ -170,7 +169,7 @@ impl Pair {
     /// Kills both activators at once, and checks that no handler survives.
     async fn end(&mut self) -> Result<(), Box<dyn Error>> {
         for host in &self.hosts {
-            host.signal("KILL")?;
+            host.signal(Signal::Kill)?;
         }
         let logs = self.hosts.each_ref().map(Host::log);
         let running =
@@ -239,10 +238,9 @@ impl Host {
         Ok(())
     }
 
-    fn signal(&self, name: &str) -> Result<(), Box<dyn Error>> {
+    fn signal(&self, signal: Signal) -> Result<(), Box<dyn Error>> {
         let pid = self.activator.as_ref().and_then(Child::id).ok_or("the activator has ended by itself")?;
-        let sent = Command::new("kill").args(["-s", name, &pid.to_string()]).status()?;
-        ensure(sent.success(), format!("SIG{name} cannot be sent"))
+        signal.send(pid)
     }
 
     async fn ended(&mut self) -> Result<(), Box<dyn Error>> {

@@ -40,9 +40,10 @@ pub(crate) async fn run(budget: Budget, start: Start<'_>) -> Answer {
     let emulator = Emulator::start().await?;
     let connection_string = emulator.connection_string("msdb");
     let broker = Broker::connect(&connection_string).await?;
-    for batch in OBJECTS.split(';').chain(WAITERS.split("\nGO\n")).filter(|batch| !batch.trim().is_empty()) {
+    for batch in OBJECTS.split(';').filter(|batch| !batch.trim().is_empty()) {
         broker.batch(batch).await?;
     }
+    ssbroker::client::test_hooks::run_script(&broker, WAITERS).await?;
     let worker = broker.worker(QueueName::new("dbo.KillsRequests")?, Answering);
     let worker = worker.poison(PoisonPolicy::new(1, PoisonAction::EndConversation));
     let answering = tokio::spawn(worker.run_forever());

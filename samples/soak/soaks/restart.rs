@@ -12,6 +12,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 
 use super::limits::SEND;
+use super::signal::Signal;
 use super::{Answer, ensure};
 
 const READERS: i32 = 8;
@@ -69,7 +70,7 @@ pub(super) async fn run(program: &Path) -> Answer {
     let mut first = ssbroker("activator run").spawn()?;
     until_count(&broker, TAKEN, READERS).await?;
     let pid = first.id().ok_or("the activator has exited")?;
-    ensure(Command::new("kill").arg(pid.to_string()).status().await?.success(), "cannot stop the activator")?;
+    Signal::Terminate.send(pid)?;
     tokio::time::timeout(PATIENCE, first.wait()).await??;
     until_count(&broker, "sys.service_queues WHERE name = N'Orders' AND is_receive_enabled = 0", 1).await?;
 

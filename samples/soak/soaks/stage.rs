@@ -44,9 +44,7 @@ impl<E: Borrow<Emulator>> Stage<E> {
         let broker = Broker::connect(&server.borrow().connection_string("msdb")).await?;
         broker.batch(OBJECTS).await?;
         for script in TABLES {
-            for batch in script.split("\nGO\n").filter(|batch| !batch.trim().is_empty()) {
-                broker.batch(batch).await?;
-            }
+            ssbroker::client::test_hooks::run_script(&broker, script).await?;
         }
         Ok(Self { server, broker })
     }

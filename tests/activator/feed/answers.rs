@@ -5,7 +5,7 @@ use super::faults::{handler, unfit};
 use super::stage::{QUICK, Stage, lines};
 use crate::activator::daemon::{Daemon, parse};
 use crate::activator::site::status;
-use crate::support::{eventually, run_script};
+use crate::support::{eventually, require, run_script};
 use ssbroker::activator::Record;
 use ssbroker::client::Dialog;
 use std::fs;
@@ -22,6 +22,7 @@ os._exit(0)
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_decision_holds_though_its_message_was_not_read_to_the_end() {
+    require!("python3");
     let stage = Stage::new().await;
     let daemon = stage.python(HASTY, &format!("{QUICK}\nfeed = {{ retry = \"10ms\", attempts = 2 }}"));
     // More than a pipe holds.
@@ -74,6 +75,7 @@ fn in_state(dialog: &Dialog, state: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_late_end_waits_for_the_group_that_its_own_feed_holds_and_the_feed_goes_on() {
+    require!("python3");
     let stage = Stage::new().await;
     let dialog = stage.dialog().await;
     for text in ["one", "two"] {
@@ -88,6 +90,7 @@ async fn a_late_end_waits_for_the_group_that_its_own_feed_holds_and_the_feed_goe
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_end_of_a_message_that_went_back_leaves_it_its_conversation() {
+    require!("python3");
     let stage = Stage::new().await;
     let dialog = stage.send("bad").await;
     // The server rejects the first answer, so the message returns to the queue. The handler believes the message is
@@ -114,6 +117,7 @@ for line"#,
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_body_that_our_own_disk_does_not_take_is_no_fault_of_its_message() {
+    require!("python3");
     let stage = Stage::new().await;
     let keys = format!("{QUICK}\nfeed = {{ retry = \"10ms\", attempts = 1, file_above = \"1KiB\" }}");
     let daemon = stage.python(&handler("pass").replace("else:\n", "else:\n        text = 'read'\n"), &keys);
@@ -133,6 +137,7 @@ async fn a_body_that_our_own_disk_does_not_take_is_no_fault_of_its_message() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_that_cannot_be_given_up_is_told_and_those_before_it_are_settled() {
+    require!("python3");
     let stage = Stage::new().await;
     stage.objects.broker.batch("DROP TABLE [ssbroker].[dead_letters];").await.unwrap();
     let dialog = stage.dialog().await;
@@ -164,6 +169,7 @@ for line in sys.stdin:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_status_says_how_many_messages_a_process_was_fed() {
+    require!("python3");
     let stage = Stage::new().await;
     let daemon = stage.python(ECHO, QUICK);
     for number in 0..3 {

@@ -3,10 +3,12 @@
 use super::faults::handler;
 use super::stage::Stage;
 use crate::activator::site::until;
+use crate::support::require;
 use ssbroker::activator::{ProcessRecord, Record};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backlog_doubles_the_busy_handlers_up_to_max() {
+    require!("python3");
     let stage = Stage::new().await;
     for _ in 0..12 {
         stage.send("bad").await;
@@ -24,6 +26,7 @@ async fn a_backlog_doubles_the_busy_handlers_up_to_max() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backlog_in_one_conversation_stops_the_growth_at_the_first_idle_handler() {
+    require!("python3");
     let stage = Stage::new().await;
     let dialog = stage.send("bad").await;
     stage.send_on(&dialog, "behind it").await;

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use ssbroker::client::{Body, Envelope};
 
 use super::stage::{QUICK, Stage, lines};
+use crate::support::require;
 
 /// Logs each line with the contents of its file, and replies "ö" with a byte order mark, CRLF and blank lines.
 const UNTIDY: &str = r#"
@@ -37,6 +38,7 @@ async fn feed(bodies: &[Body], settings: &str) -> (Vec<Value>, Vec<Vec<u8>>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn text_is_detected_and_envelopes_are_unpacked() {
+    require!("python3");
     let packed = |text: &str| Body::from(Envelope::new(Body::utf8(text)).header("tenant", "7").unwrap());
     let large = "large ".repeat(20);
     let bodies = [Body::utf16("Привет"), Body::bytes(*b"M\xfcller"), packed("{}"), packed(&large)];
@@ -52,6 +54,7 @@ async fn text_is_detected_and_envelopes_are_unpacked() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_named_encoding_turns_detection_off() {
+    require!("python3");
     let (fed, replies) = feed(&[Body::utf8("ok"), Body::utf8("odd")], "encoding = \"utf-16\"").await;
     assert_eq!(fed[0]["body"], json!({"text": "歯", "encoding": "utf-16"}));
     assert_eq!(fed[1]["body"], json!({"base64": "b2Rk"}));

@@ -4,6 +4,7 @@ use super::faults::{fed, handler, unfit};
 use super::stage::{QUICK, Stage};
 use crate::activator::daemon::{NO_RELAUNCH, pids};
 use crate::activator::site::{cured, until, warning};
+use crate::support::require;
 use ssbroker::activator::{ProcessRecord, Record};
 
 fn has_backed_off(records: &[Record]) -> bool {
@@ -13,6 +14,7 @@ fn has_backed_off(records: &[Record]) -> bool {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow, portable"]
 async fn a_handler_that_dies_of_a_message_is_replaced_without_backoff() {
+    require!("python3");
     for (dies, keys) in
         [("raise ValueError()", ""), ("sys.exit(0)", ""), ("time.sleep(600)", "timeout = \"2s\"")]
     {
@@ -30,6 +32,7 @@ async fn a_handler_that_dies_of_a_message_is_replaced_without_backoff() {
 #[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_exit_between_messages_costs_neither_an_attempt_nor_a_backoff() {
+    require!("python3");
     for code in [0, 1] {
         let stage = Stage::new().await;
         let dialog = stage.dialog().await;
@@ -50,6 +53,7 @@ async fn an_exit_between_messages_costs_neither_an_attempt_nor_a_backoff() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_handler_that_exits_badly_at_the_end_of_its_input_is_not_launched_again() {
+    require!("python3");
     let stage = Stage::new().await;
     stage.send("good").await;
     let daemon = stage.python(&(handler("pass") + "raise EOFError()"), "feed = { idle = \"0s\" }");
@@ -60,6 +64,7 @@ async fn an_idle_handler_that_exits_badly_at_the_end_of_its_input_is_not_launche
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_message_after_a_fix_ends_the_crash_loop() {
+    require!("python3");
     let stage = Stage::new().await;
     stage.send("good").await;
     let daemon = stage.python("import no_such_module", &format!("{QUICK}\nfeed = {{ idle = \"1h\" }}"));
@@ -73,6 +78,7 @@ async fn the_first_message_after_a_fix_ends_the_crash_loop() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn when_every_message_crashes_its_handler_the_feed_pauses_instead_of_the_launches() {
+    require!("python3");
     let stage = Stage::new().await;
     for _ in 0..8 {
         stage.send("bad").await;

@@ -4,6 +4,7 @@ use super::faults::{fed, handler};
 use super::stage::{Stage, lines};
 use crate::activator::daemon::{Daemon, NO_RELAUNCH, eventually};
 use crate::activator::site::{order, until, warning};
+use crate::support::require;
 use ssbroker::activator::control::{self, Answer, Request};
 use std::fs;
 
@@ -48,6 +49,7 @@ async fn finish(stage: &Stage) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restart_lets_the_old_code_finish_its_message_and_gives_the_next_one_to_the_new_code() {
+    require!("python3");
     let stage = Stage::new().await;
     deploy(&stage, "'old'", "");
     let (daemon, state) = (busy(&stage).await, stage.file("state"));
@@ -65,6 +67,7 @@ async fn a_restart_lets_the_old_code_finish_its_message_and_gives_the_next_one_t
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reload_with_another_environment_replaces_the_handler_after_its_message() {
+    require!("python3");
     let (stage, release) = (Stage::new().await, "os.environ['RELEASE']");
     deploy(&stage, release, "env = { RELEASE = \"old\" }");
     let daemon = busy(&stage).await;
@@ -76,6 +79,7 @@ async fn a_reload_with_another_environment_replaces_the_handler_after_its_messag
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handler_that_is_killed_at_shutdown_costs_its_message_no_attempt() {
+    require!("python3");
     let stage = Stage::new().await;
     deploy(&stage, "'old'", "");
     busy(&stage).await.stop().await;
@@ -88,6 +92,7 @@ async fn a_handler_that_is_killed_at_shutdown_costs_its_message_no_attempt() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handler_that_is_stopped_because_it_hangs_costs_its_message_an_attempt() {
+    require!("python3");
     let stage = Stage::new().await;
     stage.send("bad").await;
     let keys = "stop_grace = \"1ms\"\nhang = { after = \"1s\", end = true }\nfeed = { attempts = 1 }";
@@ -99,6 +104,7 @@ async fn a_handler_that_is_stopped_because_it_hangs_costs_its_message_an_attempt
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restart_after_replaces_a_handler_after_so_many_messages() {
+    require!("python3");
     let stage = Stage::new().await;
     let dialog = stage.dialog().await;
     for _ in 0..5 {
@@ -115,6 +121,7 @@ async fn restart_after_replaces_a_handler_after_so_many_messages() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_end_that_follows_the_last_decision_of_a_handler_is_carried_out() {
+    require!("python3");
     let stage = Stage::new().await;
     stage.send("bad").await;
     let ends_last = handler("say(id=i, done=True); sys.stdin.read(); say(id=i, end=True)");
@@ -125,6 +132,7 @@ async fn an_end_that_follows_the_last_decision_of_a_handler_is_carried_out() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reload_kills_a_hanging_handler_only_if_it_replaces_it() {
+    require!("python3");
     let stage = Stage::new().await;
     let state = stage.file("state");
     let release = "os.environ['RELEASE']";

@@ -2,12 +2,14 @@
 
 use super::faults::{handler, unfit};
 use super::stage::{QUICK, Stage, lines};
+use crate::support::require;
 use ssbroker::activator::Record;
 
 const DEAD_LETTERS: &str = "SELECT COUNT(*) AS n FROM [ssbroker].[dead_letters]";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_backlog_behind_an_error_is_handled_and_replies_to_the_failed_dialog_cost_nothing() {
+    require!("python3");
     let stage = Stage::new().await;
     let dialog = stage.dialog().await;
     dialog.send_many(&stage.objects.messages(120)).await.unwrap();
@@ -20,6 +22,7 @@ async fn the_backlog_behind_an_error_is_handled_and_replies_to_the_failed_dialog
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_end_waits_for_the_unread_messages_and_a_reply_goes_out_with_a_dead_letter() {
+    require!("python3");
     let stage = Stage::new().await;
     let dialog = stage.send("bad").await;
     dialog.send_many(&stage.objects.messages(120)).await.unwrap();
@@ -34,6 +37,7 @@ async fn an_end_waits_for_the_unread_messages_and_a_reply_goes_out_with_a_dead_l
 #[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handler_that_fails_before_it_reads_a_message_is_not_charged_for_it() {
+    require!("python3");
     for program in ["import time; time.sleep(0.1)", "import sys, time; sys.stdin.readline(); time.sleep(0.1)"]
     {
         let stage = Stage::new().await;
@@ -47,6 +51,7 @@ async fn a_handler_that_fails_before_it_reads_a_message_is_not_charged_for_it() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handler_that_dies_is_charged_although_its_child_keeps_the_pipe_open() {
+    require!("python3");
     let stage = Stage::new().await;
     stage.send("bad").await;
     let dies = handler("import subprocess; subprocess.Popen(['sleep', '60']); os._exit(1)");
@@ -58,6 +63,7 @@ async fn a_handler_that_dies_is_charged_although_its_child_keeps_the_pipe_open()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_requeued_letter_reaches_a_handler_that_has_to_be_launched_for_it() {
+    require!("python3");
     let stage = Stage::new().await;
     stage.send("bad").await;
     let fixed = stage.file("fixed").display().to_string();

@@ -2,6 +2,7 @@
 
 use super::stage::{QUICK, Stage, lines};
 use crate::activator::site::{cured, warning};
+use crate::support::require;
 use ssbroker::activator::{ProcessRecord, Record};
 
 /// Logs each message it receives. `WHAT` is the placeholder for what it does with the message `bad`.
@@ -58,6 +59,7 @@ pub(super) fn unfit(records: &[Record]) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handler_that_dies_with_a_message_gets_it_again_and_then_it_is_dead() {
+    require!("python3");
     let (stage, records) = feed("os._exit(9)", "feed = { retry = \"10ms\", attempts = 2 }").await;
     assert_eq!(fed(&stage), ["one 1", "bad 1", "bad 2", "two 1"], "those before it are not fed again");
     let [(text, 2, reason)] = &stage.dead_letters().await[..] else { panic!() };
@@ -67,6 +69,7 @@ async fn a_handler_that_dies_with_a_message_gets_it_again_and_then_it_is_dead() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_dead_letter_of_a_crash_has_the_exit_status_and_the_end_of_stderr() {
+    require!("python3");
     let (stage, _) = feed("raise KeyError('vat_rate')", "feed = { attempts = 1 }").await;
     let reason = stage.dead_letters().await.remove(0).2;
     assert!(reason.starts_with("the handler ended with exit code 1: KeyError: 'vat_rate'\n"), "{reason}");
@@ -77,6 +80,7 @@ async fn the_dead_letter_of_a_crash_has_the_exit_status_and_the_end_of_stderr() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn fail_counts_an_attempt_discards_the_replies_and_keeps_the_process() {
+    require!("python3");
     let fails =
         "say(id=i, reply={'type': reply, 'body': {'text': 'half'}}); say(id=i, fail='no such customer')";
     let (stage, records) = feed(fails, "feed = { retry = \"10ms\" }").await;
@@ -87,6 +91,7 @@ async fn fail_counts_an_attempt_discards_the_replies_and_keeps_the_process() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_long_error_leaves_room_for_its_stack_trace() {
+    require!("python3");
     let fails = r"say(id=i, fail='e' * 3000 + '\nStack trace:\n  at send')";
     let (stage, _) = feed(fails, "feed = { attempts = 1 }").await;
     let (_, _, reason) = stage.dead_letters().await.remove(0);
@@ -96,6 +101,7 @@ async fn a_long_error_leaves_room_for_its_stack_trace() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow, portable"]
 async fn an_invalid_answer_ends_the_handler() {
+    require!("python3");
     for (what, told) in [
         ("say(id=i, don=True)", "not valid in the feed protocol"),
         ("say(id=str(i), done=True)", "not valid in the feed protocol"),
@@ -126,6 +132,7 @@ async fn an_invalid_answer_ends_the_handler() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn output_that_is_not_an_answer_fails_no_message() {
+    require!("python3");
     let noise = r"print('got', line); print([i]); print(i); say(level=30, msg='sent')
         say(id=i + 1, name='Ann'); say(id='a7', log='x'); say(user={'id': i}); os.write(1, b'\xff{\n')
         print(json.dumps(m, indent=2)); say(id=i, done=True); say(id=i, msg='afterwards')";
@@ -137,6 +144,7 @@ async fn output_that_is_not_an_answer_fails_no_message() {
 /// C075 for a feed-mode handler.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn c075_a_message_without_an_answer_in_time_ends_the_handler() {
+    require!("python3");
     let keys = "timeout = \"3s\"\nfeed = { retry = \"10ms\", attempts = 2 }";
     let (stage, records) = feed("time.sleep(600)", keys).await;
     assert_eq!(fed(&stage), ["one 1", "bad 1", "bad 2", "two 1"]);
@@ -145,6 +153,7 @@ async fn c075_a_message_without_an_answer_in_time_ends_the_handler() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_can_be_wanted_again_later_without_harm_to_the_handler() {
+    require!("python3");
     let again = "say(id=i, retry='20ms') if m['attempt'] < 3 else say(id=i, done=True)";
     let (stage, records) = feed(again, "feed = { attempts = 9 }").await;
     assert_eq!(fed(&stage), ["one 1", "bad 1", "bad 2", "bad 3", "two 1"]);
@@ -154,6 +163,7 @@ async fn a_message_can_be_wanted_again_later_without_harm_to_the_handler() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_the_server_refuses_counts_against_its_message_alone() {
+    require!("python3");
     let refused = "say(id=i, reply={'type': 'no such type'}, done=True)";
     let (stage, _) = feed(refused, "feed = { retry = \"10ms\", attempts = 2 }").await;
     let [(text, 2, reason)] = &stage.dead_letters().await[..] else { panic!() };
@@ -163,6 +173,7 @@ async fn what_the_server_refuses_counts_against_its_message_alone() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_the_table_a_dead_message_ends_its_conversation_and_nothing_else() {
+    require!("python3");
     let stage = Stage::new().await;
     stage
         .objects
@@ -189,6 +200,7 @@ async fn without_the_table_a_dead_message_ends_its_conversation_and_nothing_else
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_the_table_a_dead_message_with_others_behind_it_stops_the_feed_and_deletes_nothing() {
+    require!("python3");
     let stage = Stage::new().await;
     let drop_tables = "DROP TABLE [ssbroker].[attempts]; DROP TABLE [ssbroker].[dead_letters];";
     stage.objects.broker.batch(drop_tables).await.unwrap();
@@ -205,6 +217,7 @@ async fn without_the_table_a_dead_message_with_others_behind_it_stops_the_feed_a
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_of_the_system_are_fed_only_when_asked_for() {
+    require!("python3");
     for (keys, expected) in [
         ("feed = { system = true }", &["one 1", "EndDialog 1"][..]),
         ("feed = { system = false }", &["one 1"]),
@@ -224,6 +237,7 @@ async fn messages_of_the_system_are_fed_only_when_asked_for() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_body_comes_as_a_file_that_is_gone_afterwards() {
+    require!("python3");
     let stage = Stage::new().await;
     let read =
         "pass\n    if m['body'] and 'file' in m['body']: text = str(len(open(m['body']['file']).read()))";
@@ -242,6 +256,7 @@ async fn a_large_body_comes_as_a_file_that_is_gone_afterwards() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn deleted_subfolders_of_the_state_are_created_again() {
+    require!("python3");
     let stage = Stage::new().await;
     let daemon = stage.python(&handler("pass"), &format!("{QUICK}\nfeed = {{ file_above = \"1KiB\" }}"));
     let state = stage.file("state");
@@ -258,6 +273,7 @@ async fn deleted_subfolders_of_the_state_are_created_again() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handler_that_is_told_to_stop_answers_what_it_has_and_ends_well() {
+    require!("python3");
     let stage = Stage::new().await;
     let slow =
         handler("time.sleep(0.5); say(id=i, reply={'type': reply, 'body': {'text': 'late'}}, done=True)");
@@ -274,6 +290,7 @@ async fn a_handler_that_is_told_to_stop_answers_what_it_has_and_ends_well() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handler_that_says_nothing_about_its_message_is_named_and_may_go_on() {
+    require!("python3");
     let stage = Stage::new().await;
     stage.send("bad").await;
     let go = stage.file("go").display().to_string();

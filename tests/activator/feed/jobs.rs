@@ -8,6 +8,7 @@ use super::faults::{fed, handler};
 use super::stage::{QUICK, Stage};
 use crate::activator::daemon::{Daemon, NO_RELAUNCH, outcomes};
 use crate::activator::site::{order, until, warning};
+use crate::support::require;
 
 const JOBS: &str = "SELECT COUNT(*) AS n FROM ssbroker.work_items";
 
@@ -24,6 +25,7 @@ async fn stage_with(texts: &[&str]) -> Stage {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow, portable"]
 async fn a_job_that_hangs_waits_or_crashes_holds_up_no_other_of_its_conversation() {
+    require!("python3");
     for trouble in ["time.sleep(600)", "say(id=i, retry='1h')", "say(id=i, fail='a bug')", "os._exit(1)"] {
         let stage = stage_with(&["bad", "one", "two"]).await;
         let daemon = stage.python(&handler(trouble), "jobs = true\nmax = 2\nstop_grace = \"0s\"");
@@ -40,6 +42,7 @@ async fn a_job_that_hangs_waits_or_crashes_holds_up_no_other_of_its_conversation
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn explicit_attempts_end_in_a_dead_letter() {
+    require!("python3");
     let stage = stage_with(&["bad"]).await;
     let keys = format!("{QUICK}\njobs = true\nfeed = {{ attempts = 2, retry = \"10ms\" }}");
     let daemon = stage.python(&handler("say(id=i, fail='a bug')"), &keys);
@@ -51,6 +54,7 @@ async fn explicit_attempts_end_in_a_dead_letter() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_waiting_job_keeps_no_handler_is_reported_after_an_hour_and_launches_one_when_due() {
+    require!("python3");
     let stage = stage_with(&["bad"]).await;
     let fails_once = handler("say(id=i, fail='a bug') if m['attempt'] == 1 else say(id=i, done=True)");
     let daemon = stage
@@ -69,6 +73,7 @@ async fn a_waiting_job_keeps_no_handler_is_reported_after_an_hour_and_launches_o
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restart_replaces_a_handler_that_hangs_and_counts_no_attempt() {
+    require!("python3");
     let stage = stage_with(&["bad"]).await;
     let hangs_once = handler("time.sleep(600) if m['attempt'] == 1 else say(id=i, done=True)");
     let keys = "jobs = true\nstop_grace = \"1ms\"\nhang.after = \"1s\"\nfeed.attempts = 1";
@@ -84,6 +89,7 @@ async fn a_restart_replaces_a_handler_that_hangs_and_counts_no_attempt() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow, portable"]
 async fn a_process_that_keeps_failing_is_replaced_in_both_modes() {
+    require!("python3");
     for jobs in [true, false] {
         let stage = stage_with(&["bad"; 3]).await;
         let works_once =
@@ -100,6 +106,7 @@ async fn a_process_that_keeps_failing_is_replaced_in_both_modes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn during_an_outage_the_replacement_is_kept() {
+    require!("python3");
     let stage = stage_with(&["bad"; 30]).await;
     let daemon = stage.python(&handler("say(id=i, fail='down')"), "jobs = true\nfeed.retry = \"1h\"");
     stage.until(&format!("{JOBS} WHERE attempts = 1"), 30).await;
@@ -110,6 +117,7 @@ async fn during_an_outage_the_replacement_is_kept() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lower_max_and_disabling_stop_busy_feeds_after_their_message() {
+    require!("python3");
     let stage = stage_with(&["bad"; 6]).await;
     let [program, log] = ["handler.py", "log"].map(|name| stage.file(name).display().to_string());
     let waits = "while not os.path.exists(log + '.go'): time.sleep(0.01)\n        say(id=i, done=True)";
@@ -146,6 +154,7 @@ async fn a_lower_max_and_disabling_stop_busy_feeds_after_their_message() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_paused_queue_stops_its_feeds_and_the_activator_stands_in_for_them() {
+    require!("python3");
     const SEEN: &str = "SELECT COUNT(consumer_seen) AS n FROM ssbroker.job_queues";
     let (stage, keys) = (stage_with(&["one"]).await, "jobs = true\nmax = 1\nfeed.idle = \"1h\"");
     let (daemon, state) = (stage.python(&handler("pass"), keys), stage.file("state"));

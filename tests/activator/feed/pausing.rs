@@ -3,6 +3,7 @@
 use super::stage::{Stage, lines};
 use crate::activator::daemon::eventually;
 use crate::activator::site::{order, until};
+use crate::support::require;
 use ssbroker::activator::control::Request;
 use std::time::Duration;
 
@@ -22,6 +23,7 @@ time.sleep(300)
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pause_commits_the_message_in_flight_and_a_resume_feeds_the_rest() {
+    require!("python3");
     let stage = Stage::new().await;
     let dialog = stage.send("a").await;
     stage.send_on(&dialog, "b").await;

@@ -2,9 +2,11 @@
 
 use super::faults::{fed, handler};
 use super::stage::{QUICK, Stage};
+use crate::support::require;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_group_that_is_put_off_holds_up_no_other_and_keeps_its_order() {
+    require!("python3");
     let stage = Stage::new().await;
     let put_off = stage.dialog().await;
     for text in ["bad", "behind it"] {

@@ -1,19 +1,9 @@
 //! The handlers of `samples/`, each fed with real messages.
 
 use super::stage::{QUICK, Stage};
+use crate::support::{is_installed, require};
 use ssbroker::activator::Record;
 use ssbroker::client::Body;
-use std::process::{Command, Stdio};
-
-/// Whether a program can be run on this machine. Prints a `skipped:` line if not.
-fn is_there(program: &str) -> bool {
-    let version = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
-    let is_there = version.is_ok_and(|status| status.success());
-    if !is_there {
-        crate::support::skip(&format!("{program} is not there"));
-    }
-    is_there
-}
 
 /// Sends a sample handler five orders on two dialogs, and returns its replies for each dialog in order.
 async fn replies_of(command: &str, sample: &str) -> [Vec<String>; 2] {
@@ -46,14 +36,14 @@ fn upper() -> [Vec<String>; 2] {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_python_sample_answers_every_order() {
-    if is_there("python3") {
+    if is_installed("python3") {
         assert_eq!(replies_of("python3", "python/handler.py").await, upper());
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_node_sample_answers_every_order() {
-    if is_there("node") {
+    if is_installed("node") {
         assert_eq!(replies_of("node", "node/handler.mjs").await, upper());
     }
 }
@@ -69,6 +59,7 @@ async fn the_shell_sample_sends_every_order_back() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_body_that_the_python_sample_cannot_use_goes_to_the_dead_letters() {
+    require!("python3");
     let stage = Stage::new().await;
     let path = format!("{}/samples/python/handler.py", env!("CARGO_MANIFEST_DIR"));
     let reply = stage.objects.reply.clone();

@@ -9,12 +9,14 @@ use ssbroker::client::Table;
 use super::faults::{fed, handler};
 use super::stage::{QUICK, Stage};
 use crate::activator::daemon::parse;
+use crate::support::require;
 
 const SCHEDULE: &str = r#"feed.retry_schedule = ["1ms", "2d", "1ms"]"#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow, portable"]
 async fn a_failing_message_follows_the_schedule_and_holds_up_no_later_one() {
+    require!("python3");
     let follows = async |jobs: bool, (table, name): (Table, &str), failure: &str| {
         let stage = Stage::new().await;
         stage.objects.broker.ensure_tables(&[table]).await.unwrap().into_result().unwrap();

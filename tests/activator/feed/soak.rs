@@ -3,6 +3,7 @@
 
 use super::stage::{QUICK, Stage, lines};
 use crate::activator::daemon::{program, signal};
+use crate::support::require;
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::process::{Child, Command, Stdio};
@@ -128,6 +129,7 @@ async fn take_some(stage: &Stage, replies: &mut HashMap<String, usize>) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn nothing_is_lost_or_sent_twice_while_handlers_and_daemons_are_killed() {
+    require!("python3");
     Plan { messages: 2_000, dialogs: 40, handler_risk: 0.002, put_off: 0.0, max: 3, daemon_kills: 3 }
         .run()
         .await;
@@ -137,6 +139,7 @@ async fn nothing_is_lost_or_sent_twice_while_handlers_and_daemons_are_killed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn nothing_is_lost_or_sent_twice_by_one_handler_that_puts_messages_off() {
+    require!("python3");
     Plan { messages: 800, dialogs: 40, handler_risk: 0.002, put_off: 0.03, max: 1, daemon_kills: 2 }
         .run()
         .await;
@@ -146,6 +149,7 @@ async fn nothing_is_lost_or_sent_twice_by_one_handler_that_puts_messages_off() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes minutes: 100,000 messages"]
 async fn nothing_is_lost_or_sent_twice_in_a_long_run() {
+    require!("python3");
     Plan { messages: 100_000, dialogs: 400, handler_risk: 0.001, put_off: 0.01, max: 3, daemon_kills: 20 }
         .run()
         .await;

@@ -52,6 +52,7 @@ impl Stage {
     }
 
     pub(super) fn daemon(&self, command: &str, args: &[&str], keys: &str) -> Daemon {
+        assert!(command != "python3" || support::is_installed(command), "start this test with `require!`");
         Daemon::start(self.parsed(command, args, keys))
     }
 

@@ -11,9 +11,9 @@ use tokio::process::Child;
 
 use super::init::Newcomer;
 use super::stage::succeed;
-use super::starters::{expect_reply, is_installed, rejects_forged_requests};
+use super::starters::{expect_reply, rejects_forged_requests};
 use crate::activator::endpoint::ReservedPort;
-use crate::support::until_number;
+use crate::support::{is_installed, until_number};
 
 const STYLES: [&str; 6] = ["plain", "async", "nested", "generator", "async-generator", "promise"];
 

@@ -10,7 +10,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::stage::{APP, Stage, application};
 use crate::activator::endpoint::{Answer, Endpoint};
-use crate::activator::site::until;
+use crate::activator::site::{status, until};
 use crate::support;
 
 /// Passes connections on to the emulator, and keeps what each client has sent.
@@ -77,8 +77,15 @@ async fn idle_applications_share_the_session_query_and_keep_one_connection_each(
     until(&stage.state(), APP, |app| app.depth).await;
     support::until("the readers", || tap.count("AS requeued,") >= APPS as usize).await;
 
-    let (session_queries, polls) = (tap.count("AS runs_here"), tap.count("AS contract FROM"));
-    assert!((1..=polls).contains(&session_queries), "{session_queries} session queries in {polls} polls");
+    // A poll rightly asks again for each database while any session is blocked, as readers can be when they start. Later
+    // polls make up for that, but never for a query for each application.
+    support::eventually(|| async {
+        status(&stage.state()).await;
+        let (sessions, catalogs) = (tap.count("AS runs_here"), tap.count("AS contract FROM"));
+        let is_shared = (1..=catalogs).contains(&sessions);
+        is_shared.then_some(()).ok_or(format!("{sessions} session queries beside {catalogs} catalog queries"))
+    })
+    .await;
     assert_eq!(tap.count("AS first_ready"), 0, "the check for a stall counts no empty queue");
     // Two for the notification service, and a pool of four for each database.
     let open = || counters.connections_open.load(Ordering::Relaxed) - before;

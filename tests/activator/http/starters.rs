@@ -1,7 +1,6 @@
 //! The handlers that `activator init` writes, the manual's handler and the samples work with the files of `init`.
 
 use std::fs;
-use std::process::Stdio;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use ssbroker::activator::launch::Outcome;
@@ -12,16 +11,7 @@ use super::init::Newcomer;
 use super::stage::stop;
 use crate::activator::endpoint::ReservedPort;
 use crate::activator::site::{until, warning};
-use crate::support::{Backend, until_number};
-
-pub(super) fn is_installed(program: &str) -> bool {
-    let status = std::process::Command::new(program).arg("--version").stdout(Stdio::null()).status();
-    let is_installed = status.is_ok_and(|status| status.success());
-    if !is_installed {
-        crate::support::skip(&format!("{program} is not installed"));
-    }
-    is_installed
-}
+use crate::support::{Backend, is_installed, until_number};
 
 /// Follows the printed steps, and waits until the first message is handled. Returns the running programs.
 async fn first_message(user: &Newcomer, options: &str) -> Vec<Child> {

@@ -17,10 +17,10 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 
-use super::at_server::{AtServer, Ended, without_server};
+use super::at_server::AtServer;
 use super::messages::SHOP;
 use super::stored::start_with_tables;
-use crate::support::{Backend, Link, ResultTypes, eventually, within};
+use crate::support::{Backend, Ended, Link, ResultTypes, eventually, within, without_server};
 
 const ORDER_QUEUE: &str = "/queue?name=%5Bdbo%5D.%5BOrderQueue%5D";
 const PAGES: [&str; 11] = [

@@ -11,8 +11,7 @@ use ssbroker::client::Broker;
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::process::Command;
 
-use super::at_server::{Ended, without_server};
-use crate::support::{Embedded, ResultTypes, until_number};
+use crate::support::{Embedded, Ended, ResultTypes, blocking_command, until_number, without_server};
 
 const SCRATCH: &str = "SELECT COUNT(*) FROM sys.databases WHERE name LIKE N'ssbroker[_]verify%'";
 
@@ -92,7 +91,7 @@ async fn a_full_run_passes_lists_what_it_never_tries_and_satisfies_microsofts_pa
     const PASSWORD: &str = "Ch0sen-by-me";
     // An emulator in this process would also record the other tests.
     let recording = tempfile::tempdir().unwrap();
-    let mut program = std::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    let mut program = blocking_command(&[]);
     program.env(coverage::RECORDING, recording.path());
     let (_emulator, address, _) = super::emulator::start_with(program, &[], Some(PASSWORD));
     let types = ResultTypes::of(address.parse().unwrap()).await;
@@ -249,7 +248,7 @@ async fn a_writer_notices_the_trigger_of_b631b5d9() {
     let trigger = old.split("\nGO\n").find(|batch| batch.contains("CREATE OR ALTER TRIGGER")).unwrap();
     let (script, wrapper) = (folder.path().join("trigger.sql"), folder.path().join("wrapper"));
     std::fs::write(&script, trigger.replace("Orders", "t_1")).unwrap();
-    let program = env!("CARGO_BIN_EXE_ssbroker");
+    let program = crate::support::PROGRAM;
     std::fs::write(
         &wrapper,
         format!("#!/bin/sh\n'{program}' \"$@\" && '{program}' setup run '{}'\n", script.display()),

@@ -15,7 +15,7 @@ async fn run_with_damage(check: &str, batches: &[&str]) -> (Verification, String
         ["damage.sql", "wrapper", "saved"].map(|name| folder.path().join(name).display().to_string());
     std::fs::write(&script, batches.join("\nGO\n")).unwrap();
 
-    let program = env!("CARGO_BIN_EXE_ssbroker");
+    let program = crate::support::PROGRAM;
     let damage = format!("[ \"$2\" != add ] || '{program}' setup run '{script}'");
     std::fs::write(&wrapper, format!("#!/bin/sh\n'{program}' \"$@\" || exit\n{damage}\n")).unwrap();
     std::fs::set_permissions(&wrapper, std::fs::Permissions::from_mode(0o755)).unwrap();

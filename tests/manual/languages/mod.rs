@@ -12,7 +12,7 @@ fn run_pytest(file: &str, language: &str, needed: &str) {
     }
     let mut pytest = Command::new(tools.join("python/bin/python"));
     pytest.args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "-k", language, file]);
-    pytest.current_dir(root().join("tests/manual/languages")).env("SSBROKER", env!("CARGO_BIN_EXE_ssbroker"));
+    pytest.current_dir(root().join("tests/manual/languages")).env("SSBROKER", crate::support::PROGRAM);
     let output = pytest.output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }

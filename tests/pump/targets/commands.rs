@@ -5,10 +5,10 @@ use std::process::Stdio;
 use ssbroker::ErrorKind;
 use ssbroker::client::PoolOptions;
 use tokio::io::AsyncWriteExt;
-use tokio::process::{Child, ChildStdin, Command};
+use tokio::process::{Child, ChildStdin};
 
 use super::*;
-use crate::support::in_real_time;
+use crate::support::{in_real_time, without_server};
 
 const IDLE_PROCEDURE: &str = "WITH ACTIVATION (STATUS = OFF, PROCEDURE_NAME = dbo.target_keeps, MAX_QUEUE_READERS = 1, EXECUTE AS OWNER)";
 
@@ -47,8 +47,8 @@ async fn lines_warn_of_an_unknown_reader_without_the_pump_unless_it_is_known_to_
     assert!(!String::from_utf8_lossy(&elsewhere.stderr).contains("share one dialog"), "{elsewhere:?}");
 
     // This login cannot see the target's service.
-    let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-    command.args(["send", "web", "orders", "--lines"]).stdin(Stdio::null());
+    let mut command = without_server(&["send", "web", "orders", "--lines"]);
+    command.stdin(Stdio::null());
     command.env("SSBROKER_CONNECTION", stage.login("other").await);
     let hidden = in_real_time(command.output()).await.unwrap();
     assert!(String::from_utf8_lossy(&hidden.stderr).contains("share one dialog"), "{hidden:?}");
@@ -259,7 +259,7 @@ async fn init_shares_its_service_unless_it_is_set_and_suggests_a_send_that_leave
 
 /// Starts `send --lines`, and waits until its first batch has arrived.
 async fn send_from_open_pipe(stage: &Stage) -> (Child, ChildStdin) {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_ssbroker"))
+    let mut child = without_server(&[])
         .args("send web orders --contract Classic --type Work --lines".split(' '))
         .env("SSBROKER_CONNECTION", stage.backend.connection_string())
         .stdin(Stdio::piped())
@@ -334,7 +334,7 @@ async fn lines_fail_if_the_pump_has_closed_their_failed_dialogs_before_the_input
     let stage = with_pump().await;
     stage.set_target(Some("separate")).await;
     stage.sql("CREATE USER other WITHOUT LOGIN; ALTER AUTHORIZATION ON SERVICE::web TO other;").await;
-    let mut child = tokio::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"))
+    let mut child = without_server(&[])
         .args("send web orders --contract Classic --type Work --lines".split(' '))
         .env("SSBROKER_CONNECTION", stage.backend.connection_string())
         .stdin(Stdio::piped())

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use tokio::process::Command;
 
 use super::{ORDERS, database};
-use crate::support::eventually;
+use crate::support::{eventually, require, without_server};
 
 #[tokio::test(start_paused = true)]
 async fn the_warehouse_follows_the_shop() {
@@ -40,6 +40,7 @@ async fn the_warehouse_follows_the_shop() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn the_python_copy_survives_a_dropped_trigger_and_a_renamed_column() {
+    require!("python3");
     let stage = database(&format!("{ORDERS} INSERT INTO dbo.Orders VALUES (1, 10), (2, 20), (3, 30);")).await;
     stage.watch("dbo.Orders", "trigger", &["--backfill"]).await;
     let folder = tempfile::TempDir::new().unwrap();
@@ -62,10 +63,8 @@ async fn the_python_copy_survives_a_dropped_trigger_and_a_renamed_column() {
     ];
     stage.succeed(&init).await;
     stage.succeed(&["setup", "run", &path("setup.sql")]).await;
-    let mut activator = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-    activator
-        .args(["activator", "run", "--config", &config])
-        .env("SSBROKER_CONNECTION", stage.backend.connection_string());
+    let mut activator = without_server(&["activator", "run", "--config", &config]);
+    activator.env("SSBROKER_CONNECTION", stage.backend.connection_string());
     let _activator =
         activator.stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true).spawn().unwrap();
     let has_rows = async |expected: &str| {
@@ -107,6 +106,7 @@ async fn the_python_copy_survives_a_dropped_trigger_and_a_renamed_column() {
 #[cfg(unix)]
 #[test]
 fn the_python_copy_is_right_in_every_order_of_its_events() {
+    require!("python3");
     let check = r#"
 import itertools, json, pathlib, sqlite3, sys, tempfile
 sys.path.insert(0, sys.argv[1])

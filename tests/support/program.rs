@@ -1,0 +1,47 @@
+//! Starts the `ssbroker` program, without the connection settings of whoever runs the tests.
+
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+
+pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_ssbroker");
+
+/// A command for the program. Dropping its child stops the process.
+pub(crate) fn without_server(arguments: &[&str]) -> tokio::process::Command {
+    let mut command = tokio::process::Command::from(blocking_command(arguments));
+    command.kill_on_drop(true);
+    command
+}
+
+/// Like [`without_server`], for a test without a runtime. The test must wait for the child.
+pub(crate) fn blocking_command(arguments: &[&str]) -> Command {
+    let mut command = Command::new(PROGRAM);
+    command
+        .env_remove("SSBROKER_CONNECTION")
+        .env_remove("SQLCMDPASSWORD")
+        .stdin(Stdio::null())
+        .args(arguments);
+    command
+}
+
+/// A `PATH` on which a Unix shell finds the program.
+pub(crate) fn path_with_program() -> String {
+    format!("{}:{}", Path::new(PROGRAM).parent().unwrap().display(), std::env::var("PATH").unwrap())
+}
+
+/// The exit code and output of a command.
+#[derive(Debug)]
+pub(crate) struct Ended {
+    pub(crate) code: Option<i32>,
+    pub(crate) out: String,
+    pub(crate) err: String,
+}
+
+impl From<Output> for Ended {
+    fn from(output: Output) -> Self {
+        Self {
+            code: output.status.code(),
+            out: String::from_utf8(output.stdout).unwrap(),
+            err: String::from_utf8(output.stderr).unwrap(),
+        }
+    }
+}
