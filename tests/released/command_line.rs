@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use crate::support::signals::{Signal, heed};
+use crate::support::blocking_command;
+use crate::support::signals::{self, Signal, heed};
 
 const CONFIG: &str = "[state]\ndir = \"state\"\n[[notification]]\nname = \"//notify\"\nenabled = false\n\
     connection = \"server=tcp:127.0.0.1,1;user id=a;password=b\"\n[[app]]\nname = \"orders\"\ncommand = \"true\"\n\
@@ -33,9 +34,9 @@ impl Stage {
     }
 
     fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+        let mut command = blocking_command(&[]);
         command.args(line.split_ascii_whitespace()).current_dir(self.path());
-        command.env_remove("SSBROKER_CONNECTION").env("EA_PASSWORD", "secret");
+        command.env("EA_PASSWORD", "secret");
         command
     }
 
@@ -74,9 +75,8 @@ impl Stage {
     }
 }
 
-fn stopped_by(mut child: Child, signal: &str) -> Option<i32> {
-    let kill = Command::new("kill").args(["-s", signal, &child.id().to_string()]).status().unwrap();
-    assert!(kill.success());
+fn stopped_by(mut child: Child, signal: Signal) -> Option<i32> {
+    signals::send(child.id(), signal);
     child.wait().unwrap().code()
 }
 
@@ -93,7 +93,7 @@ fn demo() {
         (2, "demo --work 5"),
     ]);
     let kept = stage.start("demo --messages 1 --keep --json", || stage.said("\"verified\":1"));
-    assert_eq!(stopped_by(kept, "INT"), Some(0));
+    assert_eq!(stopped_by(kept, Signal::SIGINT), Some(0));
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn emulator() {
     std::fs::write(stage.path().join("script2.sql"), "DROP QUEUE dbo.Orders;").unwrap();
     let running = stage.start(line, || stage.said("listening on 127.0.0.1:"));
     assert!(std::fs::read_to_string(stage.path().join("own.pem")).unwrap().contains("BEGIN CERTIFICATE"));
-    assert_eq!(stopped_by(running, "TERM"), Some(0));
+    assert_eq!(stopped_by(running, Signal::SIGTERM), Some(0));
     stage.expect(&[
         (2, "emulator --listen nowhere"),
         (2, "emulator --listen 127.0.0.1:0 --script no-such.sql"),
@@ -148,7 +148,7 @@ fn activator_daemon() {
         (0, "activator reload --config activator.toml"),
         (0, "activator reload --state state"),
     ]);
-    assert_eq!(stopped_by(daemon, "TERM"), Some(0));
+    assert_eq!(stopped_by(daemon, Signal::SIGTERM), Some(0));
 }
 
 /// They are not for people: the demo's handler, and the step of the activator before any handler, which says so.

@@ -2,11 +2,10 @@
 
 use ssbroker::client::{Broker, Table};
 
-use super::upgrades::{FIRST, UPGRADE, assert_same, catalog, restore};
-use super::{
-    jobs_and_servers, kept_errors, pump_and_watches, recorded_targets, schedules_and_history,
-    separate_dialogs, stored_rejections, subscribers_and_console, unread_errors,
-};
+use super::tables::SCRIPTS as FIRST;
+use super::upgrades::{UPGRADE, assert_same, catalog, restore};
+use super::{releases, schedules_and_history};
+
 use crate::pump::stage::{Stage, send};
 use crate::support::Log;
 
@@ -40,20 +39,9 @@ impl Installer {
 #[ignore = "slow"]
 async fn every_release_ends_like_a_new_installation_and_has_lost_no_table() {
     let fresh = catalog(&Stage::start().await).await;
-    let releases = [
-        pump_and_watches::SCRIPTS[1],
-        subscribers_and_console::SCRIPTS[1],
-        jobs_and_servers::SCRIPTS[1],
-        schedules_and_history::SCRIPTS[1],
-        separate_dialogs::SCRIPTS[1],
-        recorded_targets::SCRIPTS[1],
-        stored_rejections::SCRIPTS[1],
-        unread_errors::SCRIPTS[1],
-        kept_errors::SCRIPTS[1],
-    ];
-    for script in releases {
+    for release in releases::ALL.iter().filter(|release| release.schema > 0) {
         for installer in Installer::BOTH {
-            let stage = restore(&[script]).await;
+            let stage = restore(&[release.scripts[1]]).await;
             assert_eq!(stage.finding("objects-incomplete").await, None);
             let said = installer.run(&stage).await;
             assert!(!said.contains("lost"), "{installer:?}: {said}");

@@ -46,8 +46,16 @@ def options(command: list[str]) -> list[str]:
     return lines
 
 
-def write_options(written: Path) -> None:
-    (written / "options.txt").write_text("\n".join(options([])) + "\n")
+def write_options() -> None:
+    """Adds this program's new commands and options to the list that all releases share."""
+    path = Path(__file__).with_name("options.txt")
+    commands: dict[str, list[str]] = {}
+    for line in [*path.read_text().splitlines(), *options([])]:
+        if line.startswith("ssbroker"):
+            known = commands.setdefault(line, [])
+        if line not in known:
+            known.append(line)
+    path.write_text("".join(f"{line}\n" for lines in commands.values() for line in lines))
 
 
 def write_state(written: Path) -> None:

@@ -10,26 +10,13 @@ use tokio::io::DuplexStream;
 use tokio::time::{Instant, timeout};
 use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
 
-use super::{
-    jobs_and_servers, kept_errors, pump_and_watches, recorded_targets, schedules_and_history,
-    separate_dialogs, stored_rejections, subscribers_and_console, unread_errors,
-};
+use super::release::Release;
+use super::tables::SCRIPTS as FIRST;
+use super::{jobs_and_servers, pump_and_watches, recorded_targets, subscribers_and_console};
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
 
 pub(super) const UPGRADE: [&str; 4] = ["setup", "upgrade", "--yes", "--json"];
-/// The tables of the first release, which had no pump.
-pub(super) const FIRST: [&str; 9] = [
-    include_str!("written/sql/05-dead-letters.sql"),
-    include_str!("written/sql/06-shared-pool.sql"),
-    include_str!("written/sql/07-sending.sql"),
-    include_str!("written/sql/08-delayed-messages.sql"),
-    include_str!("written/sql/09-waiters.sql"),
-    include_str!("written/sql/10-retries.sql"),
-    include_str!("written/sql/11-work-items.sql"),
-    include_str!("written/sql/12-handled-messages.sql"),
-    include_str!("written/sql/13-runs.sql"),
-];
 const LOCK_WAIT: Duration = Duration::from_secs(5);
 
 /// One line for each of ssbroker's objects, columns, index columns, definitions and permissions.
@@ -117,49 +104,8 @@ async fn run_beside_locks<'a>(server: &InDatabase, script: &'a str) -> Vec<&'a s
     stopped
 }
 
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_upgrade_from_version_3_ends_with_the_objects_of_a_new_installation() {
-    assert_upgrade_equals_installation(&jobs_and_servers::SCRIPTS).await;
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_upgrade_from_version_4_ends_with_the_objects_of_a_new_installation() {
-    assert_upgrade_equals_installation(&schedules_and_history::SCRIPTS).await;
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_upgrade_from_version_5_ends_with_the_objects_of_a_new_installation() {
-    assert_upgrade_equals_installation(&separate_dialogs::SCRIPTS).await;
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_upgrade_from_version_6_ends_with_the_objects_of_a_new_installation() {
-    assert_upgrade_equals_installation(&recorded_targets::SCRIPTS).await;
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_upgrade_from_version_7_ends_with_the_objects_of_a_new_installation() {
-    assert_upgrade_equals_installation(&stored_rejections::SCRIPTS).await;
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_upgrade_from_version_8_ends_with_the_objects_of_a_new_installation() {
-    assert_upgrade_equals_installation(&unread_errors::SCRIPTS).await;
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_upgrade_from_version_9_ends_with_the_objects_of_a_new_installation() {
-    assert_upgrade_equals_installation(&kept_errors::SCRIPTS).await;
-}
-
-async fn assert_upgrade_equals_installation(scripts: &[&str]) {
+#[tokio::main(flavor = "current_thread", start_paused = true)]
+pub(super) async fn assert_upgrade_equals_installation(Release { scripts, .. }: Release) {
     let upgraded = restore(scripts).await;
     let fresh = restore(&scripts[..1]).await;
     upgraded.succeed(&UPGRADE).await;

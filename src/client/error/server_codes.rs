@@ -89,12 +89,18 @@ pub fn is_resendable(error_code: i32) -> bool {
     error_code < 0 && RESENDABLE.contains(&error_code.unsigned_abs())
 }
 
+/// A row that starts with `_` has no constant. Give a row a name only if programs need one, because it is permanent.
+macro_rules! constant {
+    (_, $number:literal, $meaning:literal) => {};
+    ($name:ident, $number:literal, $meaning:literal) => {
+        #[doc = concat!("Error ", stringify!($number), ": ", $meaning, ".")]
+        pub const $name: u32 = $number;
+    };
+}
+
 macro_rules! catalogue {
-    ($($name:ident = $number:literal, $kind:ident, $advice:ident, $meaning:literal;)*) => {
-        $(
-            #[doc = concat!("Error ", stringify!($number), ": ", $meaning, ".")]
-            pub const $name: u32 = $number;
-        )*
+    ($($name:tt = $number:literal, $kind:ident, $advice:ident, $meaning:literal;)*) => {
+        $(constant!($name, $number, $meaning);)*
 
         /// Every known number, in ascending order.
         pub static CATALOGUE: &[ServerCode] = &[
@@ -977,11 +983,11 @@ mod tests {
         assert!(lookup(LOGIN_PASSWORD_MUST_CHANGE).unwrap().meaning.contains("must be changed"));
     }
 
-    /// Programs compare error numbers with these constants, so their values must not change.
     #[test]
-    #[allow(deprecated)]
-    fn the_constants_with_exchanged_names_keep_their_numbers() {
-        assert_eq!((PASSWORD_MUST_CHANGE, PASSWORD_EXPIRED), (18487, 18488));
+    #[allow(unreachable_pub, reason = "the macro declares a public table")]
+    fn a_row_needs_no_name() {
+        catalogue! { _ = 7, Statement, FixCall, "an error that only the emulator names"; }
+        assert_eq!((CATALOGUE[0].number, CATALOGUE[0].advice), (7, Advice::FixCall));
     }
 
     #[test]

@@ -441,6 +441,9 @@ class File:
         item, _, what = self.api.inner(number)
         if kind == "function":
             self.function(path, what, [], None)
+        elif kind == "constant" and "::server_codes::" in path:
+            # Rustdoc's value has the type as a suffix, such as `1_205u32`.
+            self.write(f"const _: () = assert!({path} == {what['const']['value'].replace('_', '')});")
         elif kind == "constant":
             self.constant(path, what["type"])
         elif kind == "static":

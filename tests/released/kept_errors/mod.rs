@@ -7,8 +7,8 @@ mod database;
 /// `dbo.Prices`.
 pub(super) const SCRIPTS: [&str; 5] = [
     super::unread_errors::SCRIPTS[0],
-    include_str!("../../../src/cli/verify/checks/version_9/tables.sql"),
-    include_str!("../../../src/cli/verify/checks/version_9/watch-orders.sql"),
-    include_str!("../../../src/cli/verify/checks/version_9/subscribe-search.sql"),
+    include_str!("written/sql/tables.sql"),
+    include_str!("written/sql/watch-orders.sql"),
+    include_str!("written/sql/subscribe-search.sql"),
     include_str!("written/sql/watch-prices.sql"),
 ];

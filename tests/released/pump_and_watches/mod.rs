@@ -1,17 +1,9 @@
 //! The programs, commands, files and tables of commit b631b5d9 keep working. `written` holds the files that its program wrote.
 
 mod api;
-mod command_line;
-#[cfg(unix)]
-mod configuration;
 mod database;
-mod snapshot;
 #[cfg(unix)]
 pub(super) mod state_folder;
-
-use super::release::{Release, Restored};
-
-const RELEASE: Release = Release("pump_and_watches");
 
 /// The objects, a trigger watch on `dbo.Orders` and a tracking watch on `dbo.Prices`.
 pub(super) const SCRIPTS: [&str; 4] = [
@@ -20,7 +12,3 @@ pub(super) const SCRIPTS: [&str; 4] = [
     include_str!("../../../src/cli/verify/checks/version_1/watch-orders.sql"),
     include_str!("written/sql/watch-prices.sql"),
 ];
-
-async fn restore() -> Restored {
-    Restored::start(SCRIPTS).await
-}

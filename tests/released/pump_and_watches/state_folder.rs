@@ -7,19 +7,21 @@ use ssbroker::activator::journal::Journal;
 use ssbroker::activator::launch::Outcome;
 use tempfile::TempDir;
 
-use super::{RELEASE, restore};
 use crate::activator::daemon::{signal, within};
 use crate::activator::endpoint::{self, Endpoint};
 use crate::activator::site::{order, until};
 use crate::released::release::{Release, Restored};
+use crate::released::releases::pump_and_watches::RELEASE;
 use crate::released::state_folder::{copy, renew_deliveries};
 
-#[test]
-fn the_written_journal_is_read_to_its_last_line() {
-    check_journal(RELEASE);
+/// Later releases have written their state folder in the same way as this one.
+#[tokio::main]
+pub(in crate::released) async fn check(release: Release) {
+    check_journal(release);
+    check_activator(release, Restored::start(release).await).await;
 }
 
-pub(in crate::released) fn check_journal(release: Release) {
+fn check_journal(release: Release) {
     let state = TempDir::new().unwrap();
     copy(&release.written("state"), state.path());
     let (_journal, replay) = Journal::open(state.path()).unwrap();
@@ -27,13 +29,7 @@ pub(in crate::released) fn check_journal(release: Release) {
     assert!(replay.kept.iter().any(|notice| notice.app == "invoices"), "{replay:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn the_activator_keeps_http_attempts_pauses_and_history() {
-    check_activator(RELEASE, restore().await).await;
-}
-
-/// Later releases have written their state folder in the same way.
-pub(in crate::released) async fn check_activator(release: Release, restored: Restored) {
+async fn check_activator(release: Release, restored: Restored) {
     let (folder, state) = (restored.folder.path(), restored.folder.path().join("state"));
     copy(&release.written("state"), &state);
     fs::copy(RELEASE.written("activator.toml"), folder.join("activator.toml")).unwrap();

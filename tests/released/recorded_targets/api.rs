@@ -8,7 +8,9 @@ use ssbroker::activator::config::AlertSettings;
 use ssbroker::client::server_codes::{MONEY_TEXT_INVALID, PRINCIPAL_RUNS_MODULE, ROLE_HAS_MEMBERS};
 use ssbroker::client::{Broker, Result, Verification};
 
-const CODES: [u32; 3] = [MONEY_TEXT_INVALID, PRINCIPAL_RUNS_MODULE, ROLE_HAS_MEMBERS];
+const _: () = assert!(MONEY_TEXT_INVALID == 235u32);
+const _: () = assert!(PRINCIPAL_RUNS_MODULE == 15136u32);
+const _: () = assert!(ROLE_HAS_MEMBERS == 15144u32);
 
 async fn install(broker: &Broker) -> Result<Verification> {
     broker.install().await

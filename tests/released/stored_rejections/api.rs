@@ -7,7 +7,7 @@ use ssbroker::client::server_codes::NESTED_IN_AGGREGATE;
 use ssbroker::{Broker, Delivery, Handler, HandlerResult, JobQueue, Result, Sender, Worker};
 use ssbroker_emulator::Emulator;
 
-const CODE: u32 = NESTED_IN_AGGREGATE;
+const _: () = assert!(NESTED_IN_AGGREGATE == 130u32);
 
 async fn job_queue<H: Handler>(broker: &Broker, handler: H) -> Result<(Sender, Worker<H>)> {
     let queue: JobQueue = broker.job_queue("mail");

@@ -19,10 +19,10 @@ const TEARDOWN: &str = include_str!("../../../../sql/99-teardown.sql");
 const VERSION_1: [&str; 2] =
     [include_str!("version_1/tables.sql"), include_str!("version_1/watch-orders.sql")];
 /// Those of the previous release. Its watch has only the subscriber `search`.
-const VERSION_9: [&str; 3] = [
-    include_str!("version_9/tables.sql"),
-    include_str!("version_9/watch-orders.sql"),
-    include_str!("version_9/subscribe-search.sql"),
+const VERSION_10: [&str; 3] = [
+    include_str!("version_10/tables.sql"),
+    include_str!("version_10/watch-orders.sql"),
+    include_str!("version_10/subscribe-search.sql"),
 ];
 
 const OBJECTS: &str =
@@ -65,7 +65,7 @@ pub(super) async fn upgrade_first(scratch: &Scratch) -> Outcome<String> {
 }
 
 pub(super) async fn upgrade_previous(scratch: &Scratch) -> Outcome<String> {
-    install(scratch, &VERSION_9).await?;
+    install(scratch, &VERSION_10).await?;
     scratch.enqueue(&["a job"]).await?;
     defer_as_jobs(scratch, 1).await?;
     let reminder = scratch.sender(&scratch.broker).schedule("reminder").after(Duration::from_secs(3_600));
@@ -75,7 +75,7 @@ pub(super) async fn upgrade_previous(scratch: &Scratch) -> Outcome<String> {
     scratch.command("schedule run reminder").await?;
     let worker = scratch.broker.worker(scratch.name("qb_#"), echo).jobs(1);
     beside(worker, scratch.expect_in_any_order("qa_#", &["a job", "a reminder"])).await?;
-    Ok("a job, a reminder and a subscriber's event of version 9 arrive after the upgrade".to_owned())
+    Ok("a job, a reminder and a subscriber's event of version 10 arrive after the upgrade".to_owned())
 }
 
 async fn install(scratch: &Scratch, scripts: &[&str]) -> Outcome {

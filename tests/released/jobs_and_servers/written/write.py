@@ -93,7 +93,7 @@ def write_snapshot() -> None:
 
 
 def main() -> None:
-    write_options(HERE)
+    write_options()
     write_scripts(HERE)
     with server([*SHARED, *WATCHES]):
         write_state_folder(HERE)

@@ -7,19 +7,13 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from jobs_and_servers.written.write import write_scripts
-from recording import options
+from recording import write_options
 
 HERE = Path(__file__).resolve().parent
 PREVIOUS = HERE / "../../unread_errors/written"
-VERSION_9 = HERE / "../../../../src/cli/verify/checks/version_9"
 
 if __name__ == "__main__":
-    if options([]) != (PREVIOUS / "options.txt").read_text().splitlines():
-        sys.exit("the options differ from those of the previous release")
-
+    write_options()
     shutil.copy(PREVIOUS / "objects.sql", HERE)
     write_scripts(HERE)
     (HERE / "objects.sql").unlink()
-
-    for name in ("tables.sql", "watch-orders.sql", "subscribe-search.sql"):
-        (HERE / "sql" / name).replace(VERSION_9 / name)

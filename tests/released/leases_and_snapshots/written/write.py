@@ -66,7 +66,7 @@ def main() -> None:
     tables = {path.name: path for path in sorted(FIRST_RELEASE.glob("sql/*.sql")) if "05" <= path.name < "14"}
     tables |= {path.name: path for path in HERE.glob("sql/*.sql")}
     scripts = [HERE / "objects.sql", *tables.values()]
-    write_options(HERE)
+    write_options()
     with server(scripts):
         write_state_and_rows()
         write_snapshot()

@@ -30,7 +30,7 @@ def write_history() -> None:
 
 
 def main() -> None:
-    write_options(HERE)
+    write_options()
     scripts = previous.write_scripts(HERE)
     with server(scripts):
         write_state_folder(HERE)

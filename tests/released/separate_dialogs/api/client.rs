@@ -18,14 +18,14 @@ async fn f53<M>(a0: &client::sending::Schedule, a1: &mut impl client::Executor, 
 async fn f54(a0: &client::sending::Schedule, a1: &mut impl client::Executor) -> client::Result<bool> {
     <client::sending::Schedule>::cancel(a0, a1).await }
 fn f55() where client::sending::Schedule: Send + Sync + Unpin + Clone + std::fmt::Debug {}
-const _: u32 = client::server_codes::HINTED_INDEX_MISSING;
-const _: u32 = client::server_codes::HINTED_INDEX_DISABLED;
-const _: u32 = client::server_codes::OUTPUT_INTO_FOREIGN_KEY;
-const _: u32 = client::server_codes::OUTPUT_INTO_CHECK;
-const _: u32 = client::server_codes::SEEK_COLUMN_INVALID;
-const _: u32 = client::server_codes::SCAN_DATA_MOVED;
-const _: u32 = client::server_codes::HINT_CONFLICTS_WITH_VIEW;
-const _: u32 = client::server_codes::NO_PLAN_FOR_HINTS;
+const _: () = assert!(client::server_codes::HINTED_INDEX_MISSING == 308u32);
+const _: () = assert!(client::server_codes::HINTED_INDEX_DISABLED == 315u32);
+const _: () = assert!(client::server_codes::OUTPUT_INTO_FOREIGN_KEY == 332u32);
+const _: () = assert!(client::server_codes::OUTPUT_INTO_CHECK == 333u32);
+const _: () = assert!(client::server_codes::SEEK_COLUMN_INVALID == 362u32);
+const _: () = assert!(client::server_codes::SCAN_DATA_MOVED == 601u32);
+const _: () = assert!(client::server_codes::HINT_CONFLICTS_WITH_VIEW == 4138u32);
+const _: () = assert!(client::server_codes::NO_PLAN_FOR_HINTS == 8622u32);
 fn f344(a0: client::Sender) -> client::Sender { <client::Sender>::dialog_per_message(a0) }
 fn f346(a0: &client::Sender, a1: impl ToString) -> client::sending::Schedule { <client::Sender>::schedule(a0,
     a1) }

@@ -17,7 +17,7 @@ def write_snapshot(written: Path) -> None:
 
 
 def main(written: Path) -> None:
-    write_options(written)
+    write_options()
     scripts = previous.write_scripts(written)
     with server(scripts):
         write_state_folder(written)

@@ -12,7 +12,7 @@ from recording import check_commands, server, sql, write_findings, write_options
 HERE = Path(__file__).resolve().parent
 
 if __name__ == "__main__":
-    write_options(HERE)
+    write_options()
     scripts = previous.write_scripts(HERE)
     with server([*scripts, HERE / "rejections.sql"]):
         wait_until(lambda: previous.rows("SELECT COUNT(*) FROM ssbroker.rejections") == [["1"]])

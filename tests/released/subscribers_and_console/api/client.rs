@@ -17,13 +17,13 @@ fn f63() where client::workers::WorkerHealth: Send + Sync + Unpin + Clone + Copy
     PartialEq + Eq {}
 fn f101(a0: &client::changes::ChangeSource) -> bool { <client::changes::ChangeSource>::is_last_of_backfill(a0)
     }
-const _: u32 = client::server_codes::INDEX_UNKNOWN;
-const _: u32 = client::server_codes::PREDICATE_TWICE;
-const _: u32 = client::server_codes::PREDICATE_TARGET_KIND;
-const _: u32 = client::server_codes::POLICY_ALREADY_ENABLED;
-const _: u32 = client::server_codes::PREDICATE_TARGET_UNKNOWN;
-const _: u32 = client::server_codes::PREDICATE_FUNCTION_UNKNOWN;
-const _: u32 = client::server_codes::ROW_BLOCKED;
+const _: () = assert!(client::server_codes::INDEX_UNKNOWN == 2727u32);
+const _: () = assert!(client::server_codes::PREDICATE_TWICE == 33262u32);
+const _: () = assert!(client::server_codes::PREDICATE_TARGET_KIND == 33263u32);
+const _: () = assert!(client::server_codes::POLICY_ALREADY_ENABLED == 33264u32);
+const _: () = assert!(client::server_codes::PREDICATE_TARGET_UNKNOWN == 33268u32);
+const _: () = assert!(client::server_codes::PREDICATE_FUNCTION_UNKNOWN == 33270u32);
+const _: () = assert!(client::server_codes::ROW_BLOCKED == 33504u32);
 fn f152<T, B>(a: client::Change<T, B>) -> Option<Vec<String>> { a.changed }
 fn f208(a0: &client::Broker) -> impl Future<Output = client::Result<()>> + Send { <client::Broker>::close(a0)
     }
