@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ssbroker::activator::Outcome;
 use ssbroker::activator::config;
+use ssbroker::activator::launch::Outcome;
 use ssbroker::{BrokerOptions, Delivery, HandlerResult, Launch, Table};
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
