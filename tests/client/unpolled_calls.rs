@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use ssbroker::client::{Destination, OutgoingMessage, PoolOptions, Table};
-use ssbroker::{Body, Delivery};
+use ssbroker::client::{Destination, OutgoingMessage, PoolOptions, Table, UnknownType};
+use ssbroker::{Body, Delivery, ErrorKind};
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
@@ -123,4 +123,51 @@ async fn calls_that_are_too_short_for_the_first_use_succeed_later() {
         }
         assert!(!results[0] && results[11], "request: {is_request}; {results:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_call_that_stops_being_polled_at_any_point_holds_up_no_send() {
+    for way in ["flush", "close", "retire_idle", "commit"] {
+        let shop = Shop::start(&[]).await;
+        for milliseconds in 0..12 {
+            let sender =
+                shop.admin.dialog_pool(PoolOptions::default()).unwrap().sender("web", "orders").key(1);
+            let mut tx = shop.admin.begin().await.unwrap();
+            if way == "commit" {
+                tx.send(&sender, "DEFAULT", "first").await.unwrap();
+            } else {
+                sender.send("DEFAULT", "first").await.unwrap();
+            }
+
+            // A flush has to wait for the slot of this slow send.
+            let _slow = (way == "flush").then(|| begin(sender.send_all(vec![("DEFAULT", "slow"); 500])));
+            let mut call = match way {
+                "flush" => sender.flush().boxed(),
+                "close" => sender.close().boxed(),
+                "retire_idle" => sender.pool().retire_idle(Duration::ZERO).boxed(),
+                _ => tx.commit().boxed(),
+            };
+            let early = timeout(Duration::from_millis(milliseconds), &mut call).await;
+
+            timeout(SECOND, sender.send("DEFAULT", "next")).await.expect(way).unwrap();
+            match early {
+                Ok(result) => result.unwrap(),
+                Err(_) => call.await.unwrap(),
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_flush_whose_result_is_never_read_leaves_its_report_to_the_next() {
+    let shop = Shop::start(&[Table::Sending]).await;
+    let sender = shop.admin.sender("web", "nowhere");
+    sender.send("DEFAULT", "order").await.unwrap();
+    shop.fail_dialogs().await;
+    shop.admin.worker("Web", UnknownType::Refuse).drain_then_exit(SECOND).run_forever().await.unwrap();
+
+    let unread = begin(sender.flush());
+    sleep(10 * SECOND).await;
+    drop(unread);
+    assert_eq!(sender.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused);
 }

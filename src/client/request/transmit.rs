@@ -14,7 +14,7 @@ use super::waiters::{WaiterId, Waiters};
 use crate::client::connect::{Response, Session, SessionPool};
 use crate::client::conversation::{self, validation};
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::Instant;
+use crate::client::runtime::{AsCaller, Instant};
 use crate::client::statements::{self, DialogSpec, MOST_SHARED_REQUESTS, Remembered, Statement};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
 
@@ -100,7 +100,8 @@ impl Transmitter {
         }
         let (answer, answered) = oneshot::channel();
         if !self.enqueue(Waiting { waiter, spec, message, answer }) {
-            tokio::spawn(SendingTask { transmitter: Arc::clone(self), is_finished: false }.run());
+            let task = SendingTask { transmitter: Arc::clone(self), is_finished: false };
+            tokio::spawn(AsCaller::without_trace(task.run()));
         }
         match limit.run(answered).await {
             Some(Ok(Answer::Done(conversation))) => conversation,

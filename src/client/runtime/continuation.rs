@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll, Waker};
 
 use futures_util::FutureExt as _;
-use futures_util::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::task::unconstrained;
-use tracing::Instrument as _;
+
+use super::AsCaller;
 
 /// Polls a call once, and then leaves it to a task. Dropping the future drops the call at once.
 pub(crate) async fn continue_in_task<T, F>(make: impl FnOnce(Continuation<T>) -> F) -> T
@@ -21,7 +21,7 @@ where
     F: Future<Output = T> + Send + 'static,
 {
     let owner = Owner(Arc::new_cyclic(|call| {
-        let future = Some(make(Continuation(call.clone())).in_current_span().boxed());
+        let future = Some(AsCaller::new(make(Continuation(call.clone()))));
         Call {
             state: Mutex::new(State { future, output: None, owner: None, task: None }),
             runtime: Handle::current(),
@@ -77,7 +77,7 @@ struct Call<T> {
 
 struct State<T> {
     /// `None` once the call has finished or was dropped.
-    future: Option<BoxFuture<'static, T>>,
+    future: Option<AsCaller<T>>,
     output: Option<T>,
     owner: Option<Waker>,
     /// Set while the task polls the future. Before and after that, the owner does.

@@ -3,6 +3,7 @@
 //! Time follows Tokio's clock, so tests can pause it. Randomness, including the order of hash maps, can be seeded, so
 //! a simulation can replay a run. `clippy.toml` and `tests/architecture` reject other sources.
 
+mod caller;
 mod clock;
 mod continuation;
 mod hashing;
@@ -10,6 +11,7 @@ mod random;
 mod shared_tasks;
 mod simulation;
 
+pub(crate) use caller::AsCaller;
 pub(crate) use clock::{Instant, system_time};
 pub(crate) use continuation::{Continuation, continue_in_task};
 pub(crate) use hashing::{HashMap, HashSet};

@@ -9,9 +9,8 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared};
 use tokio::task::AbortHandle;
 use tokio_util::task::AbortOnDropHandle;
-use tracing::Instrument as _;
 
-use super::HashMap;
+use super::{AsCaller, HashMap};
 
 /// `None` if the task has panicked, or has ended with its runtime.
 type Output<T> = Shared<BoxFuture<'static, Option<T>>>;
@@ -48,7 +47,7 @@ impl<K: Clone + Eq + Hash, T: Clone + Send + Sync + 'static> SharedTasks<K, T> {
             return (output.clone(), false);
         }
 
-        let task = tokio::spawn(work().in_current_span());
+        let task = tokio::spawn(AsCaller::new(work()));
         let (handle, output) =
             (task.abort_handle(), AbortOnDropHandle::new(task).map(Result::ok).boxed().shared());
         tasks.insert(key.clone(), (handle, output.clone()));

@@ -16,7 +16,7 @@ use crate::client::connect::SessionPool;
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, validation};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
-use crate::client::runtime::random_fraction;
+use crate::client::runtime::{continue_in_task, random_fraction};
 use crate::client::statements::{self, DialogSpec, Due, DuePage, Opening, Scope};
 use crate::client::values::{Backoff, MessageTypeName, OutgoingMessage, Row, SqlValue};
 
@@ -89,6 +89,11 @@ impl DialogPool {
     /// unknown whether they were sent; they are not sent twice.
     pub async fn send_due(&self) -> Result<DueSent> {
         self.note_sending_delayed();
+        let pool = self.clone();
+        continue_in_task(|_| async move { pool.send_next_due().await }).await
+    }
+
+    async fn send_next_due(&self) -> Result<DueSent> {
         let mut locked = Vec::new();
         // The messages of a locked dialog pile up, and can fill the first page. Those of other dialogs are newer.
         for page in [DuePage::Oldest, DuePage::Newest] {

@@ -7,6 +7,7 @@ use super::sender::Sender;
 use super::staged::{Sent, Staged, send_staged};
 use crate::client::connect::{PooledSession, Session, SessionPool};
 use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::runtime::continue_in_task;
 use crate::client::statements::isolation::{self, IsolationLevel};
 use crate::client::statements::{self, Statement};
 use crate::client::values::{Body, MessageTypeName, Results, SqlValue};
@@ -129,18 +130,22 @@ impl Transaction {
         Ok(())
     }
 
-    /// Sends the messages and commits, normally in one request.
+    /// Sends the messages and commits, normally in one request. After its first poll, it continues until it finishes or is
+    /// dropped, so it never leaves a send waiting for its caller.
     ///
     /// # Errors
     /// [`ErrorKind::CommitUnknown`] if the response was lost. Then either everything or nothing was committed.
     /// After any other error nothing was committed, and [`Error::is_retryable`] says whether to repeat the
     /// transaction.
     pub async fn commit(mut self) -> Result<()> {
-        let committed = self.send_and_commit().await;
-        if committed.is_err() {
-            roll_back(self.session()).await;
-        }
-        committed
+        continue_in_task(|_| async move {
+            let committed = self.send_and_commit().await;
+            if committed.is_err() {
+                roll_back(self.session()).await;
+            }
+            committed
+        })
+        .await
     }
 
     /// Rolls back, and waits until the server has released the locks. Dropping the transaction does the same in

@@ -10,6 +10,7 @@ use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, Result};
+use crate::client::runtime::continue_in_task;
 use crate::client::statements::{self, Scope};
 use crate::client::values::{
     Body, ConversationHandle, MessageTypeName, OutgoingMessage, Row, SqlDateTime, SqlValue,
@@ -134,7 +135,8 @@ impl DialogPool {
     /// table. [`CommitUnknown`](crate::ErrorKind::CommitUnknown) when the response was lost: check whether it is still listed.
     /// Dropping the future leaves it unknown whether it happened; it is not sent twice.
     pub async fn send_unsent(&self, id: i64) -> Result<bool> {
-        self.send_unsent_using(self, id).await
+        let pool = self.clone();
+        continue_in_task(|_| async move { pool.send_unsent_using(&pool, id).await }).await
     }
 
     /// Like [`send_unsent`](Self::send_unsent), but uses the pool `encrypted` for a message that requires encryption.

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use opentelemetry::trace::{SpanKind, Status, TracerProvider};
+use opentelemetry::Context;
+use opentelemetry::trace::{
+    FutureExt as _, SpanKind, Status, TraceContextExt as _, Tracer as _, TracerProvider,
+};
 use opentelemetry_sdk::trace::{InMemorySpanExporter, SdkTracerProvider, SpanData};
 use ssbroker::client::Envelope;
 use ssbroker::{Delivery, HandlerError, HandlerResult, Sender, with_state};
@@ -167,4 +170,16 @@ async fn the_first_concurrent_sends_keep_the_order_of_their_key() {
     let received: Vec<String> = messages.iter().map(|message| message.body.to_text().unwrap()).collect();
     assert_eq!(received, numbers);
     assert!(messages.iter().all(|message| message.envelope().unwrap().is_some()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_concurrent_sends_keep_a_context_that_has_no_tracing_span() {
+    let shop = shop().await;
+    let sender = orders(&shop).propagate_trace();
+    let provider = SdkTracerProvider::builder().build();
+    let context = Context::new().with_span(provider.tracer("test").start("checkout"));
+    try_join_all((0..5).map(|_| sender.send("order", "teapot"))).with_context(context).await.unwrap();
+
+    let messages = shop.peek(ssbroker::QueueName::new("Incoming").unwrap(), None, 9).await.unwrap();
+    assert_eq!(messages.iter().filter_map(|it| it.envelope().unwrap()?.trace_context()).count(), 5);
 }

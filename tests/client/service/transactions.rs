@@ -1,10 +1,12 @@
 //! A row and its message commit together, or not at all.
 
-use std::task::Poll;
+use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use ssbroker::client::{BrokerOptions, PoolOptions, server_codes};
 use ssbroker::{Body, Broker, ErrorKind};
 use ssbroker_emulator::{Fault, Trigger};
+use tokio::time::timeout;
 
 use super::{INSERT, fail_dialogs, number, orders, place, pools, queued, shop, sorted, stored};
 
@@ -192,37 +194,26 @@ async fn a_lost_commit_is_unknown_and_a_failover_between_transactions_costs_noth
     assert_eq!(queued(&shop, "Incoming").await, ["a", "c", "d", "e"]);
 }
 
-/// Polls a future at most `polls` times, and drops it.
-async fn cut_short<T>(polls: usize, future: impl Future<Output = T>) -> Option<T> {
-    let (mut future, mut left) = (Box::pin(future), polls);
-    std::future::poll_fn(move |context| {
-        left -= 1;
-        match future.as_mut().poll(context) {
-            Poll::Pending if left > 0 => Poll::Pending,
-            Poll::Pending => Poll::Ready(None),
-            Poll::Ready(done) => Poll::Ready(Some(done)),
-        }
-    })
-    .await
-}
-
 #[tokio::test(start_paused = true)]
 async fn cancelling_at_every_await_keeps_rows_and_messages_together() {
     let shop = shop().await;
-    let mut polls = 1;
+    // The commit continues in a task, so only the clock reaches its awaits.
+    shop.emulator().faults().plan(Trigger::request().always(), Fault::DelayAnswer(Duration::from_millis(1)));
+    let mut elapsed = 0;
     // Each round has a new pool, so it also passes the checks and begins a dialog.
     loop {
         let sender =
             shop.dialog_pool(PoolOptions::default()).unwrap().sender("web", "orders").contract("plain");
         let sender = sender.key("k");
-        let placed = cut_short(polls, place(&shop, &sender, &format!("cut {polls}"))).await;
-        place(&shop, &sender, &format!("after {polls}")).await.unwrap();
-        if let Some(placed) = placed {
+        let item = format!("cut {elapsed}");
+        let placed = timeout(Duration::from_millis(elapsed), place(&shop, &sender, &item)).await;
+        place(&shop, &sender, &format!("after {elapsed}")).await.unwrap();
+        if let Ok(placed) = placed {
             break placed.unwrap();
         }
-        polls += 1;
+        elapsed += 1;
     }
-    assert!(polls > 5, "{polls}");
+    assert!(elapsed > 5, "{elapsed}");
     assert_eq!(stored(&shop).await, sorted(queued(&shop, "Incoming").await));
 }
 
@@ -233,8 +224,8 @@ async fn a_transaction_cannot_commit_after_a_cancelled_call() {
         let mut tx = shop.begin().await.unwrap();
         tx.execute(INSERT, &["teapot".into()]).await.unwrap();
         let finished = match cancels_send {
-            true => cut_short(1, tx.send(&orders(&shop), "order", "teapot")).await,
-            false => cut_short(1, tx.execute("WAITFOR DELAY '00:10:00'", &[])).await.map(|it| it.map(drop)),
+            true => tx.send(&orders(&shop), "order", "teapot").now_or_never(),
+            false => tx.execute("WAITFOR DELAY '00:10:00'", &[]).now_or_never().map(|it| it.map(drop)),
         };
         assert!(finished.is_none());
         assert!(tx.commit().await.unwrap_err().to_string().contains("cancelled"));

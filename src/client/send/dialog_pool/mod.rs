@@ -329,6 +329,10 @@ impl DialogPool {
     /// The pool may be used afterwards. Dialogs stay open while another running pool sends to their destination,
     /// and so do those of a [shared](PoolOptions::shared) pool. Messages on the next dialog can overtake those that
     /// the target has not handled yet, so a service that will start again should call [`flush`](Self::flush) instead.
+    /// Only a pool with an end-of-stream message has to be closed at shutdown, because no later pool uses its dialogs.
+    ///
+    /// After its first poll, this call continues until it finishes or is dropped, so it never leaves a send waiting for
+    /// its caller. So do `flush` and `retire_idle`.
     ///
     /// # Errors
     /// With the number of messages: [`Transient`](ErrorKind::Transient) if some are still pending, which the
@@ -364,18 +368,18 @@ impl DialogPool {
     ///
     /// # Errors
     /// As [`close`](Self::close), but it repeats its report of unsent messages until `flush` or `close` has reported them.
-    /// Dropping the future stops between two dialogs.
+    /// Dropping the future leaves the remaining dialogs open.
     pub async fn retire_idle(&self, idle: Duration) -> Result<()> {
         close(&self.inner, Selection::Idle(idle), Goal::End).await
     }
 
     /// Closes the dialogs to one destination, whatever its key.
     pub(super) async fn close_destination(&self, destination: &Destination) -> Result<()> {
-        close(&self.inner, Selection::Route(&destination.route), Goal::End).await
+        close(&self.inner, Selection::Route(destination.route.clone()), Goal::End).await
     }
 
     pub(super) async fn flush_destination(&self, destination: &Destination) -> Result<()> {
-        close(&self.inner, Selection::Route(&destination.route), Goal::Deliver).await
+        close(&self.inner, Selection::Route(destination.route.clone()), Goal::Deliver).await
     }
 
     pub(crate) fn attachment(&self) -> &Attachment {
@@ -409,7 +413,7 @@ impl Pool {
 }
 
 /// Ends a call that waits up to `timeout` for delivery, even if the server is down or silent.
-async fn within(timeout: Duration, waiting: impl Future<Output = Result<()>>) -> Result<()> {
+async fn within<T>(timeout: Duration, waiting: impl Future<Output = Result<T>>) -> Result<T> {
     let limit = timeout.saturating_add(LAST_CHECK_TIMEOUT);
     tokio::time::timeout(limit, Box::pin(waiting)).await.unwrap_or_else(|_elapsed| {
         let text = format!(

@@ -5,13 +5,14 @@
 //!
 //! A round reads its dialogs together, so only one that needs work costs requests of its own.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::dialog::{is_ended, needs_work};
 use super::moved::MovedSearch;
 use super::undelivered::{SEE_PENDING, Undelivered};
 use crate::client::error::Result;
-use crate::client::runtime::{HashMap, HashSet, Instant};
+use crate::client::runtime::{HashMap, HashSet, Instant, continue_in_task};
 use crate::client::send::delivery_status::DialogStatus;
 use crate::client::send::dialog_pool::repair::Ends;
 use crate::client::send::dialog_pool::state::{Report, SetAside};
@@ -31,27 +32,27 @@ pub(crate) enum Goal {
 }
 
 /// Which dialogs are closed.
-#[derive(Clone, Copy)]
-pub(crate) enum Selection<'a> {
+#[derive(Clone)]
+pub(crate) enum Selection {
     All,
-    Route(&'a Route),
+    Route(Route),
     /// Dialogs that are not in use and on which nothing was sent for this long.
     Idle(Duration),
 }
 
-impl<'a> Selection<'a> {
-    fn route(self) -> Option<&'a Route> {
+impl Selection {
+    fn route(&self) -> Option<&Route> {
         match self {
             Self::Route(route) => Some(route),
             Self::All | Self::Idle(_) => None,
         }
     }
 
-    fn includes(self, aside: &SetAside) -> bool {
+    fn includes(&self, aside: &SetAside) -> bool {
         match self {
             Self::All => true,
             Self::Route(route) => route.describes(&aside.spec),
-            Self::Idle(idle) => aside.since.elapsed() >= idle,
+            Self::Idle(idle) => aside.since.elapsed() >= *idle,
         }
     }
 }
@@ -59,10 +60,8 @@ impl<'a> Selection<'a> {
 /// One call that closes dialogs, and what its rounds have done so far.
 struct Closing<'a> {
     pool: &'a Pool,
-    selection: Selection<'a>,
+    selection: &'a Selection,
     goal: Goal,
-    /// Its number in the pool's reports.
-    number: u64,
     /// The dialogs that this round has read before working on them.
     statuses: HashMap<ConversationHandle, DeliveryStatus>,
     /// For each destination checked in this round, whether no other pool uses its slots.
@@ -78,33 +77,62 @@ struct Closing<'a> {
 }
 
 /// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
-pub(crate) async fn close(pool: &Pool, selection: Selection<'_>, goal: Goal) -> Result<()> {
-    let (statuses, is_alone, selected, delivered) = Default::default();
-    let number = pool.state().reports.begin(selection.route().map(Route::number));
-    let moved = MovedSearch::new(pool, selection.route());
-    let closing = Closing {
-        pool,
-        selection,
-        goal,
-        number,
-        statuses,
-        is_alone,
-        selected,
-        delivered,
-        moved,
-        has_successors: false,
-    };
-    within(pool.options.close_timeout, closing.run()).await
+///
+/// The rounds wait for slots and hold them, so they continue in a task. The report is taken only when the caller gets the
+/// result, because no later call repeats it.
+pub(crate) async fn close(pool: &Arc<Pool>, selection: Selection, goal: Goal) -> Result<()> {
+    let timeout = pool.options.close_timeout;
+    let call = RunningCall::begin(pool, &selection);
+    let rounds = continue_in_task(|_| {
+        let (pool, selection) = (Arc::clone(pool), selection.clone());
+        async move { within(timeout, Closing::new(&pool, &selection, goal).run()).await }
+    });
+
+    let mut left = rounds.await?;
+    Report { unsent: left.unsent, forgotten: left.forgotten } = call.report(&selection);
+    left.into_result(timeout)
 }
 
-impl Drop for Closing<'_> {
+/// A call's entry in the pool's reports, which is removed when this is dropped.
+struct RunningCall<'a> {
+    pool: &'a Pool,
+    number: u64,
+}
+
+impl<'a> RunningCall<'a> {
+    fn begin(pool: &'a Pool, selection: &Selection) -> Self {
+        Self { pool, number: pool.state().reports.begin(selection.route().map(Route::number)) }
+    }
+
+    /// The unsent messages, and the forgotten routes that this call has not checked. `retire_idle` often runs in the
+    /// background, so it leaves its report for the next call too.
+    fn report(&self, selection: &Selection) -> Report {
+        let reports = &mut self.pool.state().reports;
+        match selection {
+            Selection::Idle(_) => Report { forgotten: 0, ..reports.read(self.number) },
+            Selection::Route(_) if self.pool.options.shares_slots() => {
+                Report { forgotten: 0, ..reports.take(self.number) }
+            }
+            Selection::Route(_) | Selection::All => reports.take(self.number),
+        }
+    }
+}
+
+impl Drop for RunningCall<'_> {
     fn drop(&mut self) {
         self.pool.state().reports.end(self.number);
     }
 }
 
-impl Closing<'_> {
-    async fn run(mut self) -> Result<()> {
+impl<'a> Closing<'a> {
+    fn new(pool: &'a Pool, selection: &'a Selection, goal: Goal) -> Self {
+        let (statuses, is_alone, selected, delivered) = Default::default();
+        let moved = MovedSearch::new(pool, selection.route());
+        Self { pool, selection, goal, statuses, is_alone, selected, delivered, moved, has_successors: false }
+    }
+
+    /// Runs the rounds, and returns the messages that are still pending after the last one.
+    async fn run(mut self) -> Result<Undelivered> {
         let started = Instant::now();
         let timeout = self.pool.options.close_timeout;
         if self.pool.options.shares_slots() && !matches!(self.selection, Selection::Idle(_)) {
@@ -143,8 +171,7 @@ impl Closing<'_> {
                 self.moved.forget_delivered();
             }
             if is_over(&left) && !(has_moved && left.has_none_pending()) {
-                Report { unsent: left.unsent, forgotten: left.forgotten } = self.report();
-                return left.into_result(timeout);
+                return Ok(left);
             }
             tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
             checks += 1;
@@ -170,19 +197,6 @@ impl Closing<'_> {
             }
         }
         Ok(())
-    }
-
-    /// The unsent messages, and the forgotten routes that this call has not checked. `retire_idle` often runs in the
-    /// background, so it leaves its report for the next call too.
-    fn report(&self) -> Report {
-        let reports = &mut self.pool.state().reports;
-        match self.selection {
-            Selection::Idle(_) => Report { forgotten: 0, ..reports.read(self.number) },
-            Selection::Route(_) if self.pool.options.shares_slots() => {
-                Report { forgotten: 0, ..reports.take(self.number) }
-            }
-            Selection::Route(_) | Selection::All => reports.take(self.number),
-        }
     }
 
     fn selected_aside(&self) -> Vec<SetAside> {
@@ -295,7 +309,7 @@ impl Closing<'_> {
             for index in 0..slots.width() {
                 let lease = match self.selection {
                     Selection::Idle(idle) => slots.try_lease(index).filter(|lease| {
-                        lease.is_idle(idle, Instant::now())
+                        lease.is_idle(*idle, Instant::now())
                             || lease.dialog().is_some_and(|it| self.selected.contains(&it))
                     }),
                     Selection::All | Selection::Route(_) => Some(slots.lease(index).await),

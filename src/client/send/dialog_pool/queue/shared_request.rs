@@ -21,7 +21,7 @@ use crate::client::connect::{PooledSession, Session};
 use crate::client::conversation;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, Result};
-use crate::client::runtime::Instant;
+use crate::client::runtime::{AsCaller, Instant};
 use crate::client::send::dialog_pool::slots::{Decision, Room};
 use crate::client::send::dialog_pool::{Choice, Lease, Pool, Sharing};
 use crate::client::statements::Scope;
@@ -57,7 +57,8 @@ struct QueueTask {
 
 /// Starts a task of a queue, which the caller has counted.
 pub(crate) fn start(pool: Arc<Pool>, queue: Arc<CallQueue>) {
-    tokio::spawn(QueueTask { pool, queue, slots: Vec::new(), is_finished: false }.run());
+    let task = QueueTask { pool, queue, slots: Vec::new(), is_finished: false };
+    tokio::spawn(AsCaller::without_trace(task.run()));
 }
 
 impl QueueTask {

@@ -19,7 +19,7 @@ use crate::client::connect::{PooledSession, Session, instance_of};
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, MOST_BYTES};
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::Instant;
+use crate::client::runtime::{AsCaller, Instant};
 use crate::client::send::dialog_pool::send::is_over;
 use crate::client::send::dialog_pool::slots::{slot_of_key, stable_hash};
 use crate::client::send::dialog_pool::state::InSlot;
@@ -315,7 +315,7 @@ impl DialogPool {
         };
         let borrowed = if may_hold_lock {
             // The task keeps running after the time is up, and finishes once this transaction has released its locks.
-            match tokio::time::timeout(SLOT_TIMEOUT, tokio::spawn(borrowing)).await {
+            match tokio::time::timeout(SLOT_TIMEOUT, tokio::spawn(AsCaller::new(borrowing))).await {
                 Ok(Ok(borrowed)) => borrowed,
                 _ => Err(try_again("the pool may be waiting for a dialog that this transaction has locked")),
             }
