@@ -6,6 +6,8 @@ use futures_util::future::join_all;
 use ssbroker::client::{Broker, ErrorKind, PoolOptions, Table};
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::time::{sleep, timeout};
+use tracing::instrument::WithSubscriber as _;
+use tracing::{Instrument as _, info_span};
 
 use super::shared_dialogs::Shop;
 use crate::support::Log;
@@ -145,4 +147,39 @@ async fn the_timeout_of_a_request_names_the_present_cause() {
     assert!(!time_out().await.contains("ordres"));
     shop.run("ALTER QUEUE Orders WITH STATUS = OFF").await;
     assert!(time_out().await.contains("its queue is disabled"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_disabled_queue_or_broker_causes_a_warning() {
+    let (shop, log) = (Shop::start(&[]).await, Log::capture());
+    shop.run("ALTER QUEUE Orders WITH STATUS = OFF").await;
+    send(&shop.admin, "orders").await;
+    send(&shop.admin, "orders").await;
+    assert_eq!(log.lines_with("its queue is disabled").len(), 1);
+
+    shop.run("ALTER DATABASE Shop SET DISABLE_BROKER WITH ROLLBACK IMMEDIATE").await;
+    let app = shop.log_in(GRANTS).await;
+    send(&app, "shipping").await;
+    let elsewhere = app.sender("web", "far").broker_instance("6F9619FF-8B86-D011-B42D-00C04FC964FF");
+    elsewhere.send("DEFAULT", "order").await.unwrap();
+    assert_eq!(log.lines_with("Service Broker is disabled").len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_warning_reaches_the_callers_own_subscriber() {
+    let shop = Shop::start(&[]).await;
+    let own = Log::capture();
+    let calls = async {
+        let in_span = async {
+            join_all((0..3).map(|_| send(&shop.admin, "first"))).await;
+            drop(shop.admin.request("web", "second", "DEFAULT", "x").post().await.unwrap());
+        };
+        in_span.instrument(info_span!("checkout")).await;
+    };
+    let calls = calls.with_current_subscriber();
+
+    let of_other_tasks = Log::capture();
+    calls.await;
+    sleep(SECOND).await;
+    assert_eq!((own.lines_with(WARNING).len(), of_other_tasks.lines_with(WARNING).len()), (2, 0));
 }

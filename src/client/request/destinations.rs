@@ -29,7 +29,7 @@ impl Destinations {
 
     /// Why a request would not arrive now, if the catalog shows that.
     pub(super) async fn find_cause(&self, sessions: &SessionPool, spec: &DialogSpec) -> Option<String> {
-        self.checks.run(&Route::of(spec), || check(sessions.clone(), spec.clone())).await??.into_cause()
+        self.checks.run(&Route::of(spec), || check(sessions.clone(), spec.clone())).await??.cause().cloned()
     }
 }
 

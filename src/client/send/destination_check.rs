@@ -32,8 +32,12 @@ impl DestinationCheck {
         let [database, service, described @ .., last] = results else { return Err(incomplete()) };
         let last = last.rows().first().ok_or_else(incomplete)?;
         let procedure = last.get("sender_procedure")?;
+        let describe =
+            |obstacle| format!("messages to \"{}\" are not delivered, because {obstacle}", spec.to);
         if spec.broker_instance.as_deref().is_some_and(|it| !it.eq_ignore_ascii_case("CURRENT DATABASE")) {
-            return Ok(Self { procedure, ..Self::default() });
+            // The target may be elsewhere, but a disabled broker holds up those messages too.
+            let obstacle = Target::from_rows(database.rows())?.obstacle.map(describe);
+            return Ok(Self { obstacle, procedure, ..Self::default() });
         }
 
         let target = Target::from_rows(&[database.rows(), service.rows()].concat())?;
@@ -46,18 +50,16 @@ impl DestinationCheck {
         });
         let absence =
             is_missing.then(|| format!("{}; check its name and its case", target.not_found(to.as_str())));
-        let obstacle =
-            target.obstacle.map(|it| format!("messages to \"{to}\" are not delivered, because {it}"));
-        Ok(Self { refusal, absence, obstacle, procedure })
+        Ok(Self { refusal, absence, obstacle: target.obstacle.map(describe), procedure })
     }
 
     /// Why a message would not arrive now.
-    pub(crate) fn into_cause(self) -> Option<String> {
-        self.refusal.or(self.absence).or(self.obstacle)
+    pub(crate) fn cause(&self) -> Option<&String> {
+        self.refusal.as_ref().or(self.absence.as_ref()).or(self.obstacle.as_ref())
     }
 
     pub(crate) fn log(&self, spec: &DialogSpec) {
-        if let Some(cause) = self.refusal.as_ref().or(self.absence.as_ref()) {
+        if let Some(cause) = self.cause() {
             tracing::warn!(from = %spec.from, "messages cannot be delivered: {cause}");
         }
         if let Some(procedure) = &self.procedure {
