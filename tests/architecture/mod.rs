@@ -192,7 +192,7 @@ const ABSENCES: &[Absence] = &[
             "src/client/connect/entra/failure.rs",
             "src/client/connect/entra/plan.rs",
             "src/client/engine/batch_size.rs",
-            "src/client/engine/denied_ends.rs",
+            "src/client/conversation/denied_ends.rs",
             "src/client/engine/endings.rs",
             "src/client/engine/jobs/board.rs",
             "src/client/engine/jobs/held.rs",

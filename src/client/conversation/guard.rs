@@ -16,13 +16,16 @@ use crate::client::statements::guard::EndOptions;
 pub(crate) use crate::client::statements::guard::EndRule;
 use crate::client::values::{ConversationHandle, QueueName, Row};
 
+/// The savepoint that undoes the copies of a conversation's pending messages.
+const BEFORE_COPY: &str = "ssb_before_copy";
+
 /// The result of an attempt to end a conversation without deleting a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Ending {
     /// Our side is ended, or had been ended before.
     Ended,
-    /// It stays open because the peer has not ended it and it has not failed.
+    /// It stays open because the peer has not ended it and it has not failed, or because this login may not end it.
     Active,
     /// It stays open because some of its messages are still on the queue.
     Unread,
@@ -66,20 +69,45 @@ pub(crate) async fn end(
         if report.ending != Ending::Pending {
             return Ok(report);
         }
-        let unsent = match pending::copy_to_unsent(session, conversation, rule.error()).await? {
-            Some(unsent) => unsent,
-            None if matches!(rule, EndRule::RequestFailed(_)) => 0,
-            None => return Ok(report),
+
+        // The messages of a conversation that stays open are still pending, so the next attempt copies them again.
+        session.save(BEFORE_COPY).await?;
+        let moved = copy_and_end(session, queue, conversation, rule).await;
+        let leaves_copies = match &moved {
+            Ok(report) => report.is_some_and(|report| report.ending != Ending::Ended),
+            Err(_) => session.is_clean() && session.has_usable_transaction().await,
         };
-        if unsent > 0 {
-            tracing::error!(
-                %conversation, unsent,
-                "messages were not delivered and are moved to ssbroker.unsent; see `ssbroker unsent list`"
-            );
+        if leaves_copies {
+            session.rollback_to(BEFORE_COPY).await?;
         }
-        Ok(EndReport { unsent, ..attempt(session, queue, conversation, rule, true).await? })
+        Ok(moved?.unwrap_or(report))
     };
     ending.await.map_err(|error: Error| error.during(format_args!("ending {conversation}")))
+}
+
+/// Copies the pending messages to `ssbroker.unsent`, and asks the guard again. Returns `None`, and changes nothing, if
+/// they have to stay in the transmission queue.
+async fn copy_and_end(
+    session: &mut Session,
+    queue: &QueueName,
+    conversation: ConversationHandle,
+    rule: &EndRule,
+) -> Result<Option<EndReport>> {
+    let unsent = match pending::copy_to_unsent(session, conversation, rule.error()).await? {
+        Some(unsent) => unsent,
+        None if matches!(rule, EndRule::RequestFailed(_)) => 0,
+        None => return Ok(None),
+    };
+
+    let mut report = attempt(session, queue, conversation, rule, true).await?;
+    if report.ending == Ending::Ended && unsent > 0 {
+        report.unsent = unsent;
+        tracing::error!(
+            %conversation, unsent,
+            "messages were not delivered and are moved to ssbroker.unsent; see `ssbroker unsent list`"
+        );
+    }
+    Ok(Some(report))
 }
 
 /// Like [`end`], but ends a shared dialog too, and leaves pending messages to the caller.
@@ -96,6 +124,27 @@ pub(crate) async fn attempt(
         .await
 }
 
+/// Ends our side of a dialog in one request and a transaction of its own, unless it has failed or a message is unread,
+/// pending or uncommitted. Also returns the row of [`statements::undelivered`], as it was just before the end.
+pub(crate) async fn end_if_delivered(
+    session: &mut Session,
+    queue: &QueueName,
+    dialog: ConversationHandle,
+) -> Result<(Ending, Row)> {
+    let results = session.execute(&statements::guard::end_if_delivered(queue, dialog)).await;
+    // The request cannot catch every error, such as that its queue has been dropped.
+    if session.in_transaction() {
+        session.rollback_if_open().await?;
+    }
+
+    let [status, outcome] = <[Row; 2]>::try_from(results?.into_rows()).map_err(|_rows| no_outcome())?;
+    Ok((report_in(&outcome)?.ending, status))
+}
+
+fn no_outcome() -> Error {
+    Error::new(ErrorKind::Protocol, "the server did not say whether the conversation was ended")
+}
+
 async fn attempt_with(
     session: &mut Session,
     queue: &QueueName,
@@ -105,10 +154,7 @@ async fn attempt_with(
 ) -> Result<EndReport> {
     let statement = statements::guard::end_guarded(queue, conversation, rule, options);
     let results = session.execute(&statement).await?;
-    let row = results.first_row().ok_or_else(|| {
-        Error::new(ErrorKind::Protocol, "the server did not say whether the conversation was ended")
-    })?;
-    full_report_in(conversation, row)
+    full_report_in(conversation, results.first_row().ok_or_else(no_outcome)?)
 }
 
 /// Reads the row of [`statements::guard::end_guarded`], and logs the Error message that the end has deleted.

@@ -5,6 +5,8 @@
 //! calls them with its session, joining the receiving transaction. Dropping one of these futures leaves the
 //! session busy, so that it is discarded and the server rolls back whatever was not committed.
 
+pub(crate) mod denied_ends;
+pub(crate) mod end_attempt;
 pub(crate) mod errors;
 pub(crate) mod guard;
 pub(crate) mod hidden_queue;

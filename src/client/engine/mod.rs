@@ -28,7 +28,6 @@ mod batch_run;
 mod batch_size;
 mod consumer;
 mod delivery;
-mod denied_ends;
 mod effects;
 mod end_first;
 mod endings;

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use super::denied_ends::Denial;
 use super::end_first::EndFirst;
 use super::failure::PoisonAction;
 use super::jobs::Dispatcher;
@@ -18,9 +17,10 @@ use super::state::State;
 use super::stats::{Counters, count_many};
 use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation::Ending;
+use crate::client::conversation::end_attempt::EndAttempt;
 use crate::client::conversation::errors::ErrorKeeper;
-use crate::client::conversation::guard::{self, EndReport, EndRule};
-use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
+use crate::client::conversation::guard::{EndReport, EndRule};
+use crate::client::error::{CREATE_TABLES, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
 use crate::client::statements::{self, Statement, consuming};
 use crate::client::telemetry;
@@ -278,22 +278,9 @@ impl Engine {
         self.state().denied_ends.advice()
     }
 
-    /// The result of an attempt to end a conversation. If the login may not end it, that is logged once, and the handlers'
-    /// work is committed all the same, unless the end is what disposes of a message.
+    /// The result of [`guarded_end`]. A conversation that the login may not end usually counts as active.
     pub(super) fn report_of(&self, attempt: EndAttempt, rule: &EndRule) -> Result<EndReport> {
-        let (denial, error) = match attempt {
-            EndAttempt::Checked(report) => return Ok(report),
-            EndAttempt::Denied(denial, error) => (denial, error),
-        };
-        let advice = self.state().denied_ends.denied(denial);
-        if let Some(advice) = advice {
-            tracing::warn!(
-                queue = &*self.queue,
-                "a conversation stays open because this login may not end it; {advice}"
-            );
-        }
-        tracing::debug!(queue = &*self.queue, %error, ?denial, "the server has denied the end of a conversation");
-        if matches!(rule, EndRule::WithError { .. }) { Err(error) } else { Ok(Ending::Active.into()) }
+        attempt.into_report(&self.queue, rule, &mut self.state().denied_ends)
     }
 
     /// Logs the error of an end that has to follow the commit of a reply. The peer may end the conversation first, and
@@ -335,12 +322,6 @@ impl Engine {
     }
 }
 
-/// The outcome of [`guarded_end`], for [`Engine::report_of`].
-pub(super) enum EndAttempt {
-    Checked(EndReport),
-    Denied(Denial, Error),
-}
-
 /// Ends a conversation through the guard, in the open transaction. It stays open while it has messages in
 /// `waiting_table`.
 pub(super) async fn guarded_end(
@@ -356,28 +337,5 @@ pub(super) async fn guarded_end(
             return Ok(EndAttempt::Checked(Ending::Unread.into()));
         }
     }
-    match guard::end(session, queue, conversation, rule).await {
-        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-            Ok(EndAttempt::Denied(explain_denial(session, queue, conversation).await?, error))
-        }
-        ended => ended.map(EndAttempt::Checked),
-    }
-}
-
-async fn explain_denial(
-    session: &mut Session,
-    queue: &QueueName,
-    conversation: ConversationHandle,
-) -> Result<Denial> {
-    let results = session.execute(&statements::guard::explain_denial(queue, conversation)).await?;
-    let Some(row) = results.first_row() else { return Ok(Denial::Target) };
-    Ok(if row.get::<bool>("is_of_pump")? {
-        Denial::OfPump
-    } else if row.get::<Option<bool>>("is_initiator")? == Some(true) {
-        Denial::Initiator
-    } else if row.get::<i32>("owns_service")? == 1 {
-        Denial::EarlierOwner
-    } else {
-        Denial::Target
-    })
+    EndAttempt::run(session, queue, conversation, rule).await
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::absent_requesters::AbsentRequesters;
-use super::denied_ends::DeniedEnds;
 use super::endings::Endings;
 use super::failure::{
     Admission, Deferrals, FailedMessages, LastAttempts, LostTransactions, Outage, Probe, Rollbacks, Ticket,
@@ -16,6 +15,7 @@ use super::health::Connections;
 use super::jobs::Slowdown;
 use super::parallelism::Parallelism;
 use super::reader::{Candidate, Listing, Schedule};
+use crate::client::conversation::denied_ends::DeniedEnds;
 use crate::client::runtime::{HashSet, Instant};
 use crate::client::statements::ItemOrder;
 use crate::client::values::{Message, MessageKey};

@@ -16,6 +16,7 @@ use super::shorten::receive_again;
 use super::task::lost;
 use super::transaction::{Transaction, gone};
 use crate::client::connect::{Response, Session};
+use crate::client::conversation::end_attempt::EndAttempt;
 use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::guard::{self, EndReport, EndRule};
 use crate::client::conversation::{self, Ending, SendOutcome};
@@ -244,6 +245,9 @@ impl Batch {
     /// whole batch is handled, and again after each later batch of the conversation while it returns
     /// [`Ending::Unread`]. A [`Worker`](crate::client::Worker) does all of that by itself.
     ///
+    /// If this login may not end the conversation, it stays open with its pending messages, and the result is
+    /// [`Ending::Active`]. The receiver warns of that once, unless the dialog belongs to the pump, which ends it later.
+    ///
     /// # Errors
     /// Server errors. Cancelling is safe.
     ///
@@ -262,7 +266,13 @@ impl Batch {
     /// ```
     pub async fn end_if_finished(&mut self, conversation: ConversationHandle) -> Result<Ending> {
         let rule = self.failures.of(conversation).map_or(EndRule::IfFinished, EndRule::Failed);
-        self.end_guarded(conversation, rule).await.map(|report| report.ending)
+        let (queue, rule_for_task) = (self.spec.queue.clone(), rule.clone());
+        let attempt = self.on_session(move |session| {
+            Box::pin(async move { EndAttempt::run(session, &queue, conversation, &rule_for_task).await })
+        });
+
+        let report = attempt.await?.into_report(&self.queue, &rule, &mut self.failures.denied_ends())?;
+        Ok(report.ending)
     }
 
     /// Stores an Error message that no code of the user gets.

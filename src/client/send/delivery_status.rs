@@ -105,7 +105,7 @@ fn no_status() -> Error {
     Error::new(ErrorKind::Protocol, "the server did not return the status of a conversation")
 }
 
-fn status_in(row: &Row) -> Result<DeliveryStatus> {
+pub(super) fn status_in(row: &Row) -> Result<DeliveryStatus> {
     let state = row.get::<Option<String>>("state")?;
     let reason: Option<String> = row.get("transmission_status")?;
     Ok(DeliveryStatus {

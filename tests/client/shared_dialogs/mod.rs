@@ -1,7 +1,9 @@
 //! The dialogs that all senders to a destination share: they lead only to that destination, no handler ends them, and no
 //! frozen process keeps them locked.
 
+mod closing;
 mod commits;
+mod denied_ends;
 mod destinations;
 mod ending;
 mod flushing;

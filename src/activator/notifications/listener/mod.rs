@@ -263,16 +263,8 @@ async fn end_finished(
 ) -> client::Result<Vec<ConversationHandle>> {
     let mut unread = Vec::new();
     for conversation in conversations {
-        match batch.end_if_finished(conversation).await {
-            Ok(Ending::Unread) => unread.push(conversation),
-            Ok(_) => {}
-            // Failing here would return the message to the head of the queue, before every later notification.
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => tracing::warn!(
-                target: "activator", %conversation,
-                "the activator's login may not end this conversation; have a db_owner run `ssbroker end \
-                 {conversation}`"
-            ),
-            Err(error) => return Err(error),
+        if batch.end_if_finished(conversation).await? == Ending::Unread {
+            unread.push(conversation);
         }
     }
     Ok(unread)

@@ -2,6 +2,8 @@
 
 mod shared_dialogs;
 
+use super::pending::UNDELIVERED;
+use super::slots::LOCK_GROUP;
 use super::template::{Template, template};
 use super::watches::WATCH_SCHEMA;
 use super::{Argument, COMMIT, Statement, quoted_text, rollback_to};
@@ -156,6 +158,13 @@ pub(crate) fn and_commit(end_each: Statement<'static>) -> Statement<'static> {
     let text = template!("sql/end_each_and_commit.sql", commit = COMMIT)
         .fill(&[("end_each_guarded", end_each.text())]);
     Statement { text: text.into(), ..end_each }
+}
+
+/// Locks, checks and ends a dialog, and commits. `sql/end_if_delivered.sql` describes its two rows.
+pub(crate) fn end_if_delivered(queue: &QueueName, handle: ConversationHandle) -> Statement<'static> {
+    let text = template!("sql/end_if_delivered.sql", lock_group = LOCK_GROUP, delivery_status = UNDELIVERED)
+        .fill(&[("check_and_end", &check_and_end(&queue.quoted(), &EndRule::IfDelivered, false))]);
+    Statement::new(text).bind_handle("@handle", handle)
 }
 
 /// Returns a row if a message that is rejected on this conversation is to become a dead letter too.

@@ -16,6 +16,9 @@ pub(crate) const PENDING_PAGE: usize = 100;
 /// How many messages one RECEIVE reads to learn why a dialog is over.
 pub(crate) const CAUSE_MESSAGES: u32 = 10;
 
+pub(super) static UNDELIVERED: &Template =
+    template!("sql/delivery_status.sql", count_pending = COUNT_PENDING);
+
 /// One row: `state` of the endpoint, NULL when there is none; `transmission_status`; `pending`: how many
 /// messages wait in the transmission queue, NULL when this login cannot know.
 pub(crate) fn delivery_status(handle: ConversationHandle) -> Statement<'static> {
@@ -26,8 +29,7 @@ pub(crate) fn delivery_status(handle: ConversationHandle) -> Statement<'static> 
 
 /// Like [`delivery_status`], but `pending` excludes system messages if this login can distinguish them.
 pub(crate) fn undelivered(handle: ConversationHandle) -> Statement<'static> {
-    Statement::look(template!("sql/delivery_status.sql", count_pending = COUNT_PENDING))
-        .bind_handle("@handle", handle)
+    Statement::look(UNDELIVERED).bind_handle("@handle", handle)
 }
 
 /// Like [`undelivered`], with a row for each dialog. `sql/undelivered_of_each.sql` describes the rows.

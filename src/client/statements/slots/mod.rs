@@ -9,7 +9,7 @@ use super::sending::bind_dialog;
 use super::template::{Template, template};
 use super::unsent::READ_LAST_UNSENT;
 use super::{Argument, DialogSpec, Statement, rollback_to};
-use crate::client::values::{ConversationHandle, PoolGroup};
+use crate::client::values::PoolGroup;
 
 /// How a request got the dialog of a slot. It returns this number as `origin`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,11 +39,6 @@ pub(super) static LOCK_GROUP: &Template =
 pub(super) static READ_OWNER: &Template = template!("sql/read_owner.sql");
 static READ_DESTINATION: &Template = template!("sql/read_destination.sql");
 static SAME_DESTINATION: &Template = template!("sql/same_destination.sql");
-
-/// Waits for the lock of a dialog's group, and keeps it until the transaction ends.
-pub(crate) fn lock_group_of(handle: ConversationHandle) -> Statement<'static> {
-    Statement::new(LOCK_GROUP.text()).bind_handle("@handle", handle)
-}
 
 /// Sets `@handle` to the dialog of a slot, and returns one row: `origin`. `begin` begins a dialog in the group `@slot`.
 pub(super) fn find_or_begin(begin: &str, skips_finished: bool) -> String {

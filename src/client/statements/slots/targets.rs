@@ -75,9 +75,9 @@ pub(crate) fn separate_status(
         .bind_int("@includes_shared", (counted == Counted::All).into())
 }
 
-/// One row about a shared dialog that is over: `target`, `may_have_lost`, `is_learned` and `rule_kind`.
-pub(crate) fn foreign_end(
-    dialog: ConversationHandle,
+/// Examines shared dialogs that seem to be over. `sql/foreign_end.sql` describes the rows.
+pub(crate) fn foreign_ends(
+    dialogs: &[ConversationHandle],
     spec: Option<&DialogSpec>,
     learns: bool,
 ) -> Statement<'static> {
@@ -91,7 +91,7 @@ pub(crate) fn foreign_end(
     let name =
         |name: Option<&ServiceName>| Argument::Value(name.map_or(SqlValue::Null, |it| it.as_str().into()));
     Statement::look(text)
-        .bind_handle("@handle", dialog)
+        .bind_handles(dialogs.iter().copied())
         .bind("@from", "nvarchar(256)", name(spec.map(|spec| &spec.from)))
         .bind("@to", "nvarchar(256)", name(spec.map(|spec| &spec.to)))
         .bind_rule(spec.map(|spec| spec.to.as_str()), spec.and_then(|spec| spec.broker_instance.as_deref()))

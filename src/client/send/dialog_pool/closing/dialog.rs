@@ -1,12 +1,11 @@
 //! Retires, ends or repairs one dialog for a call that flushes or closes.
 
 use super::Goal;
-use crate::client::conversation::guard::{self, EndRule, Ending};
+use crate::client::conversation::guard::{self, Ending};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::send::dialog_pool::{Pool, SlotInUse, Standing, groups};
 use crate::client::send::{DeliveryStatus, delivery_status};
-use crate::client::statements::slots;
-use crate::client::values::{ConversationHandle, ConversationState};
+use crate::client::values::ConversationHandle;
 
 /// Whether our side of a dialog is known to be ended.
 pub(super) fn is_ended(pool: &Pool, status: &DeliveryStatus) -> bool {
@@ -46,18 +45,13 @@ impl SlotInUse<'_> {
         if may_end && self.pool.end_of_stream.is_some() {
             return self.retire(dialog).await;
         }
-        if may_end {
-            let status = delivery_status::undelivered(self.session, dialog).await?;
-            // A failed dialog is left to the repair, which knows what to do with its Error message.
-            if status.state != Some(ConversationState::Failed) && self.end_if_delivered(dialog).await? {
-                if status.pending == Some(0) && !is_ended(self.pool, &status) {
-                    self.pool.state().unsent.confirm_ended(dialog);
-                }
-                return Ok(());
-            }
-        }
+        let status = if may_end {
+            self.end_if_delivered(dialog).await?
+        } else {
+            Some(delivery_status::undelivered(self.session, dialog).await?)
+        };
+        let Some(status) = status else { return Ok(()) };
 
-        let status = delivery_status::undelivered(self.session, dialog).await?;
         if has_vanished(self.pool, standing, &status) {
             self.report_vanished(dialog).await?;
         }
@@ -78,31 +72,58 @@ impl SlotInUse<'_> {
         Ok(())
     }
 
-    /// Ends our side if nothing is unread, pending or uncommitted, and returns whether it did.
-    pub(crate) async fn end_if_delivered(&mut self, dialog: ConversationHandle) -> Result<bool> {
+    /// Ends our side if the dialog has not failed and nothing is unread, pending or uncommitted. Returns its status if it
+    /// stays open.
+    pub(crate) async fn end_if_delivered(
+        &mut self,
+        dialog: ConversationHandle,
+    ) -> Result<Option<DeliveryStatus>> {
         let queue = self.queue_of(dialog).await?;
-        self.session.begin().await?;
-        let ending = async {
-            // The guard could not count the messages of a transaction that is still sending on the dialog.
-            self.session.execute(&slots::lock_group_of(dialog)).await?;
-            guard::attempt(self.session, &queue, dialog, &EndRule::IfDelivered, false).await
-        };
-        let report = ending.await;
-        if report.is_err() && self.session.is_clean() {
-            self.session.rollback_if_open().await?;
-        }
-        let ending = match report {
+        let request = EndInFlight { pool: self.pool, dialog, is_answered: false };
+        let (ending, row) = match request.finish(guard::end_if_delivered(self.session, &queue, dialog).await)
+        {
             Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(self.spec) => {
                 tracing::info!(%dialog, %error, "a dialog that another user began stays open");
-                return Ok(false);
+                return delivery_status::undelivered(self.session, dialog).await.map(Some);
             }
-            report => report.map_err(|error| error.during(format_args!("ending {dialog}")))?.ending,
+            outcome => outcome.map_err(|error| error.during(format_args!("ending {dialog}")))?,
         };
-        self.session.commit().await?;
-        if ending == Ending::Ended {
-            self.slot.clear();
-            self.pool.state().dialogs.ended(dialog);
+        let status = delivery_status::status_in(&row)?;
+        if ending != Ending::Ended {
+            return Ok(Some(status));
         }
-        Ok(ending == Ending::Ended)
+
+        self.slot.clear();
+        self.pool.state().dialogs.ended(dialog);
+        if status.pending == Some(0) && !is_ended(self.pool, &status) {
+            self.pool.state().unsent.confirm_ended(dialog);
+        }
+        Ok(None)
+    }
+}
+
+/// Records an end whose outcome was never learned, also when its future is dropped.
+struct EndInFlight<'a> {
+    pool: &'a Pool,
+    dialog: ConversationHandle,
+    is_answered: bool,
+}
+
+impl EndInFlight<'_> {
+    /// Passes the outcome through. A lost connection stays retryable, because ending a dialog twice does no harm.
+    fn finish<T>(mut self, outcome: Result<T>) -> Result<T> {
+        self.is_answered = match &outcome {
+            Ok(_) => true,
+            Err(error) => error.clone().into_commit_outcome().kind() != ErrorKind::CommitUnknown,
+        };
+        outcome
+    }
+}
+
+impl Drop for EndInFlight<'_> {
+    fn drop(&mut self) {
+        if !self.is_answered {
+            self.pool.state().unanswered_ends.insert(self.dialog, ());
+        }
     }
 }

@@ -33,26 +33,39 @@ impl Pool {
         dialog: ConversationHandle,
         spec: &DialogSpec,
     ) -> Result<bool> {
-        // Such a pool asks its target to end dialogs.
-        if self.end_of_stream.is_some() {
+        self.report_ends(session, &[dialog], spec).await
+    }
+
+    /// Like [`report_end`](Self::report_end), for any number of dialogs in one request.
+    pub(super) async fn report_ends(
+        &self,
+        session: &mut Session,
+        dialogs: &[ConversationHandle],
+        spec: &DialogSpec,
+    ) -> Result<bool> {
+        // A pool with an end-of-stream message asks its target to end dialogs.
+        if dialogs.is_empty() || self.end_of_stream.is_some() {
             return Ok(false);
         }
         // The pump recognises only the dialogs of slots.
-        let results =
-            session.execute(&targets::foreign_end(dialog, Some(spec), self.options.shares_slots())).await?;
-        let Some(row) = results.first_row() else { return Ok(false) };
-        let route = Route::of(spec);
-        self.note_rule(&route, Rule::from_row(row)?);
+        let statement = targets::foreign_ends(dialogs, Some(spec), self.options.shares_slots());
+        let rows = session.execute(&statement).await?.into_rows();
+        let Some((rule, ends)) = rows.split_last() else { return Ok(false) };
+        self.note_rule(&Route::of(spec), Rule::from_row(rule)?);
 
-        if may_have_lost(row)? && self.may_warn_of_loss(spec) {
-            warn_of_loss(dialog, spec.to.as_str());
+        for row in ends {
+            if may_have_lost(row)? && self.may_warn_of_loss(spec) {
+                warn_of_loss(row.get("dialog")?, spec.to.as_str());
+            }
+            if stays_at_risk(row)? && self.may_warn_of_risk(spec) {
+                warn_of_risk(row.get("dialog")?, spec.to.as_str());
+            }
         }
-        if stays_at_risk(row)?
-            && !self.state().routes.target(&route, |it| std::mem::replace(&mut it.has_warned_of_end, true))
-        {
-            warn_of_risk(dialog, spec.to.as_str());
-        }
-        row.get("is_learned")
+        ends.first().map_or(Ok(false), |row| row.get("is_learned"))
+    }
+
+    fn may_warn_of_risk(&self, spec: &DialogSpec) -> bool {
+        !self.state().routes.target(&Route::of(spec), |it| std::mem::replace(&mut it.has_warned_of_end, true))
     }
 
     fn may_warn_of_loss(&self, spec: &DialogSpec) -> bool {
@@ -67,8 +80,12 @@ impl Pool {
 }
 
 impl SlotInUse<'_> {
-    /// Reports the slot's dialog, whose own side another session has ended.
+    /// Reports the slot's dialog, whose own side is ended, unless this pool may have done that itself.
     pub(crate) async fn report_vanished(&mut self, dialog: ConversationHandle) -> Result<()> {
+        if self.pool.state().unanswered_ends.get(&dialog).is_some() {
+            return Ok(());
+        }
+
         self.pool.report_end(self.session, dialog, self.spec).await?;
         let (sends, _) = self.slot.usage();
         if sends > 1 && self.pool.end_of_stream.is_none() && self.pool.may_warn_of_loss(self.spec) {
@@ -93,7 +110,8 @@ pub(crate) async fn report_received_ends(sessions: &SessionPool, messages: &[Mes
         if is_peers_end && PoolGroup::of(message.group).is_some() {
             // Senders that wait for the consumer's lock may hold all other connections.
             let mut session = sessions.beside_transactions().get().await?;
-            let results = session.execute(&targets::foreign_end(message.conversation, None, true)).await?;
+            let results =
+                session.execute(&targets::foreign_ends(&[message.conversation], None, true)).await?;
             let Some(row) = results.first_row() else { continue };
             if may_have_lost(row)? {
                 warn_of_loss(message.conversation, &row.get::<String>("target")?);

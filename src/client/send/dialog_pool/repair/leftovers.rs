@@ -142,17 +142,24 @@ impl Pool {
         if listed.is_err() && session.is_clean() {
             session.rollback_if_open().await?;
         }
-        let mut leftovers = Vec::new();
         let mut rows = listed?.into_rows();
         if let Some(row) = rows.pop() {
             self.note_rule(route, Rule::from_row(&row)?);
             self.note_last_unsent(&row)?;
         }
+
+        // A login that cannot see the target's endpoints suspects every dialog.
+        let mut suspects = Vec::new();
+        for row in &rows {
+            if row.get::<i32>("is_abandoned")? == 1 {
+                suspects.push(row.get("conversation_handle")?);
+            }
+        }
+        self.report_ends(session, &suspects, &spec).await?;
+
+        let mut leftovers = Vec::new();
         for row in rows {
             let dialog = row.get("conversation_handle")?;
-            if row.get::<i32>("is_abandoned")? == 1 {
-                self.report_end(session, dialog, &spec).await?;
-            }
             if !self.state().dialogs.knows(dialog) {
                 let spec = self.options.successor_spec(spec.clone(), row.get("conversation_group_id")?);
                 let is_in_slot = row.get::<i32>("is_in_slot")? == 1;

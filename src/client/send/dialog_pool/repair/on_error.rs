@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::cause::Cause;
-use super::replace::{EndedDialog, Replaced, end_or_leave_open, leave_open};
+use super::replace::{END_IS_DENIED, EndedDialog, Replaced, end_or_leave_open, leave_open};
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::error::{ErrorKind, Result};
@@ -15,7 +15,7 @@ use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
 use crate::client::send::dialog_pool::{
-    DialogPool, Lease, Pool, Route, Standing, slots::ClaimedSlot, state::InSlot,
+    DialogPool, Lease, Pool, Route, Standing, groups, slots::ClaimedSlot, state::InSlot,
 };
 use crate::client::statements::{DialogSpec, Scope};
 use crate::client::values::{ConversationHandle, Message, MessageKind, PoolGroup, QueueName};
@@ -44,9 +44,9 @@ pub enum Repair {
         /// Pending messages recorded in the table of unsent messages.
         unsent: u64,
     },
-    /// The dialog has ended or failed and was left open, and nothing was sent again. Either some of its
-    /// messages are still on the queue, or its pending messages could not be seen or kept. Do not end it:
-    /// that would delete them.
+    /// The dialog has ended or failed and was left open, and nothing was sent again. Some of its messages are still on
+    /// the queue, its pending messages could not be seen or kept, or this login may not end it. Do not end it: that
+    /// would delete them.
     LeftOpen,
 }
 
@@ -208,13 +208,18 @@ async fn end_received(
         pool.report_end(session, dialog, &spec).await?;
     }
 
-    if !is_known {
+    // Only these dialogs can belong to another user.
+    let may_be_foreign = !is_known || groups::is_of_slot(&spec);
+    if may_be_foreign {
         session.save(BEFORE_REPAIR).await?;
     }
-    let replaced = match end_or_leave_open(session, pool, queue, &spec, dialog, cause).await {
-        Err(error) if !is_known && error.kind() == ErrorKind::PermissionDenied => {
+    let replaced = match end_or_leave_open(session, pool, queue, &spec, dialog, cause.clone()).await {
+        Err(error) if may_be_foreign && error.kind() == ErrorKind::PermissionDenied => {
             session.rollback_to(BEFORE_REPAIR).await?;
-            return Ok(Repaired::Unchanged(Repair::NotOurs));
+            if !is_known {
+                return Ok(Repaired::Unchanged(Repair::NotOurs));
+            }
+            Replaced::Stuck(cause, END_IS_DENIED)
         }
         replaced => replaced?,
     };

@@ -28,6 +28,9 @@ use crate::client::values::{
 /// The savepoint that undoes a resend whose rejected messages cannot be kept.
 const BEFORE_RESEND: &str = "ssb_before_resend";
 
+/// Why a dialog stays open if this login may not end it.
+pub(super) const END_IS_DENIED: &str = "only the user that began it, or a member of db_owner, may end it";
+
 /// The result of repairing a dialog that rejected a message.
 #[derive(Debug)]
 pub(crate) enum Replaced {
@@ -243,7 +246,7 @@ impl SlotInUse<'_> {
         }
         match end_or_leave_open(session, self.pool, &queue, spec, dialog, cause.clone()).await {
             Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(spec) => {
-                Ok(Replaced::Stuck(cause, "only the user that began it, or a member of db_owner, may end it"))
+                Ok(Replaced::Stuck(cause, END_IS_DENIED))
             }
             replaced => replaced,
         }

@@ -34,6 +34,8 @@ pub(crate) struct State {
     pub(crate) may_have_sent: bool,
     /// The routes whose destination has been checked.
     pub(crate) checked: Cache<Route, ()>,
+    /// The dialogs that this pool may have ended, because its request was dropped or got no response.
+    pub(crate) unanswered_ends: Cache<ConversationHandle, ()>,
     pub(crate) bucket: Option<TokenBucket>,
     /// The queue of each sending service.
     pub(crate) queues: Cache<ServiceName, QueueName>,

@@ -2,7 +2,7 @@
 
 /// The kind of conversation that the login may not end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Denial {
+pub(crate) enum Denial {
     /// The pump ends both sides of its own dialogs, so nothing stays open.
     OfPump,
     /// Another user has begun it.
@@ -29,7 +29,7 @@ impl Denial {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct DeniedEnds {
+pub(crate) struct DeniedEnds {
     logged: Vec<Denial>,
     has_ended_any: bool,
     is_standing: bool,
@@ -37,7 +37,7 @@ pub(super) struct DeniedEnds {
 
 impl DeniedEnds {
     /// Records a denial. Returns the advice to log, the first time for each kind.
-    pub(super) fn denied(&mut self, denial: Denial) -> Option<&'static str> {
+    pub(crate) fn denied(&mut self, denial: Denial) -> Option<&'static str> {
         // Every sweep finds the conversations of an earlier owner again, also after the owner was corrected.
         self.is_standing |= denial == Denial::Target || denial == Denial::EarlierOwner && !self.has_ended_any;
         if self.logged.contains(&denial) {
@@ -48,16 +48,16 @@ impl DeniedEnds {
     }
 
     /// The advice for each kind of denial so far.
-    pub(super) fn advice(&self) -> Vec<&'static str> {
+    pub(crate) fn advice(&self) -> Vec<&'static str> {
         self.logged.iter().filter_map(|denial| denial.advice()).collect()
     }
 
-    pub(super) fn ended(&mut self) {
+    pub(crate) fn ended(&mut self) {
         (self.has_ended_any, self.is_standing) = (true, false);
     }
 
     /// Whether the end of a target's conversation was denied, and no end has succeeded since.
-    pub(super) fn is_standing(&self) -> bool {
+    pub(crate) fn is_standing(&self) -> bool {
         self.is_standing
     }
 }
