@@ -167,6 +167,8 @@ mod pages {
     struct Schedules;
     #[doc = include_str!("../docs/library/sending.md")]
     struct Sending;
+    #[doc = include_str!("../docs/library/dialog-pools.md")]
+    struct DialogPools;
     #[doc = include_str!("../docs/library/receiving.md")]
     struct Receiving;
     #[doc = include_str!("../docs/library/workers.md")]

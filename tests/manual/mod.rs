@@ -5,6 +5,7 @@ mod error_messages;
 mod languages;
 mod links;
 mod page;
+mod recycling;
 mod reference;
 mod tutorial;
 mod wording;

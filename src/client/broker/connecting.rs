@@ -35,8 +35,7 @@ impl Broker {
     /// is down. It needs no runtime.
     ///
     /// Workers wait for the server, and their [health](crate::client::WorkerHandle::health) is not connected meanwhile.
-    /// Other calls, including [`install`](Self::install), fail after the
-    /// [acquire timeout](BrokerOptions::with_acquire_timeout) (default 30 seconds) at the latest, and can be repeated.
+    /// Other calls, including [`install`](Self::install), fail after 30 seconds at the latest, and can be repeated.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::ErrorKind::Config) for an invalid string. A wrong server, password or certificate

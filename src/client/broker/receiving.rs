@@ -33,6 +33,8 @@ impl Broker {
     ///
     /// # Errors
     /// Server errors. If the response is lost or the future is dropped, the received messages are lost.
+    /// [`Timeout`](crate::ErrorKind::Timeout) if the call waits for longer than the connection's `Command Timeout`
+    /// (default 30 seconds), so keep `wait` below that.
     pub async fn receive_at_most_once(
         &self,
         queue: QueueName,

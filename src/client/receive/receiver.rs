@@ -244,6 +244,9 @@ impl Receiver {
     /// Like [`next`](Receiver::next), but returns `None` after `limit`; the wait continues as if the call had been
     /// dropped. If messages have begun to arrive by then, it waits for them, which can take a while for large ones.
     ///
+    /// `None` does not prove that the queue is empty. It is also the result while the server is unreachable. With a `limit`
+    /// below the round trip, and pauses above [`hold`](Receive::hold) between the calls, every call can return it.
+    ///
     /// # Errors
     /// As [`next`](Receiver::next).
     ///

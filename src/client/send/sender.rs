@@ -210,7 +210,8 @@ impl Sender {
     /// [shared](crate::client::sending::PoolOptions::shared). A call that is alone waits for nothing.
     ///
     /// A call takes its place among those of its key when it is first polled. It then continues even if it is not polled
-    /// again, so it holds up no other.
+    /// again, so it holds up no other. With a [`delay`](Self::delay), concurrent calls keep no order, so await each before
+    /// the next.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name; why the server rejected
@@ -237,6 +238,9 @@ impl Sender {
     /// Sends many messages, each a type and a body, in one transaction. Each has its own outcome. Up to 100 messages are
     /// one round trip. With a [`key`](Self::key), or to a shared target, they are in order on one dialog. Otherwise they get
     /// [separate dialogs](Self::dialog_per_message), which keep no order.
+    ///
+    /// One reader at a time handles a dialog, unless its queue runs jobs. To keep several readers of a shared target busy,
+    /// split the messages into several calls.
     ///
     /// A dialog that turns out to have ended or failed is replaced. Its pending messages are sent again in order on the
     /// new one, if the cause is unrelated to the messages: the target ended the dialog, the lifetime ran out, the
@@ -444,7 +448,8 @@ impl Sender {
     /// contract are not affected. The sender may be used afterwards.
     ///
     /// Messages that are sent later can overtake those that the target has not handled yet. So use it when a
-    /// destination is no longer needed, and [`flush`](Self::flush) before a restart.
+    /// destination is no longer needed, and [`flush`](Self::flush) before a restart. The exception is a pool with an
+    /// [end-of-stream](crate::client::sending::PoolOptions::end_of_stream) message, whose dialogs no later run uses.
     ///
     /// # Errors
     /// As [`DialogPool::close`]: messages were not delivered, and the error says how many.
