@@ -440,11 +440,20 @@ BEGIN
             -- -9615 and -8499: the body is invalid.
             IF @code IN (-9615, -8499) SET @is_rejected = 1;
         END
-        -- A target in this database would have had a side if it had accepted a run.
-        ELSE IF @target IS NULL AND [ssbroker_internal].[queue_of](@to) IS NOT NULL AND NOT EXISTS (
-            SELECT 1
-            FROM sys.routes
-            WHERE remote_service_name = @to COLLATE Latin1_General_BIN2 AND UPPER(address) <> N'LOCAL')
+        -- Neither side is left, as also after a target has handled the run and ended WITH CLEANUP. So only a local target
+        -- that lacks the contract proves a rejection. An invalid body is missed once both sides have read their errors.
+        ELSE IF @target IS NULL
+            AND [ssbroker_internal].[queue_of](@to) IS NOT NULL
+            AND NOT EXISTS (
+                SELECT 1
+                FROM sys.routes
+                WHERE remote_service_name = @to COLLATE Latin1_General_BIN2 AND UPPER(address) <> N'LOCAL')
+            AND NOT EXISTS (
+                SELECT 1
+                FROM sys.services AS s
+                JOIN sys.service_contract_usages AS u ON u.service_id = s.service_id
+                JOIN sys.service_contracts AS c ON c.service_contract_id = u.service_contract_id
+                WHERE s.name = @to AND c.name = @contract)
             SET @is_rejected = 1;
     END;
 

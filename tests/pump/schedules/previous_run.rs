@@ -3,7 +3,7 @@
 use ssbroker::{Broker, Delivery, HandlerResult};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{DESCRIBE, LEAP_DAY, schedule, seconds};
+use super::{DESCRIBE, LEAP_DAY, MINUTELY, schedule, seconds};
 use crate::pump::stage::Stage;
 
 const TAKE: &str = "DECLARE @h uniqueidentifier; RECEIVE TOP (1) @h = conversation_handle FROM dbo.Inbox;";
@@ -126,9 +126,14 @@ async fn the_error_of_a_job_needs_receive_on_its_queue() {
 
 /// Gives a queue an activation procedure that ends the conversation of each message.
 async fn end_every_conversation(stage: &Stage, queue: &str) {
+    for_each_message(stage, queue, "END CONVERSATION @h;").await;
+}
+
+/// Gives a queue an activation procedure that runs these statements with the handle `@h` of each message.
+async fn for_each_message(stage: &Stage, queue: &str, statements: &str) {
     let procedure = format!(
         "CREATE PROCEDURE dbo.tidy_{queue} AS DECLARE @h uniqueidentifier;
-         WHILE 1 = 1 BEGIN WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM dbo.{queue}); END CONVERSATION @h; END;"
+         WHILE 1 = 1 BEGIN WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM dbo.{queue}); {statements} END;"
     );
     let activation = format!(
         "ALTER QUEUE dbo.{queue}
@@ -150,19 +155,46 @@ async fn a_rejection_is_noticed_beside_a_procedure_that_ends_the_senders_dialogs
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_dialog_that_has_ended_before_the_check_counts_only_if_its_run_was_rejected() {
-    const OBJECTS: &str = "CREATE MESSAGE TYPE report;
-        CREATE CONTRACT reports (report SENT BY ANY);
-        ALTER SERVICE orders (ADD CONTRACT reports);
-        EXEC sp_rename N'ssbroker_internal.follow_run', N'follow_at_once';";
+/// Lets the readers of both queues act before the pump looks at a run, as when many schedules are due together.
+async fn check_runs_late(stage: &Stage) {
     const LATE_CHECK: &str =
         "CREATE PROCEDURE ssbroker_internal.follow_run @hash binary(32), @handle uniqueidentifier, @by_hand bit AS
          WAITFOR DELAY '00:00:00.200';
          EXEC ssbroker_internal.follow_at_once @hash, @handle, @by_hand;";
+    stage.sql("EXEC sp_rename N'ssbroker_internal.follow_run', N'follow_at_once';").await;
+    stage.sql(LATE_CHECK).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_run_without_endpoints_is_rejected_only_if_its_target_lacks_the_contract() {
+    const HANDLE: &str = "INSERT INTO dbo.handled VALUES (1); SEND ON CONVERSATION @h (0x01); END CONVERSATION @h WITH CLEANUP;";
+    let stage = Stage::at_full_minute().await;
+    check_runs_late(&stage).await;
+    stage.sql("CREATE TABLE dbo.handled (n int);").await;
+    for_each_message(&stage, "Inbox", HANDLE).await;
+    end_every_conversation(&stage, "Replies").await;
+    stage.sql(&schedule("n", "go", MINUTELY)).await;
+    let error_of_next_run = async || {
+        stage.next_minute().await;
+        seconds(15).await;
+        text(&stage.broker, LAST_ERROR, "last_error").await
+    };
+
+    assert_eq!(error_of_next_run().await, None);
+    assert_eq!(stage.count("dbo.handled").await, 1);
+
+    stage.sql("ALTER SERVICE orders (DROP CONTRACT [DEFAULT]);").await;
+    assert!(error_of_next_run().await.unwrap().contains("rejected"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dialog_that_has_ended_before_the_check_counts_only_if_its_run_was_rejected() {
+    const OBJECTS: &str = "CREATE MESSAGE TYPE report;
+        CREATE CONTRACT reports (report SENT BY ANY);
+        ALTER SERVICE orders (ADD CONTRACT reports);";
     let stage = Stage::start().await;
     stage.sql(OBJECTS).await;
-    stage.sql(LATE_CHECK).await;
+    check_runs_late(&stage).await;
     end_every_conversation(&stage, "Replies").await;
 
     let options = format!("@contract = N'reports', @type = N'report', {LEAP_DAY}");
