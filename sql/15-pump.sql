@@ -253,6 +253,18 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[delivered_dialogs] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
+-- The errors after which a step has gone on in another way, or waits for its next turn. store_error writes them. Rows are never
+-- updated, so that no step waits for another here. `subject` is the step's watch or service, or empty.
+IF OBJECT_ID(N'ssbroker_internal.caught_errors', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[caught_errors] (
+        id uniqueidentifier NOT NULL CONSTRAINT [pk_caught_errors] PRIMARY KEY,
+        noted datetime2(3) NOT NULL,
+        step nvarchar(128) NOT NULL,
+        subject nvarchar(256) NOT NULL,
+        error_code int NOT NULL,
+        reason nvarchar(2400) NOT NULL
+    );
+GO
 -- The messages that the pump takes back from a dialog that is over. `position` is the sequence number.
 IF TYPE_ID(N'ssbroker_internal.dialog_messages') IS NULL
     CREATE TYPE [ssbroker_internal].[dialog_messages] AS TABLE (
@@ -399,6 +411,37 @@ IF COL_LENGTH(N'ssbroker_internal.unread_errors', N'is_kept') IS NULL
     ALTER TABLE [ssbroker_internal].[unread_errors] ADD is_kept bit NULL;
 IF INDEXPROPERTY(OBJECT_ID(N'ssbroker_internal.rejections'), N'ix_rejections_conversation', 'IndexID') IS NULL
     CREATE INDEX [ix_rejections_conversation] ON [ssbroker_internal].[rejections] (conversation_handle);
+GO
+-- Caught errors: keeping an error that reaches no caller. A step can fail several times a second, which would flood the error log.
+
+-- Stores the error of the CATCH block that calls it, at most once an hour, and then removes the rows that are over a day old.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[store_error] @step nvarchar(128), @subject nvarchar(256) = N'' AS
+BEGIN
+    SET NOCOUNT ON;
+    -- READPAST is an error under SERIALIZABLE. The caller's level returns when the procedure ends.
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @code int = ERROR_NUMBER();
+
+    -- 601: rows have moved during a scan. 1205: a deadlock. 1222: a lock timeout. 8426 and 8429: a dialog has just ended.
+    -- The numbers from 51000 on are the pump's own signals.
+    IF @code IN (601, 1205, 1222, 8426, 8429) OR @code BETWEEN 51000 AND 51999 RETURN;
+    -- The caller must go on even if nothing can be stored.
+    IF XACT_STATE() = -1 OR OBJECT_ID(N'ssbroker_internal.caught_errors', N'U') IS NULL RETURN;
+
+    SET @subject = ISNULL(@subject, N'');
+    IF EXISTS (
+        SELECT 1
+        FROM [ssbroker_internal].[caught_errors] WITH (NOLOCK)
+        WHERE step = @step AND subject = @subject AND error_code = @code AND noted > DATEADD(hour, -1, @now))
+        RETURN;
+
+    INSERT INTO [ssbroker_internal].[caught_errors] WITH (ROWLOCK) (id, noted, step, subject, error_code, reason)
+    VALUES (NEWID(), @now, @step, @subject, @code,
+        CONCAT(LEFT(ERROR_MESSAGE(), 2048), N' (error ', @code, N' in ', ERROR_PROCEDURE(), N', line ', ERROR_LINE(), N')'));
+
+    DELETE FROM [ssbroker_internal].[caught_errors] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    WHERE noted < DATEADD(day, -1, @now);
+END;
 GO
 -- Targets: the rule that says whether the messages to a service share dialogs.
 
@@ -715,11 +758,12 @@ BEGIN
 END;
 GO
 -- Sends the pump a message, unless the open transaction has sent one on the same dialog. @is_sent is 0 after an error.
+-- Storing that error could fail a user's write. So `ssbroker verify` makes a call of its own, with @throws.
 --
 -- A transaction takes an application lock on the sequence number of its message, so no other transaction can send that number.
 -- If it has the lock for the dialog's last message, that message is therefore its own. A rollback to a savepoint keeps the lock,
 -- but is assumed to take send_sequence back.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_wake] @is_sent bit OUTPUT AS
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_wake] @is_sent bit OUTPUT, @throws bit = 0 AS
 BEGIN
     SET NOCOUNT ON;
     -- Under XACT_ABORT ON, even a caught error dooms the transaction.
@@ -745,7 +789,7 @@ BEGIN
         SEND ON CONVERSATION @handle;
     END TRY
     BEGIN CATCH
-        IF XACT_STATE() <> 1 THROW;
+        IF XACT_STATE() <> 1 OR @throws = 1 THROW;
         SET @is_sent = 0;
     END CATCH;
 END;
@@ -762,10 +806,10 @@ BEGIN
 END;
 GO
 -- Sends on a pooled dialog in the open transaction. It does not wait for a reader of replies, and it survives a dialog that fails
--- at this very moment. In both cases @is_sent is 0.
+-- at this very moment. In both cases @is_sent is 0. @throws is as for try_wake.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_send]
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @type nvarchar(256), @body varbinary(max),
-    @is_sent bit OUTPUT, @is_new bit OUTPUT
+    @is_sent bit OUTPUT, @is_new bit OUTPUT, @throws bit = 0
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -782,7 +826,7 @@ BEGIN
         SET @is_sent = 1;
     END TRY
     BEGIN CATCH
-        IF XACT_STATE() <> 1 THROW;
+        IF XACT_STATE() <> 1 OR @throws = 1 THROW;
     END CATCH;
 END;
 GO
@@ -1448,6 +1492,7 @@ BEGIN
         BEGIN CATCH
             -- The savepoint is gone, so nothing may be committed.
             IF @@TRANCOUNT > 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'close_dialog';
         END CATCH;
         THROW;
     END CATCH;
@@ -1706,6 +1751,7 @@ BEGIN
         BEGIN CATCH
             -- The savepoint is gone, so nothing may be committed.
             IF @@TRANCOUNT > 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'close_separate';
         END CATCH;
         THROW;
     END CATCH;
@@ -1859,6 +1905,7 @@ BEGIN
         BEGIN CATCH
             -- The savepoint is gone, so nothing may be committed.
             IF @@TRANCOUNT > 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'close_unread_error';
         END CATCH;
         THROW;
     END CATCH;
@@ -2339,8 +2386,12 @@ BEGIN
     BEGIN CATCH
         SELECT @error = ERROR_NUMBER(), @reason = ERROR_MESSAGE();
         IF XACT_STATE() <> 0 ROLLBACK;
-        -- The caller sends each lane alone, so that the error stops only its own.
-        IF @first_lane <> @last_lane RETURN;
+        -- The caller sends each lane alone, so that the error stops only its own. It may not occur again then.
+        IF @first_lane <> @last_lane
+        BEGIN
+            EXEC [ssbroker_internal].[store_error] N'send_lanes', @to;
+            RETURN;
+        END;
 
         -- No later attempt would succeed. 208: a service, contract or message type is missing. 8412: the name of the
         -- service is invalid. 8413: the broker instance is invalid. 8431 and 8432: the contract does not allow the

@@ -649,6 +649,7 @@ BEGIN
         BEGIN CATCH
             -- The savepoint is gone, so nothing may be committed.
             IF @@TRANCOUNT > 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'run_schedule';
         END CATCH;
         UPDATE [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         SET last_error = CASE WHEN @is_transient = 1 THEN last_error ELSE @reason END, rejection = CASE WHEN @is_transient = 1 THEN rejection END,

@@ -288,7 +288,9 @@ GO
 -- A policy applies to every user, so only the server's own number includes the hidden rows. A table lock would make the comparison
 -- exact, but stop the writers for a whole scan. Instead, rows count as hidden only if five scans in a row fall short. All but the
 -- first wait briefly for locked rows, because the server's number can include the rows that an open transaction has deleted.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[find_hidden_rows] @name nvarchar(100), @table int, @is_hiding bit OUTPUT AS
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[find_hidden_rows]
+    @name nvarchar(100), @table int, @is_hiding bit OUTPUT, @stores_error bit = 0
+AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 250;
@@ -317,6 +319,7 @@ BEGIN
     BEGIN CATCH
         -- A row is locked, or the watch cannot read its table.
         SET @is_hiding = NULL;
+        IF @stores_error = 1 EXEC [ssbroker_internal].[store_error] N'find_hidden_rows', @name;
     END CATCH;
 END;
 GO
@@ -349,7 +352,7 @@ BEGIN
     ELSE IF @is_forced = 0 AND @count_at > SYSUTCDATETIME() RETURN;
     ELSE
     BEGIN
-        EXEC [ssbroker_internal].[find_hidden_rows] @name, @table, @is_hiding OUTPUT;
+        EXEC [ssbroker_internal].[find_hidden_rows] @name, @table, @is_hiding OUTPUT, @stores_error = 1;
         -- The pump sends nothing while it counts. So it counts a larger table less often, and a very large one only for a reason.
         SET @rows = [ssbroker_internal].[estimated_rows](@table);
         SET @count_at = CASE WHEN @rows > 1000000 AND @is_hiding IS NOT NULL THEN '99990101'
@@ -415,8 +418,9 @@ BEGIN
             END;
         END TRY
         BEGIN CATCH
-            -- The table is in use, or watch_problems reports what has become of it.
+            -- Usually the table is in use, or watch_problems reports what has become of it.
             IF XACT_STATE() <> 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'check_row_counts', @name;
         END CATCH;
     END;
 END;
@@ -782,6 +786,7 @@ BEGIN
         END TRY
         BEGIN CATCH
             SET @is_blocked = 1;
+            EXEC [ssbroker_internal].[store_error] N'pass_fences', @service;
         END CATCH;
         IF @is_blocked = 0 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
             SELECT TOP (1) @is_blocked = 1 FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE service_name = @service;
@@ -1071,7 +1076,8 @@ BEGIN
             BEGIN
                 EXEC [ssbroker_internal].[check_hidden_rows] @name;
                 IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE name = @name AND has_hidden_rows IS NULL)
-                    THROW 50000, N'A lock timeout or an error keeps it from counting the rows that row-level security hides.', 1;
+                    THROW 50000,
+                        N'A lock timeout or an error in ssbroker_internal.caught_errors keeps it from counting the rows that row-level security hides.', 1;
             END;
             BEGIN TRANSACTION;
             EXEC @procedure @is_backfill, @rows OUTPUT;
@@ -1095,6 +1101,7 @@ BEGIN
                 retry_at = DATEADD(millisecond, CASE WHEN @error IN (601, 1205, 1222) THEN 250 ELSE 2000 END, SYSUTCDATETIME()),
                 backfill_step = CASE WHEN @is_backfill = 1 THEN (backfill_step + 3) / 4 ELSE backfill_step END
             WHERE name = @name AND (@is_backfill = 1 AND backfill_step IS NOT NULL OR tracked_version IS NOT NULL);
+            IF @@ROWCOUNT = 0 EXEC [ssbroker_internal].[store_error] N'read_watches', @name;
         END CATCH;
     END;
 END;

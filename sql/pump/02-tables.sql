@@ -200,6 +200,18 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[delivered_dialogs] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
+-- The errors after which a step has gone on in another way, or waits for its next turn. store_error writes them. Rows are never
+-- updated, so that no step waits for another here. `subject` is the step's watch or service, or empty.
+IF OBJECT_ID(N'ssbroker_internal.caught_errors', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[caught_errors] (
+        id uniqueidentifier NOT NULL CONSTRAINT [pk_caught_errors] PRIMARY KEY,
+        noted datetime2(3) NOT NULL,
+        step nvarchar(128) NOT NULL,
+        subject nvarchar(256) NOT NULL,
+        error_code int NOT NULL,
+        reason nvarchar(2400) NOT NULL
+    );
+GO
 -- The messages that the pump takes back from a dialog that is over. `position` is the sequence number.
 IF TYPE_ID(N'ssbroker_internal.dialog_messages') IS NULL
     CREATE TYPE [ssbroker_internal].[dialog_messages] AS TABLE (

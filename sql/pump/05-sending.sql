@@ -81,11 +81,12 @@ BEGIN
 END;
 GO
 -- Sends the pump a message, unless the open transaction has sent one on the same dialog. @is_sent is 0 after an error.
+-- Storing that error could fail a user's write. So `ssbroker verify` makes a call of its own, with @throws.
 --
 -- A transaction takes an application lock on the sequence number of its message, so no other transaction can send that number.
 -- If it has the lock for the dialog's last message, that message is therefore its own. A rollback to a savepoint keeps the lock,
 -- but is assumed to take send_sequence back.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_wake] @is_sent bit OUTPUT AS
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_wake] @is_sent bit OUTPUT, @throws bit = 0 AS
 BEGIN
     SET NOCOUNT ON;
     -- Under XACT_ABORT ON, even a caught error dooms the transaction.
@@ -111,7 +112,7 @@ BEGIN
         SEND ON CONVERSATION @handle;
     END TRY
     BEGIN CATCH
-        IF XACT_STATE() <> 1 THROW;
+        IF XACT_STATE() <> 1 OR @throws = 1 THROW;
         SET @is_sent = 0;
     END CATCH;
 END;
@@ -128,10 +129,10 @@ BEGIN
 END;
 GO
 -- Sends on a pooled dialog in the open transaction. It does not wait for a reader of replies, and it survives a dialog that fails
--- at this very moment. In both cases @is_sent is 0.
+-- at this very moment. In both cases @is_sent is 0. @throws is as for try_wake.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[try_send]
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @type nvarchar(256), @body varbinary(max),
-    @is_sent bit OUTPUT, @is_new bit OUTPUT
+    @is_sent bit OUTPUT, @is_new bit OUTPUT, @throws bit = 0
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -148,7 +149,7 @@ BEGIN
         SET @is_sent = 1;
     END TRY
     BEGIN CATCH
-        IF XACT_STATE() <> 1 THROW;
+        IF XACT_STATE() <> 1 OR @throws = 1 THROW;
     END CATCH;
 END;
 GO

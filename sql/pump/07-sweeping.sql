@@ -50,6 +50,7 @@ BEGIN
         BEGIN CATCH
             -- The savepoint is gone, so nothing may be committed.
             IF @@TRANCOUNT > 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'close_dialog';
         END CATCH;
         THROW;
     END CATCH;
@@ -308,6 +309,7 @@ BEGIN
         BEGIN CATCH
             -- The savepoint is gone, so nothing may be committed.
             IF @@TRANCOUNT > 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'close_separate';
         END CATCH;
         THROW;
     END CATCH;

@@ -73,6 +73,7 @@ BEGIN
         BEGIN CATCH
             -- The savepoint is gone, so nothing may be committed.
             IF @@TRANCOUNT > 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'close_unread_error';
         END CATCH;
         THROW;
     END CATCH;

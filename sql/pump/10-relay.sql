@@ -179,8 +179,12 @@ BEGIN
     BEGIN CATCH
         SELECT @error = ERROR_NUMBER(), @reason = ERROR_MESSAGE();
         IF XACT_STATE() <> 0 ROLLBACK;
-        -- The caller sends each lane alone, so that the error stops only its own.
-        IF @first_lane <> @last_lane RETURN;
+        -- The caller sends each lane alone, so that the error stops only its own. It may not occur again then.
+        IF @first_lane <> @last_lane
+        BEGIN
+            EXEC [ssbroker_internal].[store_error] N'send_lanes', @to;
+            RETURN;
+        END;
 
         -- No later attempt would succeed. 208: a service, contract or message type is missing. 8412: the name of the
         -- service is invalid. 8413: the broker instance is invalid. 8431 and 8432: the contract does not allow the

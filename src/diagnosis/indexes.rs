@@ -86,6 +86,7 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker_internal.unread_errors", "ix_unread_errors_check", Plain, "(check_at)"),
     ("ssbroker_internal.delivered_dialogs", "pk_delivered_dialogs", PrimaryKey, "(conversation_handle)"),
     ("ssbroker_internal.delivered_dialogs", "ix_delivered_dialogs_noted", Plain, "(noted)"),
+    ("ssbroker_internal.caught_errors", "pk_caught_errors", PrimaryKey, "(id)"),
     ("ssbroker_internal.targets", "pk_targets", PrimaryKey, "(service_name)"),
     ("ssbroker_internal.held_lanes", "pk_held_lanes", PrimaryKey, "(route, lane)"),
     ("ssbroker_internal.subscribers", "pk_subscribers", PrimaryKey, "(queue_name)"),

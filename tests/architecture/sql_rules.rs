@@ -136,3 +136,30 @@ fn every_alter_of_the_pumps_queue_states_its_poison_setting() {
     }
     assert!(uses >= 3, "only {uses} statements were found");
 }
+
+/// A CATCH block passes its error on, or names the numbers that it ignores. Otherwise `verify` could not report it.
+#[test]
+fn no_catch_block_hides_every_error() {
+    const SIGNS: [&str; 8] = [
+        "ERROR_MESSAGE()",
+        "[store_error]",
+        "; THROW;",
+        "{% endif %} THROW;",
+        "@throws = 1 THROW;",
+        "ERROR_NUMBER() <>",
+        "ERROR_NUMBER() NOT IN",
+        "@code NOT IN",
+    ];
+    // These TRY blocks end with work that is repeated where its error is reported.
+    const REPEATED: [&str; 2] = ["SET @is_timer_fresh = 1; END TRY ", "SET LOCK_TIMEOUT 1000; END; END TRY "];
+
+    check_each("BEGIN CATCH", |path, before, after| {
+        // `verify` judges its own statements, and never runs the script that retires dialogs.
+        let is_exempt = path.starts_with("src/cli/verify/")
+            || path.ends_with("/retire.sql")
+            || REPEATED.iter().any(|end| before.ends_with(end));
+        let block = after.split("END CATCH").next().unwrap();
+        let only_throws = ["THROW;", "$(roll_back) THROW;"].contains(&block.trim());
+        !(is_exempt || only_throws || SIGNS.iter().any(|sign| block.contains(sign)))
+    });
+}

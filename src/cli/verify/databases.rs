@@ -22,7 +22,8 @@ const LEFTOVERS: &str =
 const SERVER: &str = "SELECT CAST(SERVERPROPERTY('ProductVersion') AS nvarchar(128)),
     CAST(SERVERPROPERTY('Edition') AS nvarchar(128)), CAST(SERVERPROPERTY('Collation') AS nvarchar(128)),
     CAST(SERVERPROPERTY('ServerName') AS nvarchar(128)), @@VERSION;";
-const IS_MANAGED_INSTANCE: &str = "SELECT 1 WHERE CAST(SERVERPROPERTY('EngineEdition') AS int) = 8;";
+pub(super) const IS_MANAGED_INSTANCE: &str =
+    "SELECT 1 WHERE CAST(SERVERPROPERTY('EngineEdition') AS int) = 8;";
 /// Enables Service Broker. A new database already has it enabled, except on some editions.
 pub(super) const ENABLE_BROKER: &str =
     "IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)

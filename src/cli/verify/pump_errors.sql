@@ -11,6 +11,9 @@ IF COL_LENGTH(N'ssbroker_internal.watches', N'last_error') IS NOT NULL
     EXEC (N'SELECT DISTINCT N''watches.last_error'', last_error
         FROM ssbroker_internal.watches WITH (NOLOCK)
         WHERE last_error IS NOT NULL;');
+IF COL_LENGTH(N'ssbroker_internal.caught_errors', N'reason') IS NOT NULL
+    EXEC (N'SELECT DISTINCT N''caught_errors of '' + step, reason
+        FROM ssbroker_internal.caught_errors WITH (NOLOCK);');
 -- A trigger's error stays in watch_notes until the pump runs. Both tables get one label, so that it is reported once.
 IF COL_LENGTH(N'ssbroker_internal.watch_notes', N'stale_reason') IS NOT NULL
     EXEC (N'SELECT DISTINCT N''watches.stale_reason'', stale_reason

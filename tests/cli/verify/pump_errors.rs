@@ -69,3 +69,29 @@ async fn a_check_does_not_pass_if_the_pump_logs_an_error_without_a_number() {
     assert_eq!(run.with_result("skipped"), ["trigger-nested"], "{}", run.ended.err);
     assert!(saved.contains("# error in trigger-nested\ta message in the error log\n"), "{saved}");
 }
+
+#[tokio::test]
+async fn an_error_that_keeps_the_pump_from_being_woken_is_listed_and_fails_no_write() {
+    let batches = [
+        "ALTER PROCEDURE ssbroker_internal.claim_dialog @from sysname, @to sysname, @contract sysname, @lane int,
+            @handle uniqueidentifier OUTPUT, @is_new bit OUTPUT, @sent bigint = NULL OUTPUT, @after uniqueidentifier = NULL
+        AS SET @sent = 1 / 0;",
+        "INSERT INTO dbo.t_1 VALUES (100, 0); EXEC ssbroker.send N'a_1', N'b_1', @text = N'a message';",
+        STOP,
+    ];
+    let (run, _) = run_with_damage("trigger-order-row-versions", &batches).await;
+
+    let sources = run.sources("trigger-order-row-versions", 8134);
+    assert!(sources.ends_with(&["a call of try_wake", "a call of try_send"]), "{}", run.ended.err);
+    assert!(run.ended.err.contains("The check ends here"), "{}", run.ended.err);
+}
+
+#[tokio::test]
+async fn a_caught_compile_error_fails_a_check_that_has_otherwise_passed() {
+    let batch = "BEGIN TRY EXEC (N'SELECT unknown_column FROM sys.objects'); END TRY
+        BEGIN CATCH EXEC ssbroker_internal.store_error N'pass_fences'; END CATCH;";
+    let (run, _) = run_with_damage("trigger-nested", &[batch]).await;
+
+    assert_eq!(run.with_result("failed"), ["trigger-nested"], "{}", run.ended.err);
+    assert_eq!(run.sources("trigger-nested", 207), ["caught_errors of pass_fences"]);
+}

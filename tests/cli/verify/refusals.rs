@@ -182,3 +182,20 @@ async fn a_login_that_cannot_read_the_error_log_gets_one_note() {
     run.assert_passed();
     assert_eq!(run.ended.err.matches("cannot read the error log").count(), 1, "{}", run.ended.err);
 }
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn an_error_of_the_search_for_a_target_in_other_databases_is_listed() {
+    let server =
+        refusing(Trigger::statement, &[("].sys.services WITH (NOLOCK) WHERE name = @to", 207)]).await;
+    let run = Verification::run(&server, &["--only", "two-databases"]).await;
+
+    let sources = run.sources("two-databases", 207);
+    assert!(sources.iter().any(|it| it.contains("may_be_elsewhere")), "{}", run.ended.err);
+}
+
+#[tokio::test]
+async fn an_ordinary_server_is_not_asked_for_a_column_that_older_versions_lack() {
+    let server = refusing(Trigger::request, &[("physical_database_name", 207)]).await;
+    Verification::run(&server, &["--only", "send-plain"]).await.assert_passed();
+}

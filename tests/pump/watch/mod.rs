@@ -1,5 +1,6 @@
 //! `ssbroker watch`, from the command to the events.
 
+mod caught_errors;
 mod commands;
 mod copies;
 mod deployments;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::super::problem::{Outcome, Problem, same};
+use super::super::pump_errors::log_search;
 use super::super::scratch::Scratch;
 use super::watches::Events;
 
@@ -26,8 +27,9 @@ pub(super) async fn beside_open_writer(scratch: &Scratch) -> Outcome<String> {
 }
 
 pub(super) async fn writes_no_error_log(scratch: &Scratch) -> Outcome<String> {
-    let read =
-        format!("EXEC sys.sp_readerrorlog 0, 1, N'{}.ssbroker_internal.pump_queue';", scratch.database);
+    let mut session = scratch.broker.dedicated_session().await?;
+    let read = log_search(&mut session, &scratch.database, ".ssbroker_internal.pump_queue").await?;
+
     // The error depends on the version and on the hosting provider.
     let denied = |problem: Problem| {
         let number = problem.number();

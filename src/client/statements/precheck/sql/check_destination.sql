@@ -38,6 +38,8 @@ BEGIN
     END TRY
     BEGIN CATCH
         SET @may_be_elsewhere = 1;
+        SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+            ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
     END CATCH;
 END;
 
