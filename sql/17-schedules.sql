@@ -390,6 +390,35 @@ BEGIN
     SET @is_busy = 1;
 END;
 GO
+-- Whether the catalog proves that a schedule's target in this database rejects its runs: the target lacks the contract, or the
+-- message type forbids the body. It does not check the body against an XML schema.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cannot_accept_run] (@hash binary(32)) RETURNS bit AS
+BEGIN
+    DECLARE @to nvarchar(256), @contract nvarchar(256), @type nvarchar(256), @body varbinary(max);
+    SELECT @to = to_service_name, @contract = contract_name, @type = message_type_name, @body = message_body
+    FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
+    WHERE name_hash = @hash;
+
+    IF [ssbroker_internal].[queue_of](@to) IS NULL OR EXISTS (
+        SELECT 1
+        FROM sys.routes
+        WHERE remote_service_name = @to COLLATE Latin1_General_BIN2 AND UPPER(address) <> N'LOCAL')
+        RETURN 0;
+
+    IF NOT EXISTS (
+        SELECT 1
+        FROM sys.services AS s
+        JOIN sys.service_contract_usages AS u ON u.service_id = s.service_id
+        JOIN sys.service_contracts AS c ON c.service_contract_id = u.service_contract_id
+        WHERE s.name = @to AND c.name = @contract)
+        RETURN 1;
+
+    DECLARE @validation char(1) = (SELECT LEFT(validation, 1) FROM sys.service_message_types WHERE name = @type);
+    IF ISNULL(DATALENGTH(@body), 0) = 0 OR ISNULL(@validation, 'N') = 'N' RETURN 0;
+    IF @validation = 'E' RETURN 1;
+    RETURN IIF(TRY_CAST(@body AS xml) IS NULL, 1, 0);
+END;
+GO
 -- The pump calls this for each dialog that is over, before it ends our side. It sets last_error if the dialog has carried the last
 -- run of a schedule, and the broker has rejected that run or the target has answered with an error of its own.
 -- The pump also calls it if other code has ended our side.
@@ -440,20 +469,8 @@ BEGIN
             -- -9615 and -8499: the body is invalid.
             IF @code IN (-9615, -8499) SET @is_rejected = 1;
         END
-        -- Neither side is left, as also after a target has handled the run and ended WITH CLEANUP. So only a local target
-        -- that lacks the contract proves a rejection. An invalid body is missed once both sides have read their errors.
-        ELSE IF @target IS NULL
-            AND [ssbroker_internal].[queue_of](@to) IS NOT NULL
-            AND NOT EXISTS (
-                SELECT 1
-                FROM sys.routes
-                WHERE remote_service_name = @to COLLATE Latin1_General_BIN2 AND UPPER(address) <> N'LOCAL')
-            AND NOT EXISTS (
-                SELECT 1
-                FROM sys.services AS s
-                JOIN sys.service_contract_usages AS u ON u.service_id = s.service_id
-                JOIN sys.service_contracts AS c ON c.service_contract_id = u.service_contract_id
-                WHERE s.name = @to AND c.name = @contract)
+        -- Neither side is left, as also after a target has handled the run and ended WITH CLEANUP.
+        ELSE IF @target IS NULL AND [ssbroker_internal].[cannot_accept_run](@hash) = 1
             SET @is_rejected = 1;
     END;
 

@@ -166,14 +166,20 @@ async fn check_runs_late(stage: &Stage) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_run_without_endpoints_is_rejected_only_if_its_target_lacks_the_contract() {
+async fn a_valid_run_without_endpoints_is_rejected_only_if_its_target_lacks_the_contract() {
+    const OBJECTS: &str = "CREATE TABLE dbo.handled (n int);
+        CREATE MESSAGE TYPE report VALIDATION = WELL_FORMED_XML;
+        CREATE CONTRACT reports (report SENT BY ANY, [DEFAULT] SENT BY ANY);
+        ALTER SERVICE orders (ADD CONTRACT reports);";
     const HANDLE: &str = "INSERT INTO dbo.handled VALUES (1); SEND ON CONVERSATION @h (0x01); END CONVERSATION @h WITH CLEANUP;";
     let stage = Stage::at_full_minute().await;
     check_runs_late(&stage).await;
-    stage.sql("CREATE TABLE dbo.handled (n int);").await;
+    stage.sql(OBJECTS).await;
     for_each_message(&stage, "Inbox", HANDLE).await;
     end_every_conversation(&stage, "Replies").await;
-    stage.sql(&schedule("n", "go", MINUTELY)).await;
+    stage
+        .sql(&schedule("n", "<go/>", &format!("@contract = N'reports', @type = N'report', {MINUTELY}")))
+        .await;
     let error_of_next_run = async || {
         stage.next_minute().await;
         seconds(15).await;
@@ -183,7 +189,7 @@ async fn a_run_without_endpoints_is_rejected_only_if_its_target_lacks_the_contra
     assert_eq!(error_of_next_run().await, None);
     assert_eq!(stage.count("dbo.handled").await, 1);
 
-    stage.sql("ALTER SERVICE orders (DROP CONTRACT [DEFAULT]);").await;
+    stage.sql("ALTER SERVICE orders (DROP CONTRACT reports);").await;
     assert!(error_of_next_run().await.unwrap().contains("rejected"));
 }
 
