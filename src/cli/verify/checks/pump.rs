@@ -8,6 +8,17 @@ use super::super::scratch::Scratch;
 use super::watches::Events;
 
 const TABLE: &str = "CREATE TABLE dbo.t_# (id int NOT NULL PRIMARY KEY, n int NULL); INSERT INTO dbo.t_# VALUES (1, 0), (2, NULL);";
+/// The pump stores a repeated error once, instead of logging it. The rollback keeps this one out of the report.
+const STORE_ERROR_TWICE: &str = "BEGIN TRANSACTION;
+    BEGIN TRY
+        RAISERROR(N'an error on purpose', 16, 1);
+    END TRY
+    BEGIN CATCH
+        EXEC ssbroker_internal.store_error N'verify';
+        EXEC ssbroker_internal.store_error N'verify';
+    END CATCH;
+    SELECT error_code FROM ssbroker_internal.caught_errors WHERE step = N'verify';
+    ROLLBACK;";
 /// The pump stays for a second after its last work, and then exits.
 const IDLE: Duration = Duration::from_secs(2);
 
@@ -27,6 +38,8 @@ pub(super) async fn beside_open_writer(scratch: &Scratch) -> Outcome<String> {
 }
 
 pub(super) async fn writes_no_error_log(scratch: &Scratch) -> Outcome<String> {
+    scratch.expect(STORE_ERROR_TWICE, "50000").await?;
+
     let mut session = scratch.broker.dedicated_session().await?;
     let read = log_search(&mut session, &scratch.database, ".ssbroker_internal.pump_queue").await?;
 
