@@ -2,6 +2,7 @@
 
 #[cfg(unix)]
 mod coverage;
+mod launching;
 #[cfg(unix)]
 mod pump_errors;
 mod refusals;

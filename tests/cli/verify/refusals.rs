@@ -15,7 +15,7 @@ const PROCEDURES: [(&str, i32); 2] = [
 ];
 
 /// A server that fails the requests or statements with these texts.
-async fn refusing(trigger: fn() -> Trigger, faults: &[(&str, i32)]) -> Embedded {
+pub(super) async fn refusing(trigger: fn() -> Trigger, faults: &[(&str, i32)]) -> Embedded {
     let server = Embedded::start().await;
     for (text, number) in faults {
         server.emulator.faults().plan(trigger().containing(*text).always(), Fault::error(*number));

@@ -1,15 +1,31 @@
-//! The activator's main job as `init --kind launch` sets it up: a launch, five rollbacks, and the re-enabling.
+//! The activator's main job as `docs/activator/launching.md` sets it up, with `init --queue --kind launch --login`: a
+//! launch after a lost notification, five rollbacks, the re-enabling, an ordinary launch, and then a Rust worker.
 //!
 //! `verify` creates no login. So the activator uses that of `verify`, and a user without a login gets the grants of `--login`.
 
 use std::path::Path;
 
+use super::super::connection::Connection;
 use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::activator::{beside_activator, configured};
 use super::first_jobs::run_setup;
+use super::launched_worker;
 use crate::cli::state_folder::StateFolder;
 use crate::client::QueueName;
+
+/// What exists before `init`, as in the manual. The script of `init` keeps a user that exists.
+const APPLICATION: &str = "CREATE QUEUE dbo.client_queue;
+    CREATE SERVICE [//orders/client] ON QUEUE dbo.client_queue;
+    CREATE QUEUE dbo.orders_queue;
+    CREATE SERVICE [//orders/service] ON QUEUE dbo.orders_queue ([DEFAULT]);
+    CREATE USER [u_#] WITHOUT LOGIN;
+    ALTER AUTHORIZATION ON SERVICE::[//orders/service] TO [u_#];
+    CREATE TABLE dbo.launches (id int IDENTITY PRIMARY KEY);";
+
+const NOTIFICATIONS: &str = "//orders/notifications";
+const SEND_ORDER: &str = "send //orders/client //orders/service 1";
+const DEPTH: &str = "SELECT COUNT(*) FROM dbo.orders_queue;";
 
 /// The script that each handler runs. It waits for the lock, so that the check can roll the message back first.
 const HANDLER: &str = "INSERT INTO dbo.launches DEFAULT VALUES;
@@ -57,11 +73,13 @@ pub(super) async fn launches_and_reenables(scratch: &Scratch) -> Outcome<String>
         .await;
     let grants = check_grants(scratch).await;
     let text = reenabling_after_a_second(&file)?;
-    let launched = beside_activator(configured(scratch, folder, &text)?, disable_and_wait(scratch)).await;
+    let lost = lose_notification(scratch).await;
+    let launched = run_activator(scratch, folder, &text).await;
+    let worked = run_worker(scratch).await;
 
-    installed.and(live).and(grants).and(launched)?;
-    Ok("the files of `init --kind launch --login` work: a handler is launched, and the queue is enabled again after five \
-        rollbacks"
+    installed.and(live).and(grants).and(lost).and(launched).and(worked)?;
+    Ok("the files of `init --queue --kind launch --login` work: a handler is launched, also after a lost notification, the \
+        queue is enabled again after five rollbacks, and a restricted worker dead-letters only its bad messages"
         .to_owned())
 }
 
@@ -77,21 +95,19 @@ pub(super) fn write_handler(scratch: &Scratch, folder: &Path, script: &str) -> O
 async fn init(scratch: &Scratch, folder: &Path) -> Outcome {
     let text = |path: &Path| path.display().to_string();
     let handler = write_handler(scratch, folder, HANDLER)?;
-    // The script of `init` keeps a user that exists.
-    scratch
-        .run("CREATE USER [u_#] WITHOUT LOGIN; CREATE TABLE dbo.launches (id int IDENTITY PRIMARY KEY);")
-        .await?;
+    scratch.run(APPLICATION).await?;
 
     let (dir, program, user) = (text(folder), text(&scratch.program), scratch.name("u_#"));
-    let init = ["init", "orders", "--kind", "launch", "--login", &user, "--dir", &dir, "--"];
-    scratch.command_with(&[&init[..], &[&program, "setup", "run", &handler]].concat()).await.map(drop)
+    let init = ["init", "orders", "--queue", "dbo.orders_queue", "--kind", "launch", "--login", &user];
+    let rest = ["--dir", &dir, "--", &program, "setup", "run", &handler];
+    scratch.command_with(&[&init[..], &rest[..]].concat()).await.map(drop)
 }
 
 /// Does as the user of `--login` what the activator does with its login.
 async fn check_grants(scratch: &Scratch) -> Outcome {
     let user = scratch.connect_as("u_#").await?;
     let hidden = |what: &str| Problem::failed(format!("the user of --login sees {what}"), "it does not");
-    let service = user.inspect_service("//orders/notifications").await?;
+    let service = user.inspect_service(NOTIFICATIONS).await?;
     let service = service.ok_or_else(|| hidden("the notification service"))?;
     let queue = user.inspect_queue(&QueueName::in_schema("dbo", "orders_queue")?).await?;
     let queue = queue.ok_or_else(|| hidden("its database"))?;
@@ -127,16 +143,47 @@ fn reenabling_after_a_second(file: &Path) -> Outcome<String> {
     Ok(config.to_string())
 }
 
-async fn disable_and_wait(scratch: &Scratch) -> Outcome {
-    // A failure closes this session, which also releases the handlers.
+/// Sends a message and removes its notification, so that only the activator's poll can find it.
+async fn lose_notification(scratch: &Scratch) -> Outcome {
+    scratch.command(SEND_ORDER).await?;
+
+    let service = scratch.broker.inspect_service(NOTIFICATIONS).await?;
+    let service = service.ok_or_else(|| Problem::failed("the notification service of `init`", "none"))?;
+    scratch
+        .wait_for_row(&format!("RECEIVE message_type_name FROM {};", service.queue.quoted()))
+        .await
+        .map(drop)
+}
+
+/// Keeps the handlers from receiving until the returned session releases them. A failure does so by closing it.
+async fn hold_handlers(scratch: &Scratch) -> Outcome<Connection> {
     let holder = scratch.session().await?;
-    holder.run("EXEC sp_getapplock N'handler', 'Exclusive', 'Session';").await?;
-    scratch.command_with(&["send", "//orders/client", "//orders/service", "an order"]).await?;
+    let lock = holder.run("EXEC sp_getapplock N'handler', 'Exclusive', 'Session';");
+    scratch.wait("the exit of the running handlers", lock).await??;
+    Ok(holder)
+}
+
+async fn run_activator(scratch: &Scratch, folder: &Path, configuration: &str) -> Outcome {
+    let holder = hold_handlers(scratch).await?;
+    beside_activator(configured(scratch, folder, configuration)?, disable_and_wait(scratch, holder)).await
+}
+
+async fn disable_and_wait(scratch: &Scratch, holder: Connection) -> Outcome {
     scratch.wait_for_row("SELECT TOP (1) id FROM dbo.launches;").await?;
 
     scratch.expect(ROLL_BACK_FIVE_TIMES, "0").await?;
     scratch.wait_for(IS_ENABLED, "1").await?;
 
     holder.run("EXEC sp_releaseapplock N'handler', 'Session';").await?;
-    scratch.wait_for("SELECT COUNT(*) FROM dbo.orders_queue;", "0").await
+    scratch.wait_for(DEPTH, "0").await?;
+
+    // The notification of this message reaches the activator.
+    scratch.command(SEND_ORDER).await?;
+    scratch.wait_for(DEPTH, "0").await
+}
+
+async fn run_worker(scratch: &Scratch) -> Outcome {
+    // A handler that has outlived the activator must not take the worker's messages.
+    let _holder = hold_handlers(scratch).await?;
+    launched_worker::dead_letters_only_bad_messages(scratch).await
 }

@@ -12,6 +12,7 @@ mod installation;
 mod job_commits;
 mod job_limits;
 mod job_names;
+mod launched_worker;
 mod launching;
 mod pools;
 mod pump;
@@ -268,7 +269,7 @@ fn in_own_databases() -> Vec<Check> {
         of_areas("init-jobs-feed", &[Installation, Activator, Procedure], &Setup::EMPTY, |it| {
             Box::pin(first_jobs::reach_a_feed(it))
         }),
-        of_areas("init-launch", &[Installation, Activator], &Setup::EMPTY, |it| {
+        of_areas("init-launch", &[Installation, Activator, Receiving, Roles], &Setup::EMPTY, |it| {
             Box::pin(launching::launches_and_reenables(it))
         }),
         check("install", Installation, &Setup::EMPTY, |it| Box::pin(installation::twice_and_removed(it))),
