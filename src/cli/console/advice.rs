@@ -2,6 +2,8 @@
 //!
 //! `doctor` and the activator write a fix as one text that can be pasted, with the explanation in a comment.
 
+use crate::printable::shell_word;
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Advice<'a> {
     /// The text to read before running the code. Advice without code is in `after`.
@@ -25,6 +27,47 @@ pub(super) fn split(cure: &str) -> Advice<'_> {
     };
     let (code, after) = comment.unwrap_or((rest, ""));
     Advice { before: sentence(before), code: Some(code.trim_end()), after: sentence(after) }
+}
+
+/// A text with numbered steps.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Recipe<'a> {
+    pub(super) before: &'a str,
+    pub(super) steps: Vec<&'a str>,
+    pub(super) after: Option<&'a str>,
+}
+
+/// Finds the steps in a text such as "Do this: 1. First. 2. Second. A remark." The last step is one sentence.
+pub(super) fn recipe(text: &str) -> Option<Recipe<'_>> {
+    let (before, mut rest) = split_prose(text, ": 1. ")?;
+    let mut steps = Vec::new();
+    while let Some((step, later)) = split_prose(rest, &format!(". {}. ", steps.len() + 2)) {
+        steps.push(step);
+        rest = later;
+    }
+
+    let (last, after) = split_prose(rest, ". ").unzip();
+    steps.push(last.unwrap_or(rest));
+    Some(Recipe { before, steps, after })
+}
+
+/// Splits at the first separator outside backticks. The first part keeps the separator's punctuation mark.
+fn split_prose<'a>(text: &'a str, separator: &str) -> Option<(&'a str, &'a str)> {
+    let is_prose = |at: usize| text[..at].matches('`').count().is_multiple_of(2);
+    let (at, _) = text.match_indices(separator).find(|(at, _)| is_prose(*at))?;
+    Some((&text[..=at], &text[at + separator.len()..]))
+}
+
+/// Puts an application's name in place of `APP`, unless the name could end a comment or a command's backticks, or
+/// looks like an option.
+pub(super) fn for_application(cure: &str, app: &str) -> String {
+    if app.contains(['*', '`']) || app.starts_with('-') {
+        return cure.to_owned();
+    }
+
+    // The activator adds its state folder to the commands in its own warnings.
+    let name = shell_word(app);
+    cure.replace(" APP --state ", &format!(" {name} --state ")).replace(" APP`", &format!(" {name}`"))
 }
 
 /// The code and the comment at its end. A marker within a quoted name or a literal does not start a comment.
@@ -60,7 +103,23 @@ fn sentence(text: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::split;
+    use super::{for_application, recipe, split};
+    use crate::diagnosis::recipes::poison_message;
+
+    #[test]
+    fn the_poison_recipe_is_a_list_that_names_its_application() {
+        let general = poison_message("dbo.Orders");
+        let text = for_application(&general, "no. 3. shop");
+        let list = recipe(&text).unwrap();
+
+        assert!(list.before.ends_with("dead letters:") && list.after.unwrap().starts_with("Do not end"));
+        assert_eq!(list.steps.len(), 7);
+        assert!(list.steps[1].starts_with("Pause") && list.steps[6].starts_with("Resume"));
+        assert!(list.steps[1].contains("no. 3. shop") && list.steps[6].contains("no. 3. shop"));
+
+        assert_eq!(for_application(&general, "a */ b"), general);
+        assert_eq!(recipe("Set max to 1. Then wait."), None);
+    }
 
     #[test]
     fn only_commands_and_statements_are_code() {

@@ -68,3 +68,17 @@ async fn the_pages_show_the_processes_of_a_launched_program_and_the_output_of_it
         .await;
     daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_poison_recipe_is_a_list_with_the_name_of_the_application() {
+    let (server, state) = (AtServer::start(OBJECTS).await, tempfile::tempdir().unwrap());
+    server.batch("ALTER QUEUE dbo.Orders WITH STATUS = OFF").await;
+    let file = configure(&server, state.path(), &shell("Orders", "exit 0", ""));
+    let _daemon = Daemon::of_file(&file);
+    until(state.path(), "Orders", |app| app.depth).await;
+
+    let console = Console::run(server.command(&["console", "--config", file.to_str().unwrap()]), "").await;
+    console
+        .shows("/", &["<li>Pause every activator with <code>ssbroker activator pause Orders --state"])
+        .await;
+}

@@ -26,9 +26,9 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
         article class={ "finding " (tone) } {
             header { span class={ "badge " (tone) } { (word) } h2 { (problem.subject) } code { (problem.id) } }
             @for line in &problem.seen { p { (printable::line(line)) } }
-            (sentence(advice.before.as_deref()))
+            (prose(advice.before.as_deref()))
             @if let Some(code) = advice.code { (copyable(code)) }
-            (sentence(advice.after.as_deref()))
+            (prose(advice.after.as_deref()))
             footer {
                 @if let Some(remedy) = remedy { (remedy) }
                 @if let Some((label, address)) = link { a.button href=(address) { (label) } }
@@ -40,15 +40,25 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
     }
 }
 
-/// Text between backticks is set as code.
-pub(super) fn sentence(text: Option<&str>) -> Markup {
+/// Numbered steps are set as a list.
+fn prose(text: Option<&str>) -> Markup {
+    let Some(recipe) = text.and_then(advice::recipe) else { return sentence(text) };
     html! {
-        @if let Some(text) = text {
-            p.advice {
-                @for (index, piece) in printable::line(text).split('`').enumerate() {
-                    @if index % 2 == 1 { code { (piece) } } @else { (piece) }
-                }
-            }
+        (sentence(Some(recipe.before)))
+        ol { @for step in recipe.steps { li { (with_code(step)) } } }
+        (sentence(recipe.after))
+    }
+}
+
+pub(super) fn sentence(text: Option<&str>) -> Markup {
+    html! { @if let Some(text) = text { p.advice { (with_code(text)) } } }
+}
+
+/// Text between backticks is set as code.
+fn with_code(text: &str) -> Markup {
+    html! {
+        @for (index, piece) in printable::line(text).split('`').enumerate() {
+            @if index % 2 == 1 { code { (piece) } } @else { (piece) }
         }
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::{Health, Page, Problem, Remedy};
 use crate::activator::status::{AppStatus, Blocks, PairRole, Status, Warning, WarningId};
+use crate::cli::console::advice;
 use crate::cli::console::observation::{Observation, QueueView};
 use crate::cli::console::visit::Loaded;
 use crate::client::counted;
@@ -55,10 +56,15 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation, status: &Load
 
 fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&QueueView>) {
     let is_of_queue = |problem: &Problem| queue.is_some_and(|queue| problem.queues.contains(&queue.id));
+    for problem in problems.iter_mut().filter(|problem| is_of_queue(problem)) {
+        problem.cure = advice::for_application(&problem.cure, &app.name);
+    }
+
     let located = |problem: Problem| Problem {
         subject: format!("application {}", app.name),
         page: Some(Page::Application(app.name.clone())),
         queues: queue.iter().map(|queue| queue.id).collect(),
+        cure: advice::for_application(&problem.cure, &app.name),
         ..problem
     };
     let is_repeated = |warning: &Warning| problems.iter().any(|it| is_of_queue(it) && repeats(warning, it));
