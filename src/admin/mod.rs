@@ -11,7 +11,7 @@ pub(crate) mod jobs;
 pub(crate) mod later;
 mod notification_queue;
 pub(crate) mod queue_snapshot;
-mod queues;
+pub(crate) mod queues;
 pub(crate) mod repairs;
 pub(crate) mod search;
 mod selected;

@@ -7,7 +7,16 @@ use super::Admin;
 use super::statements::queues as texts;
 use crate::client::inspect::messages::{QueuePosition, read};
 use crate::client::inspect::queue;
+use crate::client::statements::inspect::READY_SAMPLE;
 use crate::client::{Message, QueueLocation, Result};
+
+/// The conversation groups in a sample of a queue's ready messages, including groups that a reader has locked.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct ReadyGroups {
+    pub(crate) count: u32,
+    /// Whether the queue may hold further groups behind the sample.
+    pub(crate) is_sample_full: bool,
+}
 
 impl Admin<'_> {
     /// The messages that arrived in a queue after a position, in the order of arrival, at most `count`.
@@ -62,6 +71,15 @@ impl Admin<'_> {
             }
         }
         Ok(depths)
+    }
+
+    pub(crate) async fn ready_groups(self, location: &QueueLocation) -> Result<ReadyGroups> {
+        let results = self.session().await?.execute(&texts::ready_groups(location)).await?;
+        let Some(row) = results.first_row() else { return Ok(ReadyGroups::default()) };
+        Ok(ReadyGroups {
+            count: row.get::<i32>("group_count")?.unsigned_abs(),
+            is_sample_full: row.get::<i32>("message_count")?.unsigned_abs() >= READY_SAMPLE,
+        })
     }
 
     /// As [`QueueState::oldest`](crate::client::QueueState::oldest).

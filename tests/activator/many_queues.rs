@@ -1,8 +1,11 @@
 //! One queue's trouble causes no requests about the others, and launches cause no new statements.
 
 use super::daemon::{Daemon, shell};
-use super::site::{Site, until};
-use crate::support::{Link, Loss};
+use super::site::{Site, status, until};
+use super::stored_messages::{DEAD_LETTERS, RETRIES, add_retry};
+use crate::support::{Link, Loss, run_script};
+use ssbroker_emulator::{Fault, Trigger};
+use std::time::Duration;
 use tempfile::TempDir;
 
 const QUEUES: usize = 40;
@@ -48,4 +51,21 @@ async fn the_sweep_keeps_its_text_while_a_handler_runs() {
     // Only a statement that still has the busy queue gives the next one this position.
     link.cut_at("SELECT 1 AS position WHERE EXISTS (SELECT 1 FROM [Sales].[dbo].[q1]", Loss::RequestAndLink);
     crate::support::until("the statement for all queues", || link.is_down()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_due_retry_launches_its_handler_during_a_full_poll() {
+    let state = TempDir::new().unwrap();
+    let (site, _link, daemon) = start(&state, "exec sleep 300").await;
+    run_script(&site.owner, DEAD_LETTERS).await;
+    run_script(&site.owner, RETRIES).await;
+
+    let inspection = Trigger::request().containing("AS can_select").always();
+    let slowed = site.embedded.emulator.faults().plan(inspection, Fault::Delay(Duration::from_secs(2)));
+    status(state.path()).await;
+    add_retry(&site, "q0", 0).await;
+
+    daemon.launched(1).await;
+    assert!((1..QUEUES).contains(&(slowed.struck() as usize)), "the full poll has ended or never began");
 }

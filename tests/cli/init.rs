@@ -418,3 +418,15 @@ async fn the_script_names_another_queue_with_the_same_short_name() {
     let printed = project.init("--minimal --jobs").await;
     assert!(printed.contains("the queue [dbo].[Mail] has the same short name"), "{printed}");
 }
+
+#[tokio::test]
+async fn a_command_without_a_kind_is_told_about_stdin_and_a_launched_one_follows_its_backlog() {
+    let project = Project::new().await;
+    for (kind, is_told, has_scale) in
+        [("", true, false), ("--kind feed", false, false), ("--kind launch", false, true)]
+    {
+        let said = project.run(&format!("init orders --force {kind} -- sh"), 0).await;
+        assert_eq!(said.contains("stdin") && said.contains("--kind launch"), is_told, "{said}");
+        assert_eq!(project.read("activator.toml").contains("scale = \"backlog\""), has_scale);
+    }
+}

@@ -38,6 +38,7 @@ pub use convert::{Converted, Target, convert};
 pub use diff::Change;
 pub use fault::{Fault, LoadError};
 pub use file::ConfigFile;
+pub(crate) use model::Scale;
 pub use model::{
     Account, AlertCommand, AlertSettings, AlertUrl, Application, BackoffSettings, BodyEncoding, Config,
     DeadLetter, Environment, FeedSettings, Hang, HistorySettings, HttpFormat, HttpSettings, Kind, Limits,

@@ -3,7 +3,9 @@
 //! Nothing here is validated yet. A value that is `None` was not written. If it is required, the parser has already
 //! reported that.
 
-use super::model::{Account, BodyEncoding, DeadLetter, HttpFormat, LogFormat, LogLevel, LogRotation, Rate};
+use super::model::{
+    Account, BodyEncoding, DeadLetter, HttpFormat, LogFormat, LogLevel, LogRotation, Rate, Scale,
+};
 use crate::activator::text::command_line::join_command_line;
 use crate::client::engine::EndFirst;
 use std::net::SocketAddr;
@@ -197,6 +199,8 @@ pub(crate) struct RawProcess {
     pub(crate) kind: Option<Located<RawKind>>,
     /// Whether its messages are jobs.
     pub(crate) jobs: Option<Located<bool>>,
+    /// How fast the number of processes grows.
+    pub(crate) scale: Option<Located<Scale>>,
     /// User.
     pub(crate) user: Option<Located<Account>>,
     /// Group.

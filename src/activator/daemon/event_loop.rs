@@ -187,6 +187,10 @@ impl EventLoop {
         actions.iter().for_each(|action| self.note_run(action));
         let all_kept = self.journal_report(report, &mut actions);
         self.carry_out_all(actions, receipt, all_kept).await;
+
+        if let Some(request) = self.supervisor.take_count_request() {
+            self.listeners.reconcilers().count_backlog(request);
+        }
         if is_reload {
             self.replace_hanging_feeds().await;
         }

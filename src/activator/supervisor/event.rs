@@ -181,7 +181,7 @@ pub enum Action {
         /// Name of the application.
         app: String,
     },
-    /// Ask a process to end (SIGTERM to its group).
+    /// Ask a process to end (SIGTERM to each group of its session).
     Terminate {
         /// The launch.
         launch: LaunchId,

@@ -1,13 +1,11 @@
-//! The rules for feed-mode handlers: when they are replaced, and how many a backlog starts.
+//! The rules for feed-mode handlers: when they are replaced or stopped.
 //!
 //! Part of the supervisor's machine, and as pure as the rest of it. A crash belongs either to a message or to the
 //! program. Once a handler has read a message, the delivery engine counts its failures and the launch backoff does not.
 
+use super::Supervisor;
 use super::event::Action;
-use super::process_record::ProcessRecord;
-use super::record::Record;
 use super::state::{EndReason, Launch, Phase};
-use super::{Stage, Supervisor};
 use crate::activator::launch::{LaunchId, Source, Target};
 use std::time::Instant;
 
@@ -18,7 +16,7 @@ pub(crate) enum FeedEvent {
     Working { launch: LaunchId },
     /// A feed has ended normally, so its handler does not count as failed however it exits.
     Finished { launch: LaunchId, needs_successor: bool },
-    /// Messages wait although all handlers are busy, and there should be `wanted` handlers.
+    /// Messages wait although all handlers are busy, and there should be `wanted` handlers. `scale = "backlog"` uses it too.
     Backlog { listener: usize, target: Target, wanted: u32 },
     /// A retry, a job or a requeued dead letter is due. The server sends no notification for those.
     Due { listener: usize, target: Target },
@@ -74,25 +72,6 @@ impl Supervisor {
             }
         }
         actions
-    }
-
-    fn grow(&mut self, source: Source, wanted: u32, now: Instant, out: &mut Vec<Action>) {
-        let Some(index) = self.route(&source.target, out) else { return };
-        let state = &mut self.apps[index];
-        if self.stage != Stage::Running || !state.is_launchable() || state.policy.allowance(now).is_err() {
-            return;
-        }
-        let (app, wanted) = (state.app.name.clone(), wanted.min(state.slots.max()));
-        let permits = state.slots.fill(wanted);
-        if permits.is_empty() {
-            return;
-        }
-        state.last = Some(source);
-        let permits = self.within_rate(index, permits, now);
-        let starting = u32::try_from(permits.len()).unwrap_or(u32::MAX);
-        out.push(Action::Log(Record::Process(ProcessRecord::KeepingAlive { app, starting, wanted })));
-        self.launch(index, permits, now, out);
-        self.journal_pending(index, out);
     }
 
     /// A pause stops the feeds after their jobs. Another limit only restricts launches, because it may rise again soon.

@@ -242,3 +242,23 @@ fn a_stop_does_not_count_as_a_failure() {
     let notice = notice("S", "q0");
     assert!(remembers(&bench.handle(Event::Notified { listener: 0, notice })));
 }
+
+#[test]
+fn resuming_ends_the_backoff_only_of_a_paused_application() {
+    let (mut bench, app) = (Bench::new(&[""]), || "app0".to_owned());
+    let launch = bench.notify_and_run("q0")[0];
+    bench.handle(Event::Exited { launch, outcome: Outcome::Code(1) });
+    assert!(orders(&bench.handle(Event::Resumed { app: app() })).is_empty());
+
+    bench.handle(Event::Paused { app: app() });
+    assert_eq!(orders(&bench.handle(Event::Resumed { app: app() })).len(), 1);
+}
+
+#[test]
+fn a_launch_before_the_first_poll_logs_the_configured_max() {
+    let mut bench = Bench::new(&["max = 4\nreenable = {}"]);
+    bench.supervisor.await_first_polls(bench.now);
+    let mut actions = bench.notify("q0");
+    actions.extend(bench.handle(Event::Launched { launch: orders(&actions)[0].launch, pid: 7 }));
+    assert_eq!(records(&actions).concat().matches("1 of 4 running").count(), 2);
+}

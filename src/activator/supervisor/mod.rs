@@ -6,6 +6,7 @@
 //! `takeover` the processes of an earlier daemon, and `feeds` the rules for feed-mode handlers.
 
 mod added_watches;
+mod backlog;
 mod disabled_queue;
 mod event;
 mod exit_policy;
@@ -27,12 +28,14 @@ mod stopping;
 mod takeover;
 
 pub(crate) use added_watches::WatchInspected;
+pub(crate) use backlog::CountRequest;
 pub(crate) use event::AnyEvent;
 pub use event::{Action, Event, LaunchOrder};
 pub(crate) use feeds::FeedEvent;
 pub use operator::{AppCount, OperatorRecord};
 pub use process_record::ProcessRecord;
 pub use record::Record;
+pub(crate) use stopping::KILL_TIMEOUT;
 
 use crate::activator::config::{Application, Config, Kind};
 use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Source, Target};
@@ -54,6 +57,7 @@ pub struct Supervisor {
     launches: BTreeMap<LaunchId, Launch>,
     ids: Box<dyn FnMut() -> LaunchId + Send>,
     stage: Stage,
+    count_request: Option<CountRequest>,
 }
 
 /// The lifecycle stage of the daemon.
@@ -89,6 +93,7 @@ impl Supervisor {
             apps,
             launches: BTreeMap::new(),
             ids: Box::new(ids),
+            count_request: None,
             stage: if config.pair.is_some() { Stage::StandingBy } else { Stage::Running },
             config,
         }
@@ -179,7 +184,7 @@ impl Supervisor {
         match &notice.event {
             QueueEvent::QueueActivation => {
                 if let Some(app) = self.route(&target, out) {
-                    self.activate(app, Source { listener, target }, now, out);
+                    self.activate_and_count(app, Source { listener, target }, now, out);
                 }
             }
             QueueEvent::QueueDisabled => {
@@ -240,10 +245,10 @@ impl Supervisor {
         let permits = state.slots.notified();
         let permits = self.within_rate(index, permits, now);
         let state = &self.apps[index];
-        let (running, max) = (state.slots.occupied(), state.shown_max());
+        let (running, max) = (state.slots.occupied(), state.app.max);
         let starting = u32::try_from(permits.len()).unwrap_or(u32::MAX);
         out.push(Action::Log(match starting {
-            0 => Record::AtMax { app: app.clone(), max },
+            0 => Record::AtMax { app: app.clone(), max: state.reached_max() },
             _ => Record::Notified { app: app.clone(), target: target.clone(), starting, running, max },
         }));
         self.launch(index, permits, now, out);
@@ -330,7 +335,7 @@ impl Supervisor {
             pid,
             command_line: launch.command_line.clone(),
             running: state.slots.occupied(),
-            max: state.shown_max(),
+            max: state.app.max,
         }));
         if self.stage == Stage::StandingBy {
             self.end_at_once(id, now, out);

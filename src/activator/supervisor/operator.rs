@@ -148,10 +148,12 @@ impl Supervisor {
         }
     }
 
+    /// The operator has probably removed the cause of any failures, so the backoff ends too.
     pub(super) fn resumed(&mut self, app: &str, now: Instant, out: &mut Vec<Action>) {
         let Some(index) = self.named(app) else { return };
         if std::mem::replace(&mut self.apps[index].paused, false) {
             out.push(Action::Log(Record::Operator(OperatorRecord::Resumed { app: app.to_owned() })));
+            self.apps[index].policy.forgive();
             self.act_on_pending(index, now, out);
             self.keep_alive(index, now, out);
         }

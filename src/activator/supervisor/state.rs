@@ -149,8 +149,8 @@ impl AppState {
         self.slots.resize(self.app.min, self.app.max.min(of_queue.unwrap_or(u32::MAX)));
     }
 
-    /// The limit for the log. A limit that the queue sets stops no process, so more may still run.
-    pub(super) fn shown_max(&self) -> u32 {
+    /// The limit that makes a notification wait. A limit that the queue sets stops no process, so more may still run.
+    pub(super) fn reached_max(&self) -> u32 {
         self.slots.max().max(self.slots.occupied().min(self.app.max))
     }
 

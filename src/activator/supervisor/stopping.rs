@@ -11,8 +11,8 @@ use super::{Stage, Supervisor};
 use crate::activator::launch::LaunchId;
 use std::time::{Duration, Instant};
 
-/// How long the shutdown waits for a killed process, or for a process whose start is not yet reported.
-const KILL_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the daemon waits for a killed process, or at a shutdown for a process whose start is not yet reported.
+pub(crate) const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Supervisor {
     /// The first request asks every process to end; any further one kills what still runs.

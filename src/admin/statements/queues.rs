@@ -3,10 +3,19 @@
 use uuid::Uuid;
 
 use crate::client::statements::guard::{COUNT_PENDING, IS_USER_MESSAGE};
+use crate::client::statements::inspect::ready_sample;
 use crate::client::statements::snapshot::QUEUED_MESSAGES;
 use crate::client::statements::template::template;
 use crate::client::statements::{Argument, RECEIVE_COLUMNS, Statement, quoted_text};
 use crate::client::values::{ConversationHandle, QueueLocation, QueueName, SqlValue, quote};
+
+/// Counts the [`ready_sample`]. Returns one row: `message_count` and `group_count`.
+pub(crate) fn ready_groups(location: &QueueLocation) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT COUNT(*) AS message_count, COUNT(DISTINCT f.conversation_group_id) AS group_count FROM {};",
+        ready_sample(location, "conversation_group_id")
+    ))
+}
 
 /// The ready, unlocked messages whose `queuing_order` is above `after`, in the order of arrival.
 pub(crate) fn arrivals(location: &QueueLocation, after: i64, count: u32) -> Statement<'static> {

@@ -15,8 +15,8 @@ use crate::client::values::{
     ConversationFilter, ConversationHandle, ConversationState, QueueLocation, ServiceName, SqlValue,
 };
 
-/// How many ready messages are sampled for the age, so that a long queue is not scanned.
-pub(crate) const AGE_SAMPLE: u32 = 1000;
+/// How many ready messages are sampled, so that a long queue is not scanned.
+pub(crate) const READY_SAMPLE: u32 = 1000;
 
 /// Type of the messages that carry an event.
 const EVENT_NOTIFICATION: &str = "http://schemas.microsoft.com/SQL/Notifications/EventNotification";
@@ -126,13 +126,19 @@ pub(crate) fn peek(
     }
 }
 
-/// The age in seconds of the oldest among the first [`AGE_SAMPLE`] ready messages; NULL if none is ready.
+/// The derived table `f`, with one column of the first [`READY_SAMPLE`] ready messages.
+pub(crate) fn ready_sample(location: &QueueLocation, column: &str) -> String {
+    format!(
+        "(SELECT TOP ({READY_SAMPLE}) {column} FROM {} WITH (READPAST, READCOMMITTEDLOCK) WHERE status = 1) AS f",
+        location.quoted()
+    )
+}
+
+/// The age in seconds of the oldest message in the [`ready_sample`]; NULL if none is ready.
 pub(crate) fn oldest(location: &QueueLocation) -> Statement<'static> {
     Statement::look(format!(
-        "SELECT DATEDIFF(second, MIN(f.message_enqueue_time), SYSUTCDATETIME()) AS age FROM (SELECT TOP \
-         ({AGE_SAMPLE}) message_enqueue_time FROM {} WITH (READPAST, READCOMMITTEDLOCK) WHERE status = 1) AS \
-         f;",
-        location.quoted()
+        "SELECT DATEDIFF(second, MIN(f.message_enqueue_time), SYSUTCDATETIME()) AS age FROM {};",
+        ready_sample(location, "message_enqueue_time")
     ))
 }
 

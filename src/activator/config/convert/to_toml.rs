@@ -114,6 +114,7 @@ fn application(raw: &RawApplication) -> String {
     keys.extend(string("work_dir", raw.work_dir.as_ref()).filter(|(_, folder)| folder != "\"\""));
     keys.extend(raw.min.as_ref().map(|min| ("min", min.value.to_string())));
     keys.extend(raw.max.as_ref().map(|max| ("max", max.value.to_string())));
+    keys.extend(raw.process.scale.as_ref().map(|scale| ("scale", quoted(scale.value.name()))));
     keys.extend(variables("env", &raw.environment));
     keys.extend(boolean("pass_connection", raw.pass_connection.as_ref()));
     keys.extend(raw.reenable.as_ref().map(|settings| ("reenable", inline(reenable(&settings.value)))));

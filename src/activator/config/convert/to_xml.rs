@@ -2,7 +2,7 @@
 
 use super::super::fault::Report;
 use super::super::model::{
-    Application, BackoffSettings, Config, Hang, Kind, Limits, LogLevel, LogSettings, StateSettings,
+    Application, BackoffSettings, Config, Hang, Kind, Limits, LogLevel, LogSettings, Scale, StateSettings,
 };
 use super::super::raw::{Located, RawApplication, RawConfig, RawLog, RawNotification, joined};
 use super::super::validate::UNKNOWN_DATABASE;
@@ -146,6 +146,7 @@ impl Xml<'_> {
             ("reenable", meant.reenable.is_some(), line(raw.reenable.as_ref().map(|it| it.line))),
             ("env", !raw.environment.is_empty(), line(raw.environment.first().map(|(name, _)| name.line))),
             ("kind", meant.kind != Kind::Launch, line(process.kind.as_ref().map(|it| it.line))),
+            ("scale", meant.scale != Scale::default(), line(process.scale.as_ref().map(|it| it.line))),
             ("user", meant.user.is_some(), line(process.user.as_ref().map(|it| it.line))),
             ("group", meant.group.is_some(), line(process.group.as_ref().map(|it| it.line))),
             ("umask", meant.umask.is_some(), line(process.umask.as_ref().map(|it| it.line))),

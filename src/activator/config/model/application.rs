@@ -4,7 +4,7 @@
 
 use super::super::argument::{ArgumentTemplate, MacroValues};
 use super::hang::Hang;
-use super::process::{Account, BackoffSettings, Kind, Limits, Rate};
+use super::process::{Account, BackoffSettings, Kind, Limits, Rate, Scale};
 use super::reenable::Reenable;
 use crate::activator::launch::Target;
 use std::collections::BTreeMap;
@@ -44,6 +44,8 @@ pub struct Application {
     pub min: u32,
     /// The maximum number of concurrent processes, or of concurrent requests for kind `http`; at least 1. Default 1.
     pub max: u32,
+    /// How fast the number of processes grows towards `max`.
+    pub(crate) scale: Scale,
     /// The user that the process runs as. `None` (the default) is the daemon's own. Another user requires root.
     pub user: Option<Account>,
     /// Its group; `None` (the default) is the group of `user` where that is given, else the daemon's own.
@@ -89,6 +91,7 @@ impl Application {
             kind: Kind::Launch,
             min: 0,
             max: 1,
+            scale: Scale::default(),
             user: None,
             group: None,
             umask: None,

@@ -22,6 +22,7 @@ pub use hang::Hang;
 pub use http::{HttpFormat, HttpSettings};
 pub use log::{LogFormat, LogLevel, LogRotation, LogSettings};
 pub use pair::PairSettings;
+pub(crate) use process::Scale;
 pub use process::{Account, BackoffSettings, Kind, Limits, Rate};
 pub use reenable::Reenable;
 

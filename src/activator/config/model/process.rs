@@ -67,6 +67,27 @@ impl Kind {
     }
 }
 
+/// How many processes a notification adds to those that run; `scale` in `activator.toml`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Scale {
+    /// One, as in Microsoft's External Activator.
+    #[default]
+    Notifications,
+    /// Enough for each conversation group with ready messages to have a process.
+    Backlog,
+}
+
+impl Scale {
+    pub(crate) const CHOICES: [Self; 2] = [Self::Notifications, Self::Backlog];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Notifications => "notifications",
+            Self::Backlog => "backlog",
+        }
+    }
+}
+
 /// A user or a group. A value that has only digits is an id. Anything else is a name, which is looked up at each
 /// launch.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! The keys of `[[app]]` that configure its processes.
 
 use super::super::fault::Report;
-use super::super::model::{BodyEncoding, DeadLetter, HttpFormat};
+use super::super::model::{BodyEncoding, DeadLetter, HttpFormat, Scale};
 use super::super::quantity::{parse_account, parse_duration, parse_rate, parse_size, parse_umask};
 use super::super::raw::{Located, RawBackoff, RawFeed, RawHang, RawHttp, RawKind, RawLimits, RawProcess};
 use super::table::Table;
@@ -19,6 +19,7 @@ pub(super) fn read(app: &mut Table<'_>, report: &mut Report) -> RawProcess {
     RawProcess {
         kind: app.choice(report, "kind", &kinds),
         jobs: app.boolean(report, "jobs"),
+        scale: app.choice(report, "scale", &Scale::CHOICES.map(|choice| (choice.name(), choice))),
         user: app.parsed(report, "user", parse_account),
         group: app.parsed(report, "group", parse_account),
         umask: app.parsed(report, "umask", parse_umask),

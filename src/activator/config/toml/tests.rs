@@ -312,3 +312,9 @@ fn bracketed_names_are_warned_of() {
     let warnings = parsed(&text).unwrap().warnings;
     assert!(warnings[0].message.contains("includes quotes"), "{warnings:?}");
 }
+
+#[test]
+fn scale_has_two_values_and_is_only_for_programs_that_receive() {
+    assert!(one_fault("scale = 'fast'").contains("\"notifications\", \"backlog\""));
+    assert!(one_fault("scale = 'backlog'\nkind = 'feed'").contains("'scale' needs kind"));
+}

@@ -56,6 +56,7 @@ impl Judge<'_> {
             kind: process.kind,
             min,
             max,
+            scale: process.scale,
             user: process.user,
             group: process.group,
             umask: process.umask,

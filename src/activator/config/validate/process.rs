@@ -1,7 +1,7 @@
 //! Validates the process settings of one application: their fit with its kind, and its delays and limits.
 
 use super::super::model::{
-    Account, BackoffSettings, DEFAULT_STOP_GRACE, Hang, JobSettings, Kind, Limits, Rate,
+    Account, BackoffSettings, DEFAULT_STOP_GRACE, Hang, JobSettings, Kind, Limits, Rate, Scale,
 };
 use super::super::quantity::write_duration;
 use super::super::raw::{Located, RawBackoff, RawFeed, RawHang, RawHttp, RawKind, RawLimits, RawProcess};
@@ -14,6 +14,7 @@ const LEAST_MEMORY: u64 = 1 << 20;
 /// The validated process settings, which become part of an [`Application`](super::super::model::Application).
 pub(super) struct ProcessSettings {
     pub(super) kind: Kind,
+    pub(super) scale: Scale,
     pub(super) user: Option<Account>,
     pub(super) group: Option<Account>,
     pub(super) umask: Option<u32>,
@@ -35,6 +36,7 @@ impl Judge<'_> {
             raw.timeout.as_ref(),
             "would stop every process at once; omit it for no limit",
         );
+        let scale = self.scale(raw.scale.as_ref(), kind);
         let jobs = self.jobs(&raw, kind);
         let mut kind = self.kind(raw.kind, raw.feed, raw.http, jobs.is_some());
         if let Kind::Feed(settings) = &mut kind {
@@ -42,6 +44,7 @@ impl Judge<'_> {
         }
         ProcessSettings {
             kind,
+            scale,
             user: raw.user.map(|user| user.value),
             group: raw.group.map(|group| group.value),
             umask: raw.umask.map(|umask| umask.value),
@@ -52,6 +55,16 @@ impl Judge<'_> {
             rate: raw.rate.map(|rate| rate.value),
             limits: self.limits(raw.limits),
         }
+    }
+
+    fn scale(&mut self, written: Option<&Located<Scale>>, kind: RawKind) -> Scale {
+        let Some(scale) = written else { return Scale::default() };
+        if matches!(kind, RawKind::Feed | RawKind::Http) {
+            let text =
+                "'scale' needs kind = \"launch\" or \"resident\": other kinds always follow their backlog";
+            self.report.fault(scale.line, text);
+        }
+        scale.value
     }
 
     fn jobs(&mut self, raw: &RawProcess, kind: RawKind) -> Option<JobSettings> {

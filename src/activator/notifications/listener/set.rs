@@ -98,6 +98,11 @@ impl Listeners {
         self.links.clone()
     }
 
+    /// The tasks that poll the queues.
+    pub(crate) fn reconcilers(&self) -> &Reconcilers {
+        &self.reconcilers
+    }
+
     /// Returns a handle that requests a poll of every queue.
     pub(crate) fn looks(&self) -> Looks {
         self.reconcilers.looks()

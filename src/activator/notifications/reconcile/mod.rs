@@ -24,6 +24,7 @@ mod depths;
 mod due_rows;
 pub(crate) mod findings;
 mod full_disk;
+mod group_counts;
 mod hanging;
 mod held;
 mod missing_handler;
@@ -249,10 +250,16 @@ impl Reconciler {
         self.sweep_if_due(broker).await?;
         self.check_between_sweeps(broker).await?;
 
+        let counts_at = self.poll_counts(broker).await?;
+        let queues_at = self.queue_due_at.max(now + MIN_POLL_INTERVAL);
+        Ok(self.full_look_at.min(self.sweep_at).min(queues_at).min(counts_at))
+    }
+
+    /// Polls the depths and the tables if that is due, and returns when either is due next.
+    async fn poll_counts(&mut self, broker: &Broker) -> client::Result<Instant> {
         let depths_at = self.depths.poll(broker, &self.parts, &mut self.queues).await?;
         let stored_at = self.stored.poll(broker, &self.parts, &mut self.queues).await?;
-        let queues_at = self.queue_due_at.max(now + MIN_POLL_INTERVAL);
-        Ok(self.full_look_at.min(self.sweep_at).min(queues_at).min(depths_at).min(stored_at))
+        Ok(depths_at.min(stored_at))
     }
 
     fn positions(&self, is_wanted: impl Fn(&Watched) -> bool) -> Vec<usize> {
@@ -277,7 +284,7 @@ impl Reconciler {
         self.inspect(broker, &here, (0..self.queues.len()).collect()).await
     }
 
-    /// Inspects the queues at these positions. That takes a while if they are many, so the sweeps go on meanwhile.
+    /// Inspects the queues at these positions. That takes a while if they are many, so the other polls go on meanwhile.
     async fn inspect(
         &mut self,
         broker: &Broker,
@@ -290,6 +297,7 @@ impl Reconciler {
         // An inspection can end a backoff, so those queues go first.
         due.sort_by_cached_key(|at| !self.parts.board.handlers(&self.queues[*at].app.name).is_backing_off);
 
+        let mut counts_at = begun + SWEEP / 2;
         for at in due {
             let queue = &mut self.queues[at];
             queue.inspect_at = begun + queue.longest_pause();
@@ -302,6 +310,12 @@ impl Reconciler {
 
             if begun.elapsed() >= SWEEP / 2 {
                 self.sweep_if_due(broker).await?;
+            }
+            let now = Instant::now();
+            if counts_at <= now {
+                self.poll_counts(broker).await?;
+                // Slow counts get at most half of the time, so that the inspections finish.
+                counts_at = Instant::now() + now.elapsed();
             }
         }
         Ok(())

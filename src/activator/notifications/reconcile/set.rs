@@ -1,12 +1,13 @@
 //! The reconcilers of all notification services.
 
-use super::Parts;
+use super::{Parts, group_counts};
 use crate::activator::config::Config;
 use crate::activator::connections::Link;
 use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::status::{Board, Looks};
 use crate::activator::notifications::reenabling::Reenabling;
 use crate::activator::notifications::roster::Roster;
+use crate::activator::supervisor::CountRequest;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
@@ -18,13 +19,20 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 pub(crate) struct Reconcilers {
     tasks: JoinSet<()>,
     /// By position of the service in the configuration.
-    stops: HashMap<usize, DropGuard>,
+    running: HashMap<usize, Running>,
     looks: Looks,
     config: watch::Sender<Arc<Config>>,
     roster: watch::Sender<Roster>,
     board: Board,
     reenabling: Reenabling,
     events: EventSender,
+}
+
+/// The tasks of one notification service. Dropping this stops them.
+#[derive(Debug)]
+struct Running {
+    counts: mpsc::UnboundedSender<CountRequest>,
+    _stop: DropGuard,
 }
 
 impl Reconcilers {
@@ -37,7 +45,7 @@ impl Reconcilers {
     ) -> Self {
         Self {
             tasks: JoinSet::new(),
-            stops: HashMap::new(),
+            running: HashMap::new(),
             looks: Looks::default(),
             config: watch::Sender::new(config),
             roster: watch::Sender::new(Roster::default()),
@@ -64,8 +72,10 @@ impl Reconcilers {
         };
         let (look, requests) = mpsc::channel(1);
         self.looks.add(index, look);
-        // Dropping the guard of an earlier reconciler stops it.
-        self.stops.insert(index, stop.drop_guard());
+        let (counts, count_requests) = mpsc::unbounded_channel();
+        self.running.insert(index, Running { counts, _stop: stop.drop_guard() });
+
+        self.tasks.spawn(group_counts::run(parts.clone(), count_requests));
         self.tasks.spawn(super::run(parts, requests));
         while self.tasks.try_join_next().is_some() {}
     }
@@ -73,20 +83,28 @@ impl Reconcilers {
     /// Stops the reconciler of the service at position `index`.
     pub(crate) fn stop(&mut self, index: usize) {
         self.looks.remove(index);
-        self.stops.remove(&index);
+        self.running.remove(&index);
         self.roster.send_modify(|roster| roster.remove(index));
     }
 
     /// Stops all reconcilers.
     pub(crate) fn stop_all(&mut self) {
         self.looks.clear();
-        self.stops.clear();
+        self.running.clear();
         self.roster.send_replace(Roster::default());
     }
 
     /// Passes a new configuration to the reconcilers.
     pub(crate) fn configure(&self, config: Arc<Config>) {
         self.config.send_replace(config);
+    }
+
+    /// Counts a backlog in the background, unless its notification service is stopped.
+    pub(crate) fn count_backlog(&self, request: CountRequest) {
+        if let Some(running) = self.running.get(&request.source.listener) {
+            // Without a count, notifications still add processes.
+            let _ = running.counts.send(request);
+        }
     }
 
     /// Returns a handle that requests polls.

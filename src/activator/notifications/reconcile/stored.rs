@@ -117,7 +117,7 @@ impl StoredPoll {
             return Ok(self.due_at);
         }
         let mut databases: BTreeMap<String, Vec<&mut Watched>> = BTreeMap::new();
-        for queue in queues {
+        for queue in queues.iter_mut().filter(|queue| queue.is_inspected) {
             match queue.accessible_database().map(str::to_owned) {
                 Some(database) => databases.entry(database).or_default().push(queue),
                 None => {

@@ -166,6 +166,12 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
             plan.starter.as_mut().is_some_and(|receiver| choose_responses(receiver, arguments));
     }
     write_files(&plan, arguments)?;
+    if arguments.kind.is_none() && !arguments.command.is_empty() {
+        terminal::remark(
+            "messages will arrive on the program's stdin (--kind feed); a program that runs RECEIVE itself needs \
+             --kind launch",
+        );
+    }
     terminal::say(plan.next_steps(&arguments.dir, environment.get(CONNECTION).is_some()));
     Ok(ExitStatus::Done)
 }

@@ -35,6 +35,7 @@ const JOB_TIMEOUT: &str =
 /// The setting for a program that receives by itself. A stop rolls back each busy reader, which can disable the queue.
 const REENABLE: &str = "reenable = { after = \"30s\", at_most = 3 } # enables the queue again if a stop or a failing message \
                         has disabled it\n";
+const SCALE: &str = "scale = \"backlog\" # a burst gets a process for each conversation group, up to max\n";
 
 /// The message type of the replies that `--reply` sets up.
 pub(super) const REPLY_TYPE: &str = "DEFAULT";
@@ -163,9 +164,9 @@ impl Plan<'_> {
                 } else {
                     program.into()
                 };
-                let reenable = if *is_feed { "" } else { REENABLE };
+                let (scale, reenable) = if *is_feed { ("", "") } else { (SCALE, REENABLE) };
                 format!(
-                    "{}\ncommand = {}\n{}{}\nwork_dir = {}\n{}\n{timeout}{reenable}{}",
+                    "{}\ncommand = {}\n{}{}\nwork_dir = {}\n{}\n{scale}{timeout}{reenable}{}",
                     if *is_feed { "kind = \"feed\"" } else { "kind = \"launch\"\npass_connection = true" },
                     toml_string(&program.to_string_lossy()),
                     arguments_line(words),

@@ -1,0 +1,80 @@
+//! How a backlog adds several processes at once, for feeds and for `scale = "backlog"`.
+//!
+//! Pure. The first notification causes no count, because most messages come alone. A further one shows that the
+//! running processes fall behind.
+
+use super::event::Action;
+use super::process_record::ProcessRecord;
+use super::record::Record;
+use super::{Stage, Supervisor};
+use crate::activator::config::Scale;
+use crate::activator::launch::Source;
+use crate::admin::queues::ReadyGroups;
+use std::time::Instant;
+
+/// A request to count the conversation groups of a queue. It is not an [`Action`], because programs match that
+/// exhaustively.
+#[derive(Debug)]
+pub(crate) struct CountRequest {
+    pub(crate) app: String,
+    pub(crate) source: Source,
+    /// How many processes ran before the notification.
+    running: u32,
+}
+
+impl CountRequest {
+    /// How many processes should run in total. One long dialog can fill the sample, and hide all others.
+    pub(crate) fn wanted(&self, groups: ReadyGroups) -> u32 {
+        if groups.is_sample_full { groups.count.max(2 * self.running) } else { groups.count }
+    }
+}
+
+impl Supervisor {
+    /// Takes the count that the last notification has asked for.
+    pub(crate) fn take_count_request(&mut self) -> Option<CountRequest> {
+        self.count_request.take()
+    }
+
+    /// Launches for a new notification. If that adds to running processes and leaves a free slot, it asks for a count.
+    pub(super) fn activate_and_count(
+        &mut self,
+        index: usize,
+        source: Source,
+        now: Instant,
+        out: &mut Vec<Action>,
+    ) {
+        let running = self.apps[index].slots.occupied();
+        self.activate(index, source.clone(), now, out);
+
+        let state = &self.apps[index];
+        let has_added = running > 0 && state.slots.occupied() > running;
+        let has_free_slot = state.slots.occupied() < state.slots.max();
+        if state.app.scale == Scale::Backlog && has_added && has_free_slot {
+            self.count_request = Some(CountRequest { app: state.app.name.clone(), source, running });
+        }
+    }
+
+    /// Raises the total of processes to `wanted`, as far as the application's limits allow.
+    pub(super) fn grow(&mut self, source: Source, wanted: u32, now: Instant, out: &mut Vec<Action>) {
+        let Some(index) = self.route(&source.target, out) else { return };
+        let state = &mut self.apps[index];
+        if self.stage != Stage::Running || !state.is_launchable() || state.policy.allowance(now).is_err() {
+            return;
+        }
+        let (app, wanted) = (state.app.name.clone(), wanted.min(state.slots.max()));
+        let permits = state.slots.fill(wanted);
+        if permits.is_empty() {
+            return;
+        }
+        state.last = Some(source);
+        let permits = self.within_rate(index, permits, now);
+        let starting = u32::try_from(permits.len()).unwrap_or(u32::MAX);
+        out.push(Action::Log(Record::Process(ProcessRecord::KeepingAlive { app, starting, wanted })));
+        self.launch(index, permits, now, out);
+        self.journal_pending(index, out);
+    }
+}
+
+#[cfg(test)]
+#[path = "backlog_tests.rs"]
+mod tests;

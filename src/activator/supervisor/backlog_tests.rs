@@ -1,0 +1,82 @@
+//! Which notifications cause a count with `scale = "backlog"`, and what the count launches.
+
+use crate::activator::launch::{Outcome, Source, Target};
+use crate::activator::supervisor::tests::{Bench, config, id, notice, orders};
+use crate::activator::supervisor::{AnyEvent, Event, FeedEvent};
+use crate::admin::queues::ReadyGroups;
+
+const KEYS: &str = "scale = 'backlog'\nmax = 16";
+
+/// An application that has had two notifications.
+fn behind(keys: &str) -> Bench {
+    let mut bench = Bench::new(&[keys]);
+    bench.notify_and_run("q0");
+    assert!(bench.supervisor.take_count_request().is_none(), "no process was running");
+    bench.notify_and_run("q0");
+    bench
+}
+
+/// Answers the requested count, and returns the total of processes.
+fn answer(bench: &mut Bench, count: u32, is_sample_full: bool) -> u32 {
+    let request = bench.supervisor.take_count_request().unwrap();
+    let wanted = request.wanted(ReadyGroups { count, is_sample_full });
+    let Source { listener, target } = request.source;
+    bench.supervisor.handle_feed_event(FeedEvent::Backlog { listener, target, wanted }, bench.now);
+    bench.supervisor.running(0)
+}
+
+#[test]
+fn the_total_rises_to_the_number_of_groups_and_a_full_sample_at_least_doubles_it() {
+    for kind in ["launch", "resident"] {
+        for (groups, is_full, total) in
+            [(1, false, 4), (9, false, 9), (60, false, 16), (1, true, 6), (9, true, 9)]
+        {
+            let mut bench = behind(&format!("{KEYS}\nmin = 3\nkind = '{kind}'"));
+            assert_eq!(answer(&mut bench, groups, is_full), total, "{kind}, {groups} groups");
+        }
+    }
+}
+
+#[test]
+fn nothing_is_counted_at_max_or_until_a_reload_sets_the_key() {
+    assert!(behind("scale = 'backlog'\nmax = 2").supervisor.take_count_request().is_none());
+
+    let mut bench = behind("max = 16");
+    assert!(bench.supervisor.take_count_request().is_none());
+    bench.handle(Event::Reconfigured { config: config(&[KEYS]) });
+    bench.notify("q0");
+    assert_eq!(answer(&mut bench, 7, false), 7);
+}
+
+#[test]
+fn a_kick_a_remembered_notification_and_a_relaunch_cause_no_count() {
+    let (mut bench, app) = (Bench::new(&[KEYS]), || "app0".to_owned());
+    bench.notify_and_run("q0");
+
+    let target = Target::from(&notice("S", "q0"));
+    assert_eq!(orders(&bench.handle(Event::Kicked { app: app(), listener: 0, target })).len(), 1);
+
+    bench.handle(Event::Paused { app: app() });
+    bench.notify("q0");
+    assert_eq!(orders(&bench.handle(Event::Resumed { app: app() })).len(), 1);
+
+    bench.handle(Event::Exited { launch: id(1), outcome: Outcome::Code(1) });
+    assert_eq!(orders(&bench.tick_when_due()).len(), 1);
+    assert!(bench.supervisor.take_count_request().is_none());
+}
+
+#[test]
+fn the_limits_at_the_end_of_a_count_apply() {
+    assert_eq!(answer(&mut behind(&format!("{KEYS}\nrate = '5/m'")), 60, false), 5);
+
+    for (meanwhile, total) in [
+        (AnyEvent::QueueSeen { app: "app0".to_owned(), listener: 0, is_enabled: Some(false) }, 2),
+        (Event::Paused { app: "app0".to_owned() }.into(), 2),
+        (Event::ShutdownRequested.into(), 2),
+        (Event::Exited { launch: id(1), outcome: Outcome::Code(1) }.into(), 1),
+    ] {
+        let mut bench = behind(KEYS);
+        bench.supervisor.handle_any(meanwhile.clone(), bench.now);
+        assert_eq!(answer(&mut bench, 60, false), total, "{meanwhile:?}");
+    }
+}
