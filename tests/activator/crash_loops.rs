@@ -1,6 +1,7 @@
 //! Handlers that keep failing: exponential backoff, then an alert and no more restarts, and a limit on launches.
 
 use super::daemon::{Daemon, config, pids, shell};
+use super::site::warning;
 use ssbroker::activator::{ProcessRecord, Record};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
@@ -63,4 +64,13 @@ async fn launches_keep_to_their_rate_and_none_is_lost() {
     assert_eq!(pids(&daemon.records()).len(), 2);
     daemon.launched(3).await;
     assert!(begin.elapsed() >= Duration::from_millis(900));
+}
+
+#[tokio::test]
+async fn the_warning_explains_why_a_resident_that_exits_with_0_has_failed() {
+    let state = TempDir::new().unwrap();
+    let app = shell("orders", "exit 0", "kind = 'resident'\nbackoff = { first = '20ms' }");
+    let _daemon = Daemon::start(config(state.path(), &app));
+    let cure = warning(state.path(), "orders", "crash-loop").await.cure;
+    assert!(cure.contains("exits with 0") && cure.contains("`backoff.reset_after` (now 10m)"), "{cure}");
 }

@@ -6,8 +6,9 @@ use super::super::exit::{CliError, ExitStatus};
 use super::super::stop::StopSignals;
 use super::{configuration, service_manager};
 use crate::activator::config::{Config, ConfigFile, LogSettings, Reading};
+use crate::activator::journal::JournalError;
 use crate::activator::platform::{self, ReloadSignals};
-use crate::activator::{Activator, ReloadHandle, Reloaded};
+use crate::activator::{Activator, ActivatorError, ReloadHandle, Reloaded};
 use std::path::PathBuf;
 
 #[derive(Debug, clap::Args)]
@@ -51,9 +52,25 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
         reload_on_hangup(activator.reload_handle())?;
         // A spawned task runs on the worker threads, where the events originate. This future does not.
         let outcome = tokio::spawn(activator.run(stops)).await.expect("the activator does not panic");
-        outcome.map_err(|error| CliError::usage("the activator cannot run").because(error).or_refused())?;
+        outcome.map_err(|error| cannot_run(error, loaded.is_xml))?;
         Ok(ExitStatus::Done)
     })
+}
+
+fn cannot_run(error: ActivatorError, is_xml: bool) -> CliError {
+    let text = match error {
+        ActivatorError::Journal(JournalError::Io { .. }) | ActivatorError::Output { .. } => {
+            let file = match is_xml {
+                true => "the activator.toml that `ssbroker activator convert` prints",
+                false => "the configuration",
+            };
+            format!(
+                "the activator cannot run in its state folder (to use another, set `state.dir` in {file})"
+            )
+        }
+        _ => "the activator cannot run".to_owned(),
+    };
+    CliError::usage(text).because(error).or_refused()
 }
 
 fn log_settings(config: &Config, is_service: bool) -> Result<LogSettings, CliError> {

@@ -7,7 +7,10 @@ use super::Board;
 use crate::activator::monitoring::status::WarningId;
 use crate::activator::text::address::Address;
 use crate::activator::text::moments::rfc3339;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
+
+/// How long a listener may take to receive the notifications that have waited for it.
+const CATCHING_UP: Duration = Duration::from_secs(30);
 
 /// One notification service.
 #[derive(Debug)]
@@ -42,6 +45,14 @@ impl ListenerBoard {
         }
     }
 
+    /// Whether old messages in its queue are to be expected. Those of a shared queue are not notifications, and a
+    /// listener that cannot receive reports its own error.
+    fn explains_old_messages(&self) -> bool {
+        let has_caught_up = self.state == ListenerState::Listening
+            && self.since.elapsed().is_ok_and(|time| time >= CATCHING_UP);
+        !has_caught_up || !self.shared_queue.list().is_empty()
+    }
+
     pub(super) fn status(&self, audience: Audience, address: &Address) -> ListenerStatus {
         let warnings = self.warnings.list().iter().chain(self.shared_queue.list());
         ListenerStatus {
@@ -63,8 +74,7 @@ impl Board {
         let mut state = self.lock();
         let Some(board) = state.listeners.get_mut(listener) else { return };
         board.depth = depth;
-        if !board.shared_queue.list().is_empty() {
-            // The old messages are not notifications.
+        if board.explains_old_messages() {
             found.retain(|found| found.id != WarningId::NotificationsWait);
         }
         let changes = board.warnings.replace(found, SystemTime::now());
@@ -159,5 +169,27 @@ fn log_service_warnings(address: &Address, service: &str, changes: Changes) {
     }
     for Warning { id, text, .. } in changes.went {
         tracing::info!(target: "activator", service, warning = id, "resolved: {text}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::activator::supervisor::testing::config;
+
+    #[test]
+    fn old_notifications_raise_a_warning_only_after_the_listener_had_time_to_receive_them() {
+        let board = Board::new(&config(&[""]), &["x".to_owned()], SystemTime::now() - CATCHING_UP);
+        let warns = || {
+            let found = Found { id: WarningId::NotificationsWait, text: String::new(), cure: String::new() };
+            board.look_at_service(0, Some(1), vec![found]);
+            !board.lock().listeners[0].warnings.list().is_empty()
+        };
+
+        assert!(!warns());
+        board.listener(0, ListenerState::Listening, None);
+        assert!(!warns());
+        board.lock().listeners[0].since -= CATCHING_UP;
+        assert!(warns());
     }
 }

@@ -1,6 +1,7 @@
 //! The warnings about the processes and feeds of one application.
 
 use super::AppBoard;
+use crate::activator::config::{Kind, write_duration};
 use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::board::polls::log_app_warnings;
 use crate::activator::monitoring::status::exits::Failing;
@@ -73,10 +74,23 @@ impl AppBoard {
             Some(next) => format!("next launch at {}", rfc3339(next)),
             None => "it has been launched again since".to_owned(),
         };
+        let for_residents = match self.app.kind {
+            Kind::Resident => format!(
+                ". A resident program fails even if it exits with 0; if it exits on purpose, set \
+                 `backoff.reset_after` (now {}) below the length of its runs",
+                write_duration(self.app.backoff.reset_after)
+            ),
+            Kind::Launch | Kind::Feed(_) => String::new(),
+        };
+
         Found {
             id: WarningId::CrashLoop,
             text: format!("{name} failed {failures} times in a row; {then}"),
-            cure: format!("find the cause with `{}`; `{}` launches it now", history(name), kick(name)),
+            cure: format!(
+                "find the cause with `{}`; `{}` launches it now{for_residents}",
+                history(name),
+                kick(name)
+            ),
         }
     }
 
