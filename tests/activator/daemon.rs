@@ -100,7 +100,7 @@ impl Daemon {
         (Self::of(activator), handle)
     }
 
-    fn of(activator: Activator) -> Self {
+    pub(crate) fn of(activator: Activator) -> Self {
         let (sender, records) = watch::channel(Vec::new());
         let observe =
             move |record: &Record| sender.send_modify(|records: &mut Vec<_>| records.push(record.clone()));

@@ -8,8 +8,11 @@ mod activated;
 #[cfg(unix)]
 mod alerts;
 mod anywhere;
+mod bursts;
 mod crash_loops;
 pub(crate) mod daemon;
+#[cfg(unix)]
+mod embedding;
 #[cfg(unix)]
 mod ending_first;
 pub(crate) mod endpoint;
@@ -85,3 +88,5 @@ mod stored_messages;
 mod stuck_log;
 mod taken_watch;
 mod tenants;
+#[cfg(target_os = "linux")]
+mod wrappers;

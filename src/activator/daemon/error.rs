@@ -1,6 +1,7 @@
 //! Errors that prevent the activator from starting.
 
 use crate::activator::process::accounts::AccountError;
+use crate::activator::process::helper::SET_PROGRAM;
 use crate::activator::state::journal::JournalError;
 use crate::client;
 use std::error::Error;
@@ -45,6 +46,9 @@ pub enum ActivatorError {
     },
     /// Processes cannot be identified on this system.
     System(io::Error),
+    /// An activator has started this process to run the named hidden subcommand.
+    #[doc(hidden)]
+    StartedAsHelper(&'static str),
 }
 
 impl fmt::Display for ActivatorError {
@@ -60,6 +64,10 @@ impl fmt::Display for ActivatorError {
             Self::Metrics { listen, .. } => write!(f, "cannot listen on {listen} for metrics"),
             Self::Account { app, .. } => write!(f, "application {app} cannot run as its configured account"),
             Self::System(_) => f.write_str("cannot monitor processes on this system"),
+            Self::StartedAsHelper(subcommand) => write!(
+                f,
+                "an activator has started this program to run the subcommand `{subcommand}`, which it lacks; {SET_PROGRAM}"
+            ),
         }
     }
 }
@@ -71,6 +79,7 @@ impl Error for ActivatorError {
             Self::Journal(source) => Some(source),
             Self::Account { source, .. } => Some(source),
             Self::Output { source, .. } | Self::Metrics { source, .. } | Self::System(source) => Some(source),
+            Self::StartedAsHelper(_) => None,
         }
     }
 }

@@ -23,11 +23,12 @@ use crate::activator::monitoring::status::Board;
 use crate::activator::monitoring::web::Web;
 use crate::activator::notifications::listener::Listeners;
 use crate::activator::notifications::reenabling::{Reenabling, SharedEvents};
-use crate::activator::pair::Pair;
-use crate::activator::platform;
+use crate::activator::pair::{Pair, guard};
+use crate::activator::platform::{self, trampoline};
 use crate::activator::process::children::Children;
+use crate::activator::process::helper::HelperProgram;
 use crate::activator::process::launcher::{FileLimit, Launcher};
-use crate::activator::process::output::Runs;
+use crate::activator::process::output::{KEEPER_SUBCOMMAND, Runs};
 use crate::activator::process::reaper::Reaper;
 use crate::activator::state::history::History;
 use crate::activator::state::journal::{Journal, JournalError, Replay};
@@ -60,7 +61,9 @@ const LOCK_PAUSE: Duration = Duration::from_millis(50);
 /// # use ssbroker::activator::{Activator, config};
 /// # async fn example(config: config::Config) -> Result<(), Box<dyn std::error::Error>> {
 /// let (request_stop, shutdown) = tokio::sync::mpsc::channel(1);
-/// let activator = Activator::new(config).observe(|record| eprintln!("{record}"));
+/// let activator = Activator::new(config)
+///     .program("/usr/bin/ssbroker")
+///     .observe(|record| eprintln!("{record}"));
 /// tokio::spawn(async move {
 ///     // Waits for whatever is to end the daemon, such as a signal.
 ///     request_stop.send(()).await
@@ -107,6 +110,9 @@ impl Activator {
 
     /// Sets the program that provides the [`trampoline`](crate::activator::platform::trampoline) subcommand, and the
     /// [`guard`](crate::activator::guard) subcommand for a `[pair]` (default: the current program).
+    ///
+    /// Pass the path of `ssbroker`. Without those subcommands, a pair has no guard, Windows cannot ask a handler to
+    /// exit, and other systems cannot launch a handler that has `work_dir`, `user`, `group`, `umask` or `limits`.
     ///
     /// If it is set, handlers on Linux write through pipes, so their output files never exceed the size limit.
     /// The program's subcommand `keep-output`, which `ssbroker` has, drains the pipes after this process exits.
@@ -174,18 +180,21 @@ impl Activator {
 
     /// Runs until a message arrives on `shutdown` and every handler has exited.
     ///
-    /// The first message asks every handler to exit (SIGTERM to its process group), and kills it after the
-    /// application's grace period. A second message kills immediately. So a shutdown takes at most the longest grace
+    /// The first message asks every handler to exit (SIGTERM to each process group of its session), and kills it
+    /// after its grace period. A second message kills immediately. So a shutdown takes at most the longest grace
     /// period plus a few seconds. Closing the channel does not stop the activator. Nor does an unreachable server:
     /// the activator keeps reconnecting.
     ///
     /// # Errors
-    /// [`ActivatorError`], before anything is launched.
+    /// [`ActivatorError`], before anything is launched. It fails at once in a process that another activator has
+    /// started for one of the subcommands of [`program`](Self::program).
     ///
     /// # Cancellation
     /// Dropping the future leaves handlers running, as a crash would. The next activator with the same state folder
     /// adopts them. They remain children of this process, which must reap those that exit.
     pub async fn run(mut self, shutdown: mpsc::Receiver<()>) -> Result<(), ActivatorError> {
+        reject_helper_process()?;
+
         let address = Address::new(&self.config.state.dir, self.file.as_ref().map(ConfigFile::path));
         let (reloading, milestones) = (self.take_reloading(), self.milestones.clone());
         let (events, reload) = (self.event_sender(), self.reload_handle());
@@ -237,21 +246,21 @@ impl Activator {
         let links = startable(&self.config)?;
         let addresses: Vec<String> = links.iter().map(Link::address).collect();
         let board = Board::at(address, &self.config, &addresses, SystemTime::now());
-        let has_keeper = self.program.is_some();
+        let helper = HelperProgram::new(self.program).map_err(ActivatorError::System)?;
+        let has_keeper = !helper.is_default;
         // Only the trampoline can restore the limit for a handler, and another program may not have it.
         let file_limit = has_keeper.then(|| FileLimit::fitted_to(&self.config));
-        let program = self.program.map_or_else(platform::own_program, Ok).map_err(ActivatorError::System)?;
         platform::identify(std::process::id()).map_err(ActivatorError::System)?;
         let dir = &self.config.state.dir;
         let (journal, replay) = open_journal(dir).await.map_err(ActivatorError::Journal)?;
         let output = |source| ActivatorError::Output { dir: dir.clone(), source };
         let runs = match has_keeper {
-            true => Runs::open_with_pipes(dir, program.clone(), reaper.clone()),
+            true => Runs::open_with_pipes(dir, helper.path.clone(), reaper.clone()),
             false => Runs::open(dir),
         };
         let runs = Arc::new(runs.map_err(output)?);
         let feeds = Arc::new(feed::FeedResources::open(dir).map_err(output)?);
-        let pair = Pair::join(&self.config, program.clone(), reaper.clone(), board.clone());
+        let pair = Pair::join(&self.config, helper.clone(), reaper.clone(), board.clone());
         let mut reenabling = Reenabling::open(dir, Instant::now(), SystemTime::now());
         reenabling.shared = pair.as_ref().map(|pair| SharedEvents::new(pair.events_link()));
         let (config, sender, ids) = (Arc::clone(&self.config), self.inbox.sender(), Arc::clone(&runs));
@@ -260,9 +269,16 @@ impl Activator {
         let mut event_loop = EventLoop {
             supervisor: Supervisor::new(Arc::clone(&self.config), move || ids.next_id()),
             journal: JournalWriter::new(journal),
-            launcher: Launcher::new(program, Arc::clone(&runs), reaper, file_limit, &self.config, &links),
+            launcher: Launcher::new(
+                helper.path.clone(),
+                Arc::clone(&runs),
+                reaper,
+                file_limit,
+                &self.config,
+                &links,
+            ),
             http: HttpApps::new(Arc::clone(&feeds), self.inbox.sender(), board.clone()),
-            children: Children::new(Arc::clone(&runs), feeds, self.inbox.sender(), board.clone()),
+            children: Children::new(helper, Arc::clone(&runs), feeds, self.inbox.sender(), board.clone()),
             pauses: Pauses::open(dir),
             history: History::open(dir),
             config: Arc::clone(&self.config),
@@ -284,6 +300,16 @@ impl Activator {
         runs.prune().map_err(output)?;
         runs.fill_stock();
         Ok(event_loop)
+    }
+}
+
+/// An embedding program that ignores its arguments would run a second activator in place of the helper.
+fn reject_helper_process() -> Result<(), ActivatorError> {
+    let first = std::env::args_os().nth(1).unwrap_or_default();
+    let hidden = [trampoline::SUBCOMMAND, guard::SUBCOMMAND, KEEPER_SUBCOMMAND];
+    match hidden.into_iter().find(|subcommand| first == *subcommand) {
+        Some(subcommand) => Err(ActivatorError::StartedAsHelper(subcommand)),
+        None => Ok(()),
     }
 }
 

@@ -8,6 +8,7 @@
 
 use crate::activator::launch::{LaunchId, Process};
 use crate::activator::platform;
+use crate::activator::process::helper::{HelperProgram, SET_PROGRAM};
 use crate::activator::process::reaper::Reaper;
 use crate::activator::state::journal::{self, FolderLock, JournalError, Replay};
 use crate::activator::tasks::blocking::blocking;
@@ -23,41 +24,65 @@ pub const SUBCOMMAND: &str = "guard-handlers";
 /// How long a process that was just being started may hold the lock of the journal, and the pause between two checks.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 const LOCK_PAUSE: Duration = Duration::from_millis(5);
+/// The shortest time between two starts of the embedding program as the guard.
+const RESTART_PAUSE: Duration = Duration::from_secs(60);
 
 /// Starts the guard process and sends it the activator's deadlines. Dropping this value makes the guard kill the
 /// remaining handlers.
 #[derive(Debug)]
 pub(super) struct Guard {
-    program: PathBuf,
+    program: HelperProgram,
     state: PathBuf,
     reaper: Reaper,
     /// The process, and our end of the pipe to it.
     running: Option<(Process, File)>,
+    started_at: Option<Instant>,
 }
 
 impl Guard {
     /// Does not start the guard process yet. `program` provides the guard's subcommand.
-    pub(super) fn new(program: PathBuf, state: PathBuf, reaper: Reaper) -> Self {
-        Self { program, state, reaper, running: None }
+    pub(super) fn new(program: HelperProgram, state: PathBuf, reaper: Reaper) -> Self {
+        Self { program, state, reaper, running: None, started_at: None }
     }
 
     /// Makes the guard kill all handlers at `until`, a time since boot, unless a later call changes that. `None`
     /// means that nothing runs. A guard that has exited is replaced.
+    ///
+    /// An embedding program may lack the subcommand. Its activator then works without a guard, and tries again later.
     pub(super) async fn watch_until(&mut self, until: Option<Duration>) -> io::Result<()> {
-        let line = format!("{}\n", until.map_or(0, |until| until.as_millis()));
-        if let Some((process, pipe)) = &mut self.running {
-            if pipe.write_all(line.as_bytes()).is_ok() {
-                return Ok(());
-            }
-            // Kill a guard that has stopped reading. Otherwise it would take the closed pipe to mean that we exited.
-            platform::kill(process);
+        if self.send(until).is_ok() {
+            return Ok(());
         }
+        let is_optional = self.program.is_default;
+        if is_optional && self.started_at.is_some_and(|at| at.elapsed() < RESTART_PAUSE) {
+            return Ok(());
+        }
+
+        let (program, state, reaper) = (self.program.path.clone(), self.state.clone(), self.reaper.clone());
+        self.running = Some(blocking(move || start(&program, &state, &reaper)).await?);
+        self.started_at = Some(Instant::now());
+
+        let sent = self.send(until);
+        if is_optional { Ok(()) } else { sent }
+    }
+
+    /// Sends a deadline to the running guard, and discards that guard if this fails.
+    fn send(&mut self, until: Option<Duration>) -> io::Result<()> {
+        let (process, pipe) = self.running.as_mut().ok_or(io::ErrorKind::NotConnected)?;
+        let line = format!("{}\n", until.map_or(0, |until| until.as_millis()));
+        let Err(error) = pipe.write_all(line.as_bytes()) else { return Ok(()) };
+
+        // Kill a guard that has stopped reading. Otherwise it would take the closed pipe to mean that we exited.
+        platform::kill(process);
         self.running = None;
-        let (program, state, reaper) = (self.program.clone(), self.state.clone(), self.reaper.clone());
-        let (process, mut pipe) = blocking(move || start(&program, &state, &reaper)).await?;
-        pipe.write_all(line.as_bytes())?;
-        self.running = Some((process, pipe));
-        Ok(())
+        if self.program.is_default {
+            tracing::error!(
+                target: "activator",
+                "the guard process has exited, so handlers would outlive a crash of this activator; the guard was a \
+                 copy of the program that embeds the activator, so {SET_PROGRAM}; retrying once a minute"
+            );
+        }
+        Err(error)
     }
 }
 
@@ -191,4 +216,28 @@ fn processes(replay: Replay) -> Vec<(LaunchId, Process)> {
 fn tell(text: &str) {
     // There may be no reader on stderr.
     let _ = writeln!(io::stderr(), "ssbroker {SUBCOMMAND}: {text}");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The test program rejects the guard's arguments, and exits.
+    #[tokio::test]
+    async fn an_embedding_program_that_exits_is_started_again_only_after_a_minute() {
+        let state = tempfile::tempdir().unwrap();
+        let mut guard = Guard::new(HelperProgram::new(None).unwrap(), state.path().into(), Reaper::default());
+        guard.watch_until(None).await.unwrap();
+        let first = guard.started_at.unwrap();
+
+        while let Some((process, _)) = &guard.running {
+            platform::ended(process).await;
+            guard.watch_until(None).await.unwrap();
+            assert_eq!(guard.started_at, Some(first));
+        }
+
+        guard.started_at = first.checked_sub(RESTART_PAUSE);
+        guard.watch_until(None).await.unwrap();
+        assert!(guard.started_at > Some(first));
+    }
 }

@@ -14,11 +14,11 @@ use crate::activator::config::{Config, ConnectionString, NotificationService, Pa
 use crate::activator::connections::{self, Health, Link};
 use crate::activator::monitoring::status::Board;
 use crate::activator::platform;
+use crate::activator::process::helper::HelperProgram;
 use crate::activator::process::reaper::Reaper;
 use crate::client::leases::NewHolder;
 use guard::Guard;
 use keeper::Keeper;
-use std::path::PathBuf;
 use std::time::Duration;
 use terms::Terms;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -54,7 +54,12 @@ pub(crate) struct Pair {
 impl Pair {
     /// Starts as the standby, if a pair is configured. `program` provides the guard's subcommand. Must be called within
     /// a runtime.
-    pub(crate) fn join(config: &Config, program: PathBuf, reaper: Reaper, board: Board) -> Option<Self> {
+    pub(crate) fn join(
+        config: &Config,
+        program: HelperProgram,
+        reaper: Reaper,
+        board: Board,
+    ) -> Option<Self> {
         let PairSettings { lease, takeover, .. } = config.pair.clone()?;
         let service = service(config, &lease)?;
         let link = watch::Sender::new(connections::of(service).ok()?);

@@ -10,8 +10,10 @@ use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Process};
 use crate::activator::monitoring::status::Board;
 use crate::activator::platform;
 use crate::activator::process::feeding::{FeedControl, Feeding};
-use crate::activator::process::launcher::Started;
+use crate::activator::process::helper::{HelperProgram, SET_PROGRAM};
+use crate::activator::process::launcher::{StartError, Started};
 use crate::activator::process::output::{Runs, Tail};
+use crate::activator::process::session::Session;
 use crate::activator::supervisor::{Event, LaunchOrder};
 use crate::activator::tasks::blocking::blocking;
 use crate::activator::tasks::guarded;
@@ -19,20 +21,14 @@ use crate::activator::text::errors;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-/// How long processes that a handler leaves running in its session get to exit before they are killed.
-const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(2);
-/// How often those processes are polled in the meantime.
-const LEFTOVERS_LOOK: Duration = Duration::from_millis(50);
-
 /// The processes that are running or starting. Dropping this value does not stop them.
 #[derive(Debug)]
 pub(crate) struct Children {
+    helper: HelperProgram,
     runs: Arc<Runs>,
     feeds: Arc<feed::FeedResources>,
     reports: EventSender,
@@ -43,22 +39,21 @@ pub(crate) struct Children {
 
 #[derive(Debug)]
 struct TrackedChild {
-    app: String,
-    process: Process,
+    session: Session,
     /// Stops the process's feed, if it has one.
     feed: Option<FeedControl>,
-    /// Shared with its [`Watcher`].
-    spares_children: Arc<AtomicBool>,
+    is_legacy: bool,
 }
 
 impl Children {
     pub(crate) fn new(
+        helper: HelperProgram,
         runs: Arc<Runs>,
         feeds: Arc<feed::FeedResources>,
         reports: EventSender,
         board: Board,
     ) -> Self {
-        Self { runs, feeds, reports, board, tasks: JoinSet::new(), processes: HashMap::new() }
+        Self { helper, runs, feeds, reports, board, tasks: JoinSet::new(), processes: HashMap::new() }
     }
 
     /// Monitors a newly started process. The receipt is passed on with the event that reports its start.
@@ -93,15 +88,15 @@ impl Children {
     }
 
     fn track(&mut self, watcher: &Watcher, feed: Option<FeedControl>) {
-        let Watcher { app, launch, process, spares_children, .. } = watcher.clone();
-        self.processes.insert(launch, TrackedChild { app, process, feed, spares_children });
+        let child = TrackedChild { session: watcher.session.clone(), feed, is_legacy: watcher.is_legacy };
+        self.processes.insert(watcher.session.launch, child);
     }
 
     /// Logs which processes a shutdown waits for without asking them to exit.
     pub(crate) fn log_finishing(&self) {
-        for TrackedChild { app, process, feed, spares_children } in self.processes.values() {
-            if feed.is_none() && spares_children.load(Ordering::SeqCst) {
-                let pid = process.pid;
+        for TrackedChild { session, feed, is_legacy } in self.processes.values() {
+            if feed.is_none() && *is_legacy && !session.was_signalled() {
+                let (app, pid) = (&session.app, session.leader.pid);
                 tracing::info!(
                     target: "activator", app, pid,
                     "waiting up to stop_grace for {app} process {pid} to finish, because a legacy handler expects no signal"
@@ -121,17 +116,12 @@ impl Children {
     }
 
     /// Asks a process to exit. A feed-mode handler's stdin is closed after it has answered the message in flight. Any
-    /// other handler's process group gets a signal.
+    /// other handler's session gets a signal.
     pub(crate) fn terminate(&self, launch: LaunchId) {
-        let Some(TrackedChild { app, process, feed, spares_children }) = self.processes.get(&launch) else {
-            return;
-        };
-        if let Some(control) = feed.as_ref().filter(|control| !control.over.is_cancelled()) {
-            return control.signals.stop.cancel();
-        }
-        spares_children.store(false, Ordering::SeqCst);
-        if let Err(error) = platform::ask_to_end(process, launch) {
-            tell_not_signalled(app, launch, process.pid, &error);
+        let Some(child) = self.processes.get(&launch) else { return };
+        match child.feed.as_ref().filter(|control| !control.over.is_cancelled()) {
+            Some(control) => control.signals.stop.cancel(),
+            None => child.session.ask_to_end(),
         }
     }
 
@@ -142,33 +132,22 @@ impl Children {
         }
     }
 
-    /// Kills a process and its descendants. Finding them takes a while, so this runs on another thread.
+    /// Kills a process and its descendants.
     pub(crate) fn kill(&self, launch: LaunchId) {
-        let Some(TrackedChild { app, process, feed, spares_children }) = self.processes.get(&launch) else {
-            return;
-        };
-        spares_children.store(false, Ordering::SeqCst);
-        if let Some(control) = feed {
+        let Some(child) = self.processes.get(&launch) else { return };
+        if let Some(control) = &child.feed {
             control.signals.stop.cancel();
         }
-        let (app, process) = (app.clone(), process.clone());
-        tokio::task::spawn_blocking(move || {
-            if let Err(error) = platform::kill_tree(&process, launch) {
-                tell_not_signalled(&app, launch, process.pid, &error);
-            }
-        });
+        child.session.kill();
     }
 
     /// Signals `gone` when all current processes have ended, along with everything that they left running.
     pub(crate) fn tell_when_gone(&mut self, gone: oneshot::Sender<()>) {
-        let processes: Vec<(LaunchId, Process)> =
-            self.processes.iter().map(|(launch, known)| (*launch, known.process.clone())).collect();
+        let sessions: Vec<Session> = self.processes.values().map(|child| child.session.clone()).collect();
         self.tasks.spawn(async move {
-            for (launch, process) in processes {
-                platform::ended(&process).await;
-                while !platform::leftovers(&process, launch).is_empty() {
-                    tokio::time::sleep(LEFTOVERS_LOOK).await;
-                }
+            for session in sessions {
+                platform::ended(&session.leader).await;
+                session.emptied().await;
             }
             // The caller may have stopped waiting.
             let _ = gone.send(());
@@ -177,10 +156,9 @@ impl Children {
 
     fn watcher(&self, app: &str, launch: LaunchId, process: Process, is_legacy: bool) -> Watcher {
         Watcher {
-            app: app.to_owned(),
-            launch,
-            process,
-            spares_children: Arc::new(AtomicBool::new(is_legacy)),
+            session: Session::new(app, launch, process, self.helper.path.clone()),
+            is_legacy,
+            has_default_helper: self.helper.is_default,
             program: PathBuf::new(),
             runs: Arc::clone(&self.runs),
             reports: self.reports.clone(),
@@ -189,21 +167,12 @@ impl Children {
     }
 }
 
-fn tell_not_signalled(app: &str, launch: LaunchId, pid: u32, error: &std::io::Error) {
-    let launch = tracing::field::display(launch);
-    tracing::error!(
-        target: "activator", app, launch, pid, "cannot signal {app} process {pid}: {error}"
-    );
-}
-
 /// The state of the task that monitors one process.
 #[derive(Clone)]
 struct Watcher {
-    app: String,
-    launch: LaunchId,
-    process: Process,
-    /// Set for a legacy handler, until the daemon signals or kills it.
-    spares_children: Arc<AtomicBool>,
+    session: Session,
+    is_legacy: bool,
+    has_default_helper: bool,
     /// Empty for a process adopted from an earlier daemon.
     program: PathBuf,
     runs: Arc<Runs>,
@@ -216,55 +185,80 @@ impl Watcher {
     /// slot is released, but the exit status is then unknown.
     async fn guard(self, watch: impl Future<Output = ()> + Send + 'static) {
         let Err(fault) = guarded::run_once(watch).await else { return };
-        let (app, launch, pid) = (&self.app, tracing::field::display(self.launch), self.process.pid);
+        let (app, launch, pid) =
+            (&self.session.app, tracing::field::display(self.session.launch), self.session.leader.pid);
         tracing::error!(
             target: "activator", app, launch, pid,
             "monitoring {app} failed with an internal error; still waiting for it to exit: {fault}"
         );
-        platform::ended(&self.process).await;
-        self.runs.release(self.launch);
-        let ended = Event::Exited { launch: self.launch, outcome: Outcome::Unknown };
+        platform::ended(&self.session.leader).await;
+        self.runs.release(self.session.launch);
+        let ended = Event::Exited { launch: self.session.launch, outcome: Outcome::Unknown };
         self.reports.report(ended, Receipt::none()).await;
     }
 
     async fn started(self, mut started: Started, receipt: Receipt, feeding: Option<Feeding>) {
-        let launch = self.launch;
+        let launch = self.session.launch;
         match started.handed_over().await {
-            Ok(()) => self.reports.report(Event::Launched { launch, pid: self.process.pid }, receipt).await,
+            Ok(()) => {
+                self.reports.report(Event::Launched { launch, pid: self.session.leader.pid }, receipt).await
+            }
             Err(error) => {
                 self.runs.discard(launch);
-                let (reason, image) = (errors::chain(&error), image_of(&self.program));
+                let (reason, image) = (self.explain(&error), image_of(&self.program));
                 self.reports.report(Event::LaunchFailed { launch, reason, image }, receipt).await;
                 return;
             }
         }
         let feed = feeding.map(Feeding::start);
-        let tail = self.runs.follow(&self.app, launch, self.process.pid);
+        let tail = self.runs.follow(&self.session.app, launch, self.session.leader.pid);
         let exit = self.follow_until(started.ended(), tail).await;
         if let Some(feed) = feed {
-            feed.finish(&self.app, exit.clone()).await;
+            feed.finish(&self.session.app, exit.clone()).await;
         }
         self.exited(exit).await;
     }
 
+    /// Says why the trampoline has not started the handler.
+    fn explain(&self, error: &StartError) -> String {
+        let reason = errors::chain(error);
+        if self.has_default_helper && matches!(error, StartError::Died | StartError::TooLate) {
+            format!(
+                "{reason}; the helper was a copy of the program that embeds the activator, so {SET_PROGRAM}"
+            )
+        } else {
+            reason
+        }
+    }
+
     async fn adopted(self) {
-        let tail = self.runs.follow(&self.app, self.launch, self.process.pid).skipping_present();
+        let tail = self
+            .runs
+            .follow(&self.session.app, self.session.launch, self.session.leader.pid)
+            .skipping_present();
         let ended = async {
-            platform::ended(&self.process).await;
+            platform::ended(&self.session.leader).await;
             Outcome::Unknown
         };
         let exit = self.follow_until(ended, tail).await;
         self.exited(exit).await;
     }
 
-    /// Follows the output until the process exits. It does not wait for the end of the files, because a child of the
-    /// process may keep them open.
+    /// Follows the output until the process exits, or after a signal until its whole session has. It does not wait for
+    /// the end of the files, because a child of the process may keep them open.
     async fn follow_until(&self, ended: impl Future<Output = Outcome>, mut tail: Tail) -> Exit {
         if !tail.has_pipes() {
-            self.board.note_lack_of_pipes(&self.app, self.launch);
+            self.board.note_lack_of_pipes(&self.session.app, self.session.launch);
         }
 
-        let mut ended = std::pin::pin!(ended);
+        let mut ended = std::pin::pin!(async {
+            let outcome = ended.await;
+            if self.session.was_signalled() {
+                self.session.stopped().await;
+            }
+            outcome
+        });
+
         let mut next_look = Instant::now();
         loop {
             tokio::select! {
@@ -273,7 +267,7 @@ impl Watcher {
                 () = sleep_until(next_look) => {}
             }
             if tail.take_dropped() {
-                self.board.wrote(&self.app, self.launch);
+                self.board.wrote(&self.session.app, self.session.launch);
             }
             if tail.is_quiet() {
                 next_look = Tail::next_in_silence(Instant::now().into_std()).into();
@@ -286,7 +280,7 @@ impl Watcher {
             .await;
             tail = followed;
             if has_written {
-                self.board.wrote(&self.app, self.launch);
+                self.board.wrote(&self.session.app, self.session.launch);
             }
             next_look = Instant::now() + pause;
         }
@@ -294,29 +288,29 @@ impl Watcher {
 
     /// Reports the exit before stopping leftover processes, so that they cannot delay freeing the slot.
     async fn exited(self, Exit { outcome, stderr }: Exit) {
-        let (runs, launch, process) = (Arc::clone(&self.runs), self.launch, self.process.clone());
+        let (runs, launch) = (Arc::clone(&self.runs), self.session.launch);
         // A legacy handler may commit, start a program that does the work, and exit.
         let spares_children =
-            self.spares_children.load(Ordering::SeqCst) && !matches!(outcome, Outcome::Signal(_));
-        let leftovers = move || {
-            if spares_children {
-                platform::release_leftovers(launch);
-                return Vec::new();
-            }
-            platform::leftovers(&process, launch)
+            self.is_legacy && !self.session.was_signalled() && !matches!(outcome, Outcome::Signal(_));
+        let leftovers = if spares_children {
+            platform::release_leftovers(launch);
+            Vec::new()
+        } else {
+            self.session.leftovers().await
         };
 
-        let (finished, leftovers) = blocking(move || (runs.finish(launch), leftovers())).await;
+        let finished = blocking(move || runs.finish(launch)).await;
         self.tell_end(outcome, &stderr, finished);
         self.reports.report(Event::Exited { launch, outcome }, Receipt::none()).await;
         if !leftovers.is_empty() {
-            self.end_leftovers(&leftovers).await;
+            self.session.end_leftovers(&leftovers).await;
         }
     }
 
     /// Reports the last output of a failed handler together with its exit.
     fn tell_end(&self, outcome: Outcome, last_lines: &str, finished: std::io::Result<()>) {
-        let (app, launch, pid) = (&self.app, tracing::field::display(self.launch), self.process.pid);
+        let (app, launch, pid) =
+            (&self.session.app, tracing::field::display(self.session.launch), self.session.leader.pid);
         if let Err(error) = finished {
             tracing::warn!(
                 target: "activator", app, launch = &launch, pid,
@@ -332,34 +326,7 @@ impl Watcher {
                 target: "activator", app, launch, pid, "last lines of {app} on standard error:\n  | {marked}"
             );
         }
-        self.board.keep_tail(app, self.launch, last_lines.to_owned());
-    }
-
-    /// Ends the processes that a handler leaves running in its session, as a service manager does. Otherwise they would
-    /// not be counted, and their output would not be limited. A program that needs to keep running has to leave the
-    /// session.
-    async fn end_leftovers(&self, pids: &[u32]) {
-        let (app, launch) = (&self.app, tracing::field::display(self.launch));
-        tracing::warn!(
-            target: "activator", app, launch, "{app} has exited and left {pids:?} running; stopping them too"
-        );
-        let asked = platform::ask_to_end(&self.process, self.launch);
-        let deadline = Instant::now() + LEFTOVERS_TIMEOUT;
-        while asked.is_ok()
-            && Instant::now() < deadline
-            && !platform::leftovers(&self.process, self.launch).is_empty()
-        {
-            tokio::time::sleep(LEFTOVERS_LOOK).await;
-        }
-        let (process, launch) = (self.process.clone(), self.launch);
-        let killed =
-            tokio::task::spawn_blocking(move || match platform::leftovers(&process, launch).is_empty() {
-                true => Ok(()),
-                false => platform::kill_tree(&process, launch),
-            });
-        if let Ok(Err(error)) = killed.await {
-            tell_not_signalled(&self.app, launch, self.process.pid, &error);
-        }
+        self.board.keep_tail(app, self.session.launch, last_lines.to_owned());
     }
 }
 
@@ -370,7 +337,7 @@ pub(crate) fn image_of(program: &Path) -> Option<ImageStamp> {
 
 #[cfg(test)]
 mod tests {
-    use super::Children;
+    use super::{Children, HelperProgram};
     use crate::activator::feed;
     use crate::activator::inbox::Inbox;
     use crate::activator::launch::{LaunchId, Outcome};
@@ -390,7 +357,7 @@ mod tests {
         let (runs, board) =
             (Arc::new(Runs::open(state.path()).unwrap()), Board::new(&config(&[""]), &[], SystemTime::now()));
         let feeds = Arc::new(feed::FeedResources::open(state.path()).unwrap());
-        let children = Children::new(runs, feeds, inbox.sender(), board);
+        let children = Children::new(HelperProgram::new(None).unwrap(), runs, feeds, inbox.sender(), board);
         let mut child = Command::from(idler()).kill_on_drop(true).spawn().unwrap();
         let (launch, process) = (LaunchId::from_u128(1), platform::identify(child.id().unwrap()).unwrap());
         let guarded =

@@ -6,7 +6,9 @@
 pub(crate) mod accounts;
 pub(crate) mod children;
 mod feeding;
+pub(crate) mod helper;
 pub(crate) mod launcher;
 pub(crate) mod output;
 pub(crate) mod programs;
 pub(crate) mod reaper;
+mod session;

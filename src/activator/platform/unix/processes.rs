@@ -10,7 +10,9 @@ use rustix::process::{
     Pid, Signal, WaitId, WaitIdOptions, WaitOptions, kill_process, kill_process_group, test_kill_process,
     waitid, waitpid,
 };
+use std::collections::BTreeSet;
 use std::io;
+use std::path::Path;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -54,25 +56,31 @@ pub(crate) fn find_launched(launch: LaunchId) -> Option<Process> {
     launched.filter_map(|pid| identify(pid).ok()).min_by_key(|process| process.start_time)
 }
 
-/// Asks a handler and its children to exit, by sending SIGTERM to its process group.
-pub(crate) fn ask_to_end(process: &Process, _launch: LaunchId) -> io::Result<()> {
-    signal_group(process, Signal::TERM)
-}
-
-/// Signals the process group led by `process`, which includes the handler's children. Does nothing if the id now
-/// belongs to another process, or if the group is empty.
-fn signal_group(process: &Process, signal: Signal) -> io::Result<()> {
+/// Asks a handler and its children to exit, by sending SIGTERM once to each process group of its session. A wrapper
+/// such as `timeout` gives its program a group of its own.
+pub(crate) fn ask_to_end(process: &Process, launch: LaunchId, _helper: &Path) -> io::Result<()> {
     if is_reused(process) {
         return Ok(());
     }
-    unless_gone(kill_process_group(raw(process.pid)?, signal))
+
+    // All groups are listed first, so that the signal does not reach what a handler starts in response to it.
+    let members = leftovers(process, launch).into_iter().filter_map(|pid| stat(pid).ok());
+    let mut groups = BTreeSet::from([process.pid]);
+    groups.extend(members.filter(|member| member.session == process.pid).map(|member| member.group));
+
+    // A group of another user must not keep the signal from the others.
+    let mut outcome = Ok(());
+    for group in groups {
+        outcome = outcome.and(unless_gone(kill_process_group(raw(group)?, Signal::TERM)));
+    }
+    outcome
 }
 
 /// Kills every process of a launch that can be found: its process group, other processes in its session, and any
 /// process that has the launch id in its environment. Those processes may be starting others, so the search repeats
 /// until it finds none, at most `KILL_ROUNDS` times.
 pub(crate) fn kill_tree(process: &Process, launch: LaunchId) -> io::Result<()> {
-    signal_group(process, Signal::KILL)?;
+    kill_group(process)?;
     let mark = mark(launch);
     for _ in 0..KILL_ROUNDS {
         let strays: Vec<u32> =
@@ -87,7 +95,7 @@ pub(crate) fn kill_tree(process: &Process, launch: LaunchId) -> io::Result<()> {
     Ok(())
 }
 
-/// The processes still running in the session of a process that has exited.
+/// The processes still running in the session that `process` leads or has led.
 pub(crate) fn leftovers(process: &Process, _launch: LaunchId) -> Vec<u32> {
     pids().filter(|pid| is_member(*pid, process)).collect()
 }
@@ -97,7 +105,10 @@ pub(crate) fn release_leftovers(_launch: LaunchId) {}
 
 /// Kills the process group that `process` leads, without searching for processes that have left it.
 pub(crate) fn kill_group(process: &Process) -> io::Result<()> {
-    signal_group(process, Signal::KILL)
+    if is_reused(process) {
+        return Ok(());
+    }
+    unless_gone(kill_process_group(raw(process.pid)?, Signal::KILL))
 }
 
 /// Kills only this process, not its group.

@@ -31,7 +31,7 @@ static CHILDREN: LazyLock<Mutex<HashMap<LaunchId, Child>>> = LazyLock::new(Mutex
 struct Child {
     pid: u32,
     /// The handle that keeps the process id reserved and the exit code available. `None` once the exit code has been
-    /// read.
+    /// read, and for an adopted process.
     process: Option<OwnedHandle>,
     /// Closing the job's last handle kills the processes that remain in it, except those of a legacy handler.
     job: Job,
@@ -167,13 +167,21 @@ pub(crate) fn find_launched(launch: LaunchId) -> Option<Process> {
 }
 
 /// Asks a handler and its children to exit, by sending Ctrl-Break. The sender must attach to their console, which the
-/// daemon cannot do. So it runs the hidden subcommand in a separate process.
-pub(crate) fn ask_to_end(process: &Process, launch: LaunchId) -> io::Result<()> {
+/// daemon cannot do. So it runs the hidden subcommand of `helper` in a separate process.
+pub(crate) fn ask_to_end(process: &Process, launch: LaunchId, helper: &Path) -> io::Result<()> {
     let members = with_job(launch, Job::members).unwrap_or_default();
     if members.is_empty() {
         return Ok(());
     }
-    let mut helper = Command::new(own_program()?);
+
+    // Only an adopted handler itself holds its job open, so its exit would kill the other members.
+    if is_running(process)
+        && let Some(job) = Job::open(&job_name(launch))
+    {
+        children().entry(launch).or_insert(Child { pid: process.pid, process: None, job });
+    }
+
+    let mut helper = Command::new(helper);
     helper.args([SUBCOMMAND, "--standard-error", "NUL", "--"]);
     helper.arg(process.pid.to_string()).args(members.iter().map(u32::to_string));
     helper.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());

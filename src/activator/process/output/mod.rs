@@ -12,6 +12,7 @@ mod drain;
 mod pipes;
 mod tail;
 
+pub(crate) use pipes::SUBCOMMAND as KEEPER_SUBCOMMAND;
 #[cfg(feature = "cli")]
 pub(crate) use pipes::keep_output;
 pub(crate) use tail::Tail;

@@ -20,7 +20,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
 /// The keeper's subcommand.
-const SUBCOMMAND: &str = "keep-output";
+pub(crate) const SUBCOMMAND: &str = "keep-output";
 /// The pipes' folder in the state folder.
 const FOLDER: &str = "pipes";
 

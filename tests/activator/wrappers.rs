@@ -1,0 +1,119 @@
+//! A program behind a start script, which dies of the signal at once, still gets one signal and its `stop_grace`.
+
+use super::daemon::{Daemon, config, is_running, number_in, outcomes, pids, shell, text};
+use crate::support::until;
+use ssbroker::activator::Record;
+use std::fs;
+use std::path::PathBuf;
+use tempfile::TempDir;
+
+/// Notes each signal, and works until the file `ready` is removed.
+const PROGRAM: &str = "trap 'echo 1 >> signals' TERM; echo $$ > ready
+    while [ -e ready ]; do sleep 0.05; done; echo 'last words' >&2";
+
+struct Folder(TempDir);
+
+impl Folder {
+    fn new() -> Self {
+        let folder = Self(TempDir::new().unwrap());
+        fs::write(folder.at("program"), PROGRAM).unwrap();
+        folder
+    }
+
+    fn at(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    fn app(&self, wrapper: &str, keys: &str) -> String {
+        shell("orders", &format!("cd {:?}; {wrapper} sh program; exit $?", self.0.path()), keys)
+    }
+
+    fn daemon(&self, wrapper: &str, keys: &str) -> Daemon {
+        Daemon::start(config(&self.at("state"), &self.app(wrapper, keys)))
+    }
+
+    /// Returns the process id of the program.
+    async fn launch(&self, daemon: &Daemon) -> u32 {
+        daemon.notify("orders").await.unwrap();
+        number_in(&self.at("ready")).await
+    }
+
+    /// Checks that the launch outlasts its script and keeps its slot, and then lets the program finish.
+    async fn finish_after_signal(&self, daemon: &Daemon) {
+        let script = daemon.launched(1).await[0];
+        until("the signal", || self.at("signals").exists() && !is_running(script)).await;
+        daemon.notify("orders").await.unwrap();
+        assert_eq!((pids(&daemon.records()), outcomes(&daemon.records())), (vec![script], vec![]));
+
+        fs::remove_file(self.at("ready")).unwrap();
+        daemon.outcomes(1).await;
+        assert!(!has_killed(&daemon.records()));
+    }
+}
+
+fn has_killed(records: &[Record]) -> bool {
+    records.iter().any(|record| matches!(record, Record::Killing { .. }))
+}
+
+#[tokio::test]
+async fn a_stop_signals_the_program_once_and_keeps_its_last_output() {
+    let folder = Folder::new();
+    let daemon = folder.daemon("", "");
+    folder.launch(&daemon).await;
+
+    daemon.request_stop().await;
+    folder.finish_after_signal(&daemon).await;
+    daemon.stopped().await;
+
+    assert_eq!(fs::read_to_string(folder.at("signals")).unwrap(), "1\n");
+    let mut files = fs::read_dir(folder.at("state/runs")).unwrap();
+    assert!(files.any(|file| fs::read_to_string(file.unwrap().path()).unwrap().ends_with("last words\n")));
+}
+
+#[tokio::test]
+async fn a_stop_reaches_an_adopted_program_in_another_process_group() {
+    let folder = Folder::new();
+    let first = folder.daemon("timeout 300", "");
+    folder.launch(&first).await;
+    first.crash().await;
+
+    let second = folder.daemon("timeout 300", "");
+    second.request_stop().await;
+    folder.finish_after_signal(&second).await;
+    second.stopped().await;
+}
+
+#[tokio::test]
+async fn a_renamed_application_waits_for_the_slot_of_the_program() {
+    let folder = Folder::new();
+    let (file, before) = (folder.at("activator.toml"), text(&folder.at("state"), &folder.app("", "")));
+    fs::write(&file, &before).unwrap();
+    let (daemon, reload) = Daemon::of_file(&file);
+    folder.launch(&daemon).await;
+
+    fs::write(&file, before.replace("name = \"orders\"", "name = \"renamed\"")).unwrap();
+    reload.reload().await;
+    folder.finish_after_signal(&daemon).await;
+    daemon.launched(2).await;
+}
+
+#[tokio::test]
+async fn a_program_that_outlasts_the_grace_is_killed_before_the_activator_exits() {
+    for (wrapper, keys) in [("", "legacy = true"), ("timeout 300", "")] {
+        let folder = Folder::new();
+        let daemon = folder.daemon(wrapper, &format!("stop_grace = '200ms'\n{keys}"));
+        let program = folder.launch(&daemon).await;
+
+        assert!(has_killed(&daemon.stop().await));
+        assert!(!is_running(program));
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_timeout_waits_for_the_program() {
+    let folder = Folder::new();
+    let daemon = folder.daemon("", "timeout = '5s'");
+    folder.launch(&daemon).await;
+    folder.finish_after_signal(&daemon).await;
+}
