@@ -209,7 +209,9 @@ def choose(seed: int) -> Plan:
         # One in six outlasts the activator's own timeouts of 30 seconds.
         steps.append(Step(name, dice.randint(4, 20) / 2, dice.randint(22, 50) / 2 if dice.random() > 1 / 6 else 55))
     steps.sort(key=lambda step: step.begin)
-    return Plan(kind, least, most, pair, user, traffic, wait, polite, ends_hangs, watched, tuple(steps))
+
+    scale, wrapper = dice.choice(["notifications", "backlog"]), dice.choice([None, None, "script", "timeout"])
+    return Plan(kind, least, most, pair, user, traffic, wait, polite, ends_hangs, watched, tuple(steps), scale, wrapper)
 
 
 def disturb(world: World, name: str, begin: float, end: float) -> None:

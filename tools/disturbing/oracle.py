@@ -8,7 +8,7 @@ import time
 from contextlib import suppress
 
 from .disturbances import ENABLE, IS_OFF, disturb
-from .system import kill, spawn, until
+from .system import kill, session_of, spawn, until
 from .tds import SQL_ERRORS
 from .verdicts import FALSE, HELPLESS, LOST, OPERATOR, OVERSTEPPED, RECOVERED, STUCK
 from .world import STALLED_AFTER, Activator, World
@@ -189,7 +189,7 @@ class Oracle:
         """Does what a warning advises, if that is a command or a statement."""
         world, cure = self.world, warning["cure"]
         world.tell(f"status of {one.folder.name}: {warning}")
-        if re.search(r"find the session .*`ssbroker doctor`", cure) and self.kill_holding_sessions():
+        if re.search(r"(session .*|run )`ssbroker doctor`", cure) and self.kill_holding_sessions():
             self.followed.add(warning["id"])
 
         if statements := re.search(STATEMENTS, ENABLE + ";" if re.search("enable .* yourself", cure) else cure):
@@ -198,7 +198,7 @@ class Oracle:
         elif warning["id"] == "dead-letters":
             world.cli("dlq", "requeue", "--all", "--yes")
         elif pid := re.search(r"`kill (\d+)`", cure):
-            kill({int(pid[1])} & world.living_readers())
+            kill({reader for reader in world.living_readers() if session_of(reader) == int(pid[1])})
         elif command := re.search(r"`(?:ssbroker )?activator ((?:kick|resume|reload)(?! APP)[^`]*)`", cure):
             one.ask(*command[1].split(" --state ")[0].split())
         else:
@@ -206,9 +206,9 @@ class Oracle:
         self.followed.add(warning["id"])
 
     def kill_holding_sessions(self) -> bool:
-        """Runs the KILL that `doctor` suggests for each uncommitted RECEIVE, and returns whether there was one."""
+        """Runs the KILL that `doctor` suggests for each holding or blocking session, and returns whether there was one."""
         findings = json.loads(self.world.cli("doctor", "--json").stdout or "{}").get("findings", [])
-        cures = [finding["cure"] for finding in findings if finding["id"] == "receive-uncommitted"]
+        cures = [finding["cure"] for finding in findings if re.search(r"KILL \d", finding["cure"])]
         with suppress(*SQL_ERRORS):
             self.world.sql(*cures, seconds=0)
         return bool(cures)

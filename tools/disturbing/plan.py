@@ -27,11 +27,15 @@ class Plan:
     ends_hangs: bool
     is_watched: bool  # whether `activator status` is called every second
     steps: tuple[Step, ...]
+    scale: str  # notifications or backlog
+    wrapper: str | None  # script or timeout, if the reader runs behind a start script
     worker: str | None = None  # the sample activated_worker, if that is the good release of the reader
 
     def __str__(self) -> str:
         flags = {
             "worker": self.worker is not None,
+            "backlog": self.scale == "backlog",
+            f"behind-{self.wrapper}": self.wrapper is not None,
             "pair": self.is_pair,
             "polite": self.is_polite,
             "hang.end": self.ends_hangs,

@@ -30,6 +30,7 @@ APP = """[[app]]
 kind = "{kind}"
 min = {least}
 max = {most}
+scale = "{scale}"
 work_dir = "{folder}"
 stop_grace = "3s"
 hang = {{ after = "12s", end = {ends_hangs} }}
@@ -41,6 +42,8 @@ dir = "state"
 stalled_after = "{after}s"
 command = ["sh", "-c", 'echo "$SSBROKER_ALERT_EVENT $SSBROKER_ALERT_ID $SSBROKER_ALERT_TEXT" >> "{folder}/alerts"']
 """
+# Both scripts die of SIGTERM at once. `timeout` also puts the reader into another process group.
+WRAPPERS = {"script": "#!/bin/sh\n./wrapped\nexit $?", "timeout": "#!/bin/sh\ntimeout 900 ./wrapped\nexit $?"}
 PAIR = '[pair]\nlease = "//shop/notifications"\ntakeover = "8s"\n'
 EA_SERVICE = """<Activator xmlns="http://schemas.microsoft.com/sqlserver/2008/10/servicebroker/externalactivator">
 <NotificationServiceList><NotificationService name="//shop/notifications" id="1" enabled="true"><Description/>
@@ -164,9 +167,12 @@ class World:
             write(folder / "EAService.config", EA_SERVICE.format(folder))
             text = self.cli("activator", "convert", str(folder / "EAService.config")).stdout
 
-        text = re.sub(r"(?m)^(\[state\]|(dir|min|max|kind|work_dir|enabled) = .*)\n", "", text).replace('"30s"', '"6s"')
+        text = re.sub(r"(?m)^(\[state\]|(dir|min|max|scale|kind|work_dir|enabled) = .*)\n", "", text)
+        text = text.replace('"30s"', '"6s"')
         kind, ends_hangs = plan.kind.replace("legacy", "launch"), str(plan.ends_hangs).lower()
-        app = APP.format(kind=kind, least=plan.least, most=plan.most, folder=folder, ends_hangs=ends_hangs)
+        app = APP.format(
+            kind=kind, least=plan.least, most=plan.most, scale=plan.scale, folder=folder, ends_hangs=ends_hangs
+        )
         return text.replace("[[app]]", app) + GLOBAL.format(folder=folder, after=STALLED_AFTER) + PAIR * plan.is_pair
 
     def script(self) -> list[str]:
@@ -192,7 +198,11 @@ class World:
             f"import sys; sys.path.append({str(TOOLS)!r})",
             f"from disturbing import reader; reader.{call}",
         ]
-        write(self.folder / "reader", "\n".join(lines))
+        program = "\n".join(lines)
+        if plan.wrapper and release != "missing":
+            write(self.folder / "wrapped", program)
+            program = WRAPPERS[plan.wrapper]
+        write(self.folder / "reader", program)
 
     def tell(self, text: str) -> None:
         """Adds a line to the file `story`."""
