@@ -90,7 +90,7 @@ async fn a_slow_count_delays_no_notification_poll_or_stop() {
     for _ in 0..3 {
         daemon.notify("Orders").await.unwrap();
     }
-    site.run("ALTER QUEUE dbo.Orders WITH STATUS = OFF").await;
+    site.run("ALTER QUEUE dbo.Orders WITH STATUS = OFF; GRANT VIEW DEFINITION TO ea;").await;
     warning(state.path(), "Orders", "queue-disabled").await;
     assert_eq!(pids(&daemon.stop().await).len(), before + 3);
 }
