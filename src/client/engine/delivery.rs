@@ -280,7 +280,7 @@ impl DeliveryRef<'_> {
     ///
     /// **A dialog no longer counts as shared once its pool has closed or retired it.** The messages behind this one then
     /// become dead letters too, and `ssbroker dlq requeue` runs them again. To reject only this message on any dialog,
-    /// return [`HandlerError::refuse`](crate::HandlerError::refuse).
+    /// return `HandlerError::refuse`.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::ErrorKind::Config) for a code below 1 or a description of more than 3,000

@@ -156,6 +156,18 @@ async fn it_does_not_start_without_the_dead_letter_table() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn counting_crashes_costs_two_more_requests_for_a_message() {
+    let shop = virtual_shop(DEAD_LETTERS).await;
+    let worker = || shop.broker.worker(shop.queue(), obey).drain_then_exit(SECOND);
+    for (worker, expected) in [(worker(), 2), (with_launch_defaults(worker()), 4)] {
+        shop.backlog(50).await;
+        let before = shop.broker.requests_sent();
+        worker.run_forever().await.unwrap();
+        assert_eq!((shop.broker.requests_sent() - before) / 50, expected);
+    }
+}
+
 /// Sends 20 messages a second on 16 shared dialogs, of which 1 % are bad. Returns the sorted delays of the good ones.
 async fn delays_in_a_pool(processes: usize, is_launched: bool) -> Vec<Duration> {
     let shop = shop_without_poison_handling().await;
