@@ -16,6 +16,12 @@ const PREPARE: &str = "CREATE TABLE dbo.orders (text nvarchar(50) NOT NULL, CONS
     GRANT INSERT ON dbo.orders TO [u_#];
     ALTER QUEUE dbo.orders_queue WITH STATUS = ON, POISON_MESSAGE_HANDLING (STATUS = OFF);";
 
+/// The journal has no errors of a handler's SQL, so an unexpected one must show in this result.
+const FAILURES: &str =
+    "SELECT IIF(cause = N'refused', cause, reason) FROM ssbroker.dead_letters WITH (NOLOCK)
+    UNION ALL
+    SELECT last_reason FROM ssbroker.attempts WITH (NOLOCK) WHERE last_reason IS NOT NULL;";
+
 /// If the two clocks differ, the worker does not wait for a success, and the message may already be a dead letter.
 const HAS_FAILED: &str =
     "SELECT 1 FROM ssbroker.attempts WITH (NOLOCK) WHERE last_reason LIKE N'%fails_on_purpose%'
@@ -27,7 +33,7 @@ const DEAD_LETTERS: &str = "SELECT CAST(message_body AS nvarchar(50)),
     FROM ssbroker.dead_letters
     ORDER BY id;";
 
-/// Writes before it refuses, so that the worker has to return to its savepoint.
+/// Writes before it rejects an order, so that the worker has to return to its savepoint.
 async fn store_order(delivery: Delivery) -> HandlerResult {
     let text = delivery.message().body.to_text()?;
     delivery.execute("INSERT INTO dbo.orders (text) VALUES (@P1);", &[text.clone().into()]).await?;
@@ -49,16 +55,15 @@ pub(super) async fn dead_letters_only_bad_messages(scratch: &Scratch) -> Outcome
 }
 
 async fn send_and_wait(scratch: &Scratch) -> Outcome {
-    const COUNT: &str = "SELECT COUNT(*) FROM ssbroker.dead_letters;";
     send(scratch, "invalid").await?;
-    scratch.wait_for(COUNT, "1").await?;
+    scratch.wait_for(FAILURES, "refused").await?;
 
     // Until another message succeeds, the worker takes this failure for an outage.
     send(scratch, "failing").await?;
     scratch.wait_for_row(HAS_FAILED).await?;
     let handle = send(scratch, "good").await?;
     scratch.wait_for_row("SELECT 1 FROM dbo.orders WHERE text = N'good';").await?;
-    scratch.wait_for(COUNT, "2").await?;
+    scratch.wait_for("SELECT COUNT(*) FROM ssbroker.dead_letters;", "2").await?;
     end_dialog(scratch, &handle).await
 }
 
