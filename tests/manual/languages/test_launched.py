@@ -47,8 +47,10 @@ def test_the_rust_handler_keeps_a_failed_message_and_runs_it_again(desk: Desk):
     activator.expect("handled invoice 42")
 
     # The outage also shows that the handler has the restricted login.
-    desk.run(f"ssbroker setup run -; {SEND} 43; {SEND} 00", "REVOKE INSERT ON dbo.Invoices FROM billing")
-    desk.expect("ssbroker dlq list", "permission denied")
+    desk.run(f"ssbroker setup run -; {SEND} 43", "REVOKE INSERT ON dbo.Invoices FROM billing")
+    # Its attempts count once a process that has failed it has handled another message.
+    # `send` fails if the error for that one is back before it exits.
+    desk.expect(f"{SEND} 00 || true; ssbroker dlq list", "permission denied")
     desk.expect("ssbroker peek dbo.SalesQueue", "invoice numbers begin at 1")
     wait_until_idle(desk)
 
