@@ -273,8 +273,9 @@ impl Parser<'_> {
     }
 
     fn securable_class(&mut self) -> Option<String> {
+        // Stop at TO and FROM. Without a semicolon, a later `::` may belong to the next statement.
         let mut distance = 0;
-        while matches!(self.token_ahead(distance).kind, TokenKind::Word | TokenKind::Keyword(_)) {
+        while is_permission_word(self.token_ahead(distance)) {
             distance += 1;
         }
         if distance == 0 || self.token_ahead(distance).kind != TokenKind::DoubleColon {

@@ -26,6 +26,27 @@ fn reserved_words_end_a_statement_without_a_semicolon() {
 }
 
 #[test]
+fn the_class_of_a_securable_is_not_taken_from_the_next_statement() {
+    let texts = [
+        "GRANT RECEIVE ON q TO u",
+        "DENY SELECT ON t TO public",
+        "REVOKE RECEIVE ON q FROM u CASCADE",
+        "GRANT CONNECT TO u WITH GRANT OPTION",
+        "GRANT VIEW DEFINITION ON SERVICE::s TO u",
+        "DENY REFERENCES ON MESSAGE TYPE::m TO u AS dbo",
+        "REVOKE CONTROL ON SCHEMA::s TO u",
+        "ALTER AUTHORIZATION ON t TO u",
+        "ALTER AUTHORIZATION ON SERVICE::s TO u",
+        "ALTER SCHEMA s TRANSFER t",
+    ];
+    for first in texts {
+        for second in texts {
+            check(&format!("{first}\n{second}"), &outline(&statements(&format!("{first}; {second}"))));
+        }
+    }
+}
+
+#[test]
 fn broker_verbs_follow_a_complete_statement() {
     check("SET @a = 1 SEND ON CONVERSATION @h", "SetVariable Send");
     check("COMMIT RECEIVE * FROM q", "Commit Receive");
