@@ -28,6 +28,10 @@
 //!
 //! An unsupported construct returns error 40510, which names it, before any statement of its batch runs.
 
+// For the files that the unit tests share with the integration tests.
+#[cfg(test)]
+extern crate self as ssbroker_emulator;
+
 pub mod clock;
 #[doc(hidden)]
 pub mod engine;
@@ -45,6 +49,9 @@ mod acceptor;
 mod activation;
 mod catalog;
 mod cipher;
+#[cfg(test)]
+#[path = "../tests/counting_ids.rs"]
+mod counting_ids;
 mod date_format;
 mod emulator;
 mod error_log;

@@ -1,5 +1,6 @@
 //! The integration tests of the emulator. They are one program, so that the client is compiled and linked once.
 
+mod counting_ids;
 mod faults;
 mod golden;
 mod large_queries;

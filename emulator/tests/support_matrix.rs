@@ -6,9 +6,10 @@ use ssbroker_emulator::instance::Instance;
 use ssbroker_emulator::output::{Collected, Event};
 use ssbroker_emulator::request::RequestHandler;
 use ssbroker_emulator::session::Session;
-use ssbroker_emulator::{Clock, CoreOptions, IdSource, LoginId};
+use ssbroker_emulator::{Clock, CoreOptions, LoginId};
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
+
+use crate::counting_ids::CountingIds;
 
 /// Error number of what is not supported.
 const UNSUPPORTED: i32 = 40510;
@@ -24,15 +25,6 @@ const SET_UP: [&str; 2] = [
      BEGIN DIALOG @h FROM SERVICE A TO SERVICE 'B' WITH ENCRYPTION = OFF;
      SEND ON CONVERSATION @h ('x')",
 ];
-
-struct Counted(u128);
-
-impl IdSource for Counted {
-    fn uuid(&mut self) -> Uuid {
-        self.0 += 1;
-        Uuid::from_u128((7 << 100) + self.0)
-    }
-}
 
 async fn errors(session: &mut Session, batch: &str) -> Vec<i32> {
     let mut sink = Collected::default();
@@ -66,7 +58,7 @@ async fn every_example_does_what_the_matrix_says() {
     let mut wrong = Vec::new();
     for [family, example, level] in rows() {
         assert!(levels.contains(&level), "{family}: level {level}");
-        let instance = Instance::new(CoreOptions::default(), Clock::real(), Box::new(Counted(0)));
+        let instance = Instance::new(CoreOptions::default(), Clock::real(), Box::new(CountingIds(7 << 100)));
         let mut session = Session::internal(&Arc::clone(&instance), LoginId(1), None, "matrix")
             .expect("sa may enter master");
         for batch in SET_UP {

@@ -9,7 +9,7 @@ use crate::catalog::Same::{Null, Number, Text};
 use crate::engine::{
     DatabaseId, Object, ObjectId, ObjectKind, Op, Securable, TableColumn, Tx, TypeReference, UserTypeKind,
 };
-use crate::value::{Length, SqlType, Value};
+use crate::value::{Length, SqlType, Value, decimal_len, time_len};
 
 pub(super) const VIEWS: &[View] = &[
     View {
@@ -156,7 +156,7 @@ impl Facets {
             SqlType::Int => Facets::new(56, 4, 10, 0),
             SqlType::BigInt => Facets::new(127, 8, 19, 0),
             SqlType::Decimal { precision, scale } => {
-                Facets::new(106, decimal_bytes(precision), precision, scale)
+                Facets::new(106, i16::from(decimal_len(precision)), precision, scale)
             }
             SqlType::Money => Facets::new(60, 8, 19, 4),
             SqlType::SmallMoney => Facets::new(122, 4, 10, 4),
@@ -197,32 +197,15 @@ impl Facets {
             SqlType::DateTime => Facets::new(61, 8, 23, 3),
             SqlType::SmallDateTime => Facets::new(58, 4, 16, 0),
             SqlType::Time(scale) => {
-                Facets::new(41, time_bytes(scale), 8 + scale + u8::from(scale > 0), scale)
+                Facets::new(41, i16::from(time_len(scale)), 8 + scale + u8::from(scale > 0), scale)
             }
             SqlType::DateTime2(scale) => {
-                Facets::new(42, time_bytes(scale) + 3, 19 + scale + u8::from(scale > 0), scale)
+                Facets::new(42, i16::from(time_len(scale)) + 3, 19 + scale + u8::from(scale > 0), scale)
             }
             SqlType::DateTimeOffset(scale) => {
-                Facets::new(43, time_bytes(scale) + 5, 26 + scale + u8::from(scale > 0), scale)
+                Facets::new(43, i16::from(time_len(scale)) + 5, 26 + scale + u8::from(scale > 0), scale)
             }
             _ => Facets::new(0, 0, 0, 0),
         }
-    }
-}
-
-fn decimal_bytes(precision: u8) -> i16 {
-    match precision {
-        0..=9 => 5,
-        10..=19 => 9,
-        20..=28 => 13,
-        _ => 17,
-    }
-}
-
-fn time_bytes(scale: u8) -> i16 {
-    match scale {
-        0..=2 => 3,
-        3..=4 => 4,
-        _ => 5,
     }
 }

@@ -1,34 +1,22 @@
 //! Shared helpers for the engine's tests: an instance with predictable ids, sessions, and shorthands for calls.
 
-use uuid::Uuid;
-
+use crate::counting_ids::CountingIds;
 use crate::engine::instance::core::{Core, CoreOptions};
 use crate::engine::instance::sessions::LoginInfo;
 use crate::engine::instance::statement::{Call, Op, Step};
 use crate::engine::instance::tx::Tx;
 use crate::engine::state::definitions::{Login, Secret};
-use crate::engine::state::ids::{IdSource, LoginId, SessionId};
+use crate::engine::state::ids::{LoginId, SessionId};
 use crate::error::SqlError;
 use crate::value::Timestamp;
 
 /// The moment tests start at.
 pub(super) const START: Timestamp = Timestamp::from_unix_ticks(17_600_000_000_000_000);
 
-/// Uuids 1, 2, 3, ...
-#[derive(Debug, Default)]
-pub(super) struct CountingIds(u128);
-
-impl IdSource for CountingIds {
-    fn uuid(&mut self) -> Uuid {
-        self.0 += 1;
-        Uuid::from_u128(self.0)
-    }
-}
-
 /// An instance with the database `db` (id 5), owned by sa, whose password is `sa`.
 pub(super) fn core() -> Core {
     let options = CoreOptions { sa_password: Some(Secret::new("sa")), ..CoreOptions::default() };
-    let mut core = Core::new(options, Box::new(CountingIds::default()), START);
+    let mut core = Core::new(options, Box::new(CountingIds(0)), START);
     let session = open(&mut core, Login::SA, "master").unwrap();
     done(&mut core, session, |tx| tx.create_database("db"));
     core.close_session(session, START);

@@ -29,4 +29,4 @@ pub(crate) use session::state::SessionState;
 pub(crate) use statements::{database_context, database_name};
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -67,8 +67,6 @@ pub(crate) use tables::alter_table::{
     alter_index, alter_table, check_altered_table, create_index, drop_index,
 };
 pub(crate) use tables::create_table::{check_new_table, create_table};
-#[cfg(test)]
-pub(crate) use tables::definition::table_definition;
 pub(crate) use tables::rename::rename;
 pub(crate) use tables::variable::{TableExtent, TableVariable};
 pub(crate) use types::create_type::create_type;

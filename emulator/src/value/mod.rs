@@ -5,6 +5,7 @@
 //! module is independent of T-SQL, the engine and TDS. Conversions between types are in `relational::convert`.
 
 mod best_fit;
+mod byte_length;
 mod collation;
 mod decimal;
 mod named_collation;
@@ -16,6 +17,7 @@ mod uuid_order;
 use bytes::Bytes;
 use uuid::Uuid;
 
+pub(crate) use byte_length::{decimal_len, time_len};
 pub use collation::Collation;
 pub use decimal::Decimal;
 pub(crate) use named_collation::{NamedCollation, trimmed};

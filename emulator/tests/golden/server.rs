@@ -12,9 +12,10 @@ use ssbroker_emulator::output::Collected;
 use ssbroker_emulator::request::{LoginHandler, LoginRequest};
 use ssbroker_emulator::session::{Logins, Session};
 use ssbroker_emulator::value::Timestamp;
-use ssbroker_emulator::{Clock, CoreOptions, IdSource, LoginId, ManualClock};
+use ssbroker_emulator::{Clock, CoreOptions, LoginId, ManualClock};
 use tokio::runtime::Runtime;
-use uuid::Uuid;
+
+use crate::counting_ids::CountingIds;
 
 /// Noon of 2026-06-01, in 100 ns since 1970.
 const START: Timestamp = Timestamp::from_unix_ticks(1_780_315_200 * 10_000_000);
@@ -31,7 +32,7 @@ impl Server {
     /// Starts one; needs the runtime of [`runtime`].
     pub(super) fn start() -> Server {
         let (clock, hands) = Clock::manual(START);
-        let instance = Instance::new(CoreOptions::default(), clock, Box::new(Counted(0)));
+        let instance = Instance::new(CoreOptions::default(), clock, Box::new(CountingIds(0x5b << 120)));
         Server { instance, clock: hands }
     }
 
@@ -73,14 +74,4 @@ pub(super) fn runtime() -> Runtime {
 /// Waits until nothing can run any more.
 pub(super) async fn settle() {
     tokio::time::sleep(Duration::from_millis(1)).await;
-}
-
-/// Uuids in the order of their making.
-struct Counted(u128);
-
-impl IdSource for Counted {
-    fn uuid(&mut self) -> Uuid {
-        self.0 += 1;
-        Uuid::from_u128((0x5b << 120) + self.0)
-    }
 }

@@ -5,25 +5,17 @@ use ssbroker_emulator::output::{Collected, Event};
 use ssbroker_emulator::request::RequestHandler;
 use ssbroker_emulator::session::Session;
 use ssbroker_emulator::value::Value;
-use ssbroker_emulator::{Clock, CoreOptions, IdSource, LoginId};
+use ssbroker_emulator::{Clock, CoreOptions, LoginId};
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
+
+use crate::counting_ids::CountingIds;
 
 /// A session of `sa` on an instance of its own.
 pub(crate) struct Client(Session);
 
-struct Counting(u128);
-
-impl IdSource for Counting {
-    fn uuid(&mut self) -> Uuid {
-        self.0 += 1;
-        Uuid::from_u128(self.0)
-    }
-}
-
 impl Client {
     pub(crate) fn start() -> Client {
-        let instance = Instance::new(CoreOptions::default(), Clock::real(), Box::new(Counting(0)));
+        let instance = Instance::new(CoreOptions::default(), Clock::real(), Box::new(CountingIds(0)));
         Client(Session::internal(&instance, LoginId(1), None, "programs").expect("sa may enter master"))
     }
 

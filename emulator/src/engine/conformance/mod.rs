@@ -14,6 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use uuid::Uuid;
 
+use crate::counting_ids::CountingIds;
 use crate::engine::broker::activation::MonitorState;
 use crate::engine::broker::begin_dialog::BeginDialog;
 use crate::engine::broker::conversation::End;
@@ -29,20 +30,10 @@ use crate::engine::instance::tx::Tx;
 use crate::engine::state::definitions::{
     Body, Endpoint, EventNotification, Login, MessageStatus, QueuedMessage, TransmissionRow,
 };
-use crate::engine::state::ids::{DatabaseId, IdSource, QueueKey, SessionId};
+use crate::engine::state::ids::{DatabaseId, QueueKey, SessionId};
 use crate::engine::tables::rows::ReadHint;
 use crate::error::SqlError;
 use crate::value::Timestamp;
-
-/// Sequential uuids, so that runs are reproducible.
-struct Counted(u128);
-
-impl IdSource for Counted {
-    fn uuid(&mut self) -> Uuid {
-        self.0 += 1;
-        Uuid::from_u128(self.0)
-    }
-}
 
 /// One instance with database `db`: services `A` (queue `QA`) and `B` (queue `QB`, offers `DEFAULT`), and two
 /// sessions.
@@ -64,7 +55,7 @@ impl Bench {
 
     fn with_options(options: CoreOptions) -> Bench {
         let now = Timestamp::from_unix_ticks(1_700_000_000 * 10_000_000);
-        let mut core = Core::new(options, Box::new(Counted(0x1000)), now);
+        let mut core = Core::new(options, Box::new(CountingIds(0x1000)), now);
         let setup = open(&mut core, "master", now);
         let call = Call { session: setup, now };
         expect_done(core.statement(&call, |tx| tx.create_database("db")));

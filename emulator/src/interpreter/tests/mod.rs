@@ -12,8 +12,10 @@ mod notifications;
 mod probes;
 mod procedures;
 mod remote_calls;
+#[path = "../../../tests/programs/runner.rs"]
+mod runner;
 mod settings;
-mod support;
+pub(crate) mod support;
 mod symmetric_keys;
 mod transactions;
 mod triggers;

@@ -2,11 +2,10 @@
 //! many match SQL Server, and that unsupported constructs are rejected (40510) instead of giving different results.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use super::support::{Client, Server, line, shown};
-use crate::output::Event;
-use crate::value::{Column, SqlType, Value};
+use super::runner::{Program, programs};
+use super::support::shown;
+use crate::value::{SqlType, Value};
 
 /// The minimum number of probes that must pass. The others need features that are not implemented yet.
 const LEAST_PASSED: usize = 97;
@@ -27,7 +26,7 @@ async fn probes_answer_as_a_server_would() {
             .unwrap();
             return;
         };
-        for probe in text.split("\n### ").skip(1) {
+        for probe in programs(&text) {
             match judge(probe, false).await {
                 Ok(title) => passed.push(title),
                 Err(report) => failed.push(report),
@@ -66,8 +65,8 @@ async fn measured_programs_answer_as_measured_or_are_refused() {
     };
     let wanted = std::env::var("SSBROKER_PROBE").unwrap_or_default();
     let (mut passed, mut refused, mut otherwise) = (0, 0, Vec::new());
-    let programs = text.split("\n### ").skip(1).filter(|program| program.starts_with(&wanted));
-    for program in programs.filter(|program| !program.starts_with(INCOMPLETE)) {
+    let programs = programs(&text).filter(|program| program.title.starts_with(&wanted));
+    for program in programs.filter(|program| !program.title.starts_with(INCOMPLETE)) {
         match judge(program, true).await {
             Ok(_) => passed += 1,
             Err(report) if report.contains("ERR 40510") => {
@@ -91,13 +90,12 @@ const DOCUMENTED: &str = include_str!("documented.txt");
 #[tokio::test]
 async fn documented_programs_answer_as_the_documentation_says() {
     let wanted = std::env::var("SSBROKER_PROBE").unwrap_or_default();
-    let programs = DOCUMENTED.split("\n### ").skip(1).filter(|program| program.starts_with(&wanted));
+    let programs = programs(DOCUMENTED).filter(|program| program.title.starts_with(&wanted));
     let mut reports = Vec::new();
     let mut count = 0;
     for program in programs {
         count += 1;
-        let page = program.lines().nth(1).unwrap_or_default();
-        assert!(page.starts_with("-- page: "), "no page: {program}");
+        assert!(program.batches.starts_with("-- page: "), "no page: {}", program.title);
         reports.extend(judge(program, true).await.err());
     }
     assert!(count >= 150 || !wanted.is_empty(), "{count} programs");
@@ -106,49 +104,10 @@ async fn documented_programs_answer_as_the_documentation_says() {
 
 /// Returns the probe's title if it passed, or a failure report. `notices` says whether the probe expects the output of
 /// PRINT and RAISERROR.
-async fn judge(probe: &str, notices: bool) -> Result<String, String> {
-    let (title, rest) = probe.split_once('\n').unwrap_or((probe, ""));
-    let (batches, expected) = rest.split_once("\n---").unwrap_or((rest, ""));
-    let expected: Vec<&str> = expected.trim_matches('\n').lines().filter(|line| !line.is_empty()).collect();
-    let server = Server::start();
-    let mut client = server.client();
-    client.run("CREATE DATABASE probe; USE probe").await;
-    let mut answers = Vec::new();
-    for batch in batches.split("\nGO") {
-        let answer = answer(&server, &mut client, batch).await;
-        answers.extend(answer.into_iter().filter(|line| notices || !line.starts_with("MSG ")));
-    }
-    match answers == expected {
-        true => Ok(title.to_owned()),
-        false => Err(format!("{title}\n    wanted {expected:?}\n    got    {answers:?}")),
-    }
-}
-
-async fn answer(server: &Server, client: &mut Client, batch: &str) -> Vec<String> {
-    let moving = async {
-        loop {
-            server.clock.wait_for_sleepers(1).await;
-            server.clock.advance(std::time::Duration::from_millis(10));
-            tokio::task::yield_now().await;
-        }
-    };
-    let events = tokio::select! {
-        events = client.events(batch) => events,
-        () = moving => Vec::new(),
-    };
-    let mut columns: Arc<[Column]> = Vec::new().into();
-    let mut lines = Vec::new();
-    for event in events {
-        match &event {
-            Event::Columns(new) => columns = Arc::clone(new),
-            Event::Row(row) => {
-                let values = row.iter().zip(columns.iter()).map(|(value, column)| typed(value, column.ty));
-                lines.push(values.collect::<Vec<_>>().join("|"));
-            }
-            event => lines.extend(line(event).and_then(as_measured)),
-        }
-    }
-    lines
+async fn judge(probe: Program<'_>, notices: bool) -> Result<String, String> {
+    let mut lines = probe.run(typed).await;
+    lines.retain(|line| notices || !line.starts_with("MSG "));
+    probe.difference(&lines).map_or(Ok(probe.title.to_owned()), Err)
 }
 
 fn typed(value: &Value, ty: SqlType) -> String {
@@ -159,13 +118,4 @@ fn typed(value: &Value, ty: SqlType) -> String {
     let text = shown(value);
     let whole = text.strip_suffix(".000").filter(|_| ty == SqlType::SmallDateTime);
     whole.map_or_else(|| text.clone(), str::to_owned)
-}
-/// Formats a line as in `measured.txt`, which keeps informational messages only from PRINT and RAISERROR.
-fn as_measured(line: String) -> Option<String> {
-    let said = ["INFO 0 ", "INFO 50000 "].iter().find_map(|start| line.strip_prefix(start));
-    if let Some(said) = said {
-        return Some(format!("MSG {said}"));
-    }
-    let untold = ["INFO", "BEGUN", "COMMITTED", "ROLLED BACK", "DATABASE", "STATUS"];
-    (!untold.iter().any(|word| line.starts_with(word))).then_some(line)
 }

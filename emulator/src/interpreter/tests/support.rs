@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 use crate::clock::{Clock, ManualClock};
-use crate::engine::{CoreOptions, IdSource, Login, Secret};
+use crate::counting_ids::CountingIds;
+use crate::engine::{CoreOptions, Login, Secret};
 use crate::instance::Instance;
 use crate::output::{Change, Collected, Event};
 use crate::relational::convert;
@@ -18,36 +18,30 @@ use crate::value::{Length, SqlType, Timestamp, Value};
 const START: Timestamp = Timestamp(739_000 * 864_000_000_000 + 432_000_000_000);
 
 /// A running server and its manual clock.
-pub(super) struct Server {
+pub(crate) struct Server {
     pub(super) instance: Arc<Instance>,
     pub(super) clock: ManualClock,
 }
 
 /// A session of the server.
-pub(super) struct Client {
+pub(crate) struct Client {
     pub(super) session: Session,
     pub(super) cancel: CancellationToken,
 }
 
-/// Generates sequential UUIDs.
-struct Counting(u128);
-
-impl IdSource for Counting {
-    fn uuid(&mut self) -> Uuid {
-        self.0 += 1;
-        Uuid::from_u128(0x1000_0000_0000_0000_0000_0000_0000_0000 + self.0)
-    }
-}
-
 impl Server {
     pub(super) fn start() -> Server {
-        let (clock, hands) = Clock::manual(START);
         let options = CoreOptions { sa_password: Some(Secret::new("secret")), ..CoreOptions::default() };
-        Server { instance: Instance::new(options, clock, Box::new(Counting(0))), clock: hands }
+        Server::with(options, START)
+    }
+
+    pub(crate) fn with(options: CoreOptions, now: Timestamp) -> Server {
+        let (clock, hands) = Clock::manual(now);
+        Server { instance: Instance::new(options, clock, Box::new(CountingIds(1 << 124))), clock: hands }
     }
 
     /// A session of sa in a database.
-    pub(super) fn client_in(&self, database: &str) -> Client {
+    pub(crate) fn client_in(&self, database: &str) -> Client {
         let session = Session::internal(&self.instance, Login::SA, Some(database), "test").unwrap();
         Client { session, cancel: CancellationToken::new() }
     }
@@ -59,7 +53,7 @@ impl Server {
 
 impl Client {
     /// Everything a batch yields.
-    pub(super) async fn events(&mut self, batch: &str) -> Vec<Event> {
+    pub(crate) async fn events(&mut self, batch: &str) -> Vec<Event> {
         let mut sink = Collected::default();
         self.session.batch(batch.to_owned(), &mut sink, &self.cancel).await;
         sink.events

@@ -8,7 +8,7 @@ use super::Target;
 use crate::error::SqlError;
 use crate::relational::errors;
 use crate::relational::types::{declared_length, type_name, type_of};
-use crate::value::{Date, Decimal, Length, SqlType, Text, Time, Value};
+use crate::value::{Date, Decimal, Length, SqlType, Text, Time, Value, time_len};
 
 /// The value's bytes; styles 1 and 2 read text as hexadecimal digits with and without `0x`.
 pub(super) fn to_binary(value: Value, from: SqlType, target: &Target) -> Result<Value, SqlError> {
@@ -74,11 +74,7 @@ fn date_bytes(date: Date) -> Vec<u8> {
 
 /// The scale, then the units of that scale since midnight in three to five bytes, the lowest first.
 fn time_bytes(time: Time) -> Vec<u8> {
-    let width = match time.scale {
-        0..=2 => 3,
-        3..=4 => 4,
-        _ => 5,
-    };
+    let width = usize::from(time_len(time.scale));
     let units = time.ticks / 10_u64.pow(7 - u32::from(time.scale.min(7)));
     [&[time.scale], &units.to_le_bytes()[..width]].concat()
 }

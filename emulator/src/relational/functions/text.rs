@@ -8,7 +8,7 @@ use crate::name_text::split_name;
 use crate::relational::errors;
 use crate::relational::operators::like::Pattern;
 use crate::relational::types::{declared_length, type_name, varying_text};
-use crate::value::{Length, NamedCollation, SqlType, Text, Value};
+use crate::value::{Length, NamedCollation, SqlType, Text, Value, decimal_len, time_len};
 
 /// The functions of this file.
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -76,26 +76,15 @@ fn data_length(call: &Call<'_>) -> Result<Value, SqlError> {
         Value::BigInt(_) | Value::Money(_) | Value::Float(_) | Value::DateTime(_) => 8,
         Value::Uuid(_) => 16,
         Value::Date(_) => 3,
-        Value::Time(time) => time_bytes(time.scale),
-        Value::DateTime2(value) => 3 + time_bytes(value.time.scale),
-        Value::DateTimeOffset(value) => 5 + time_bytes(value.utc.time.scale),
-        Value::Decimal(value) => match crate::relational::types::digit_count(value.unscaled) {
-            0..=9 => 5,
-            10..=19 => 9,
-            20..=28 => 13,
-            _ => 17,
-        },
+        Value::Time(time) => usize::from(time_len(time.scale)),
+        Value::DateTime2(value) => 3 + usize::from(time_len(value.time.scale)),
+        Value::DateTimeOffset(value) => 5 + usize::from(time_len(value.utc.time.scale)),
+        Value::Decimal(value) => {
+            usize::from(decimal_len(crate::relational::types::digit_count(value.unscaled)))
+        }
         Value::Null => 0,
     };
     number(call, length)
-}
-
-fn time_bytes(scale: u8) -> usize {
-    match scale {
-        0..=2 => 3,
-        3..=4 => 4,
-        _ => 5,
-    }
 }
 
 fn ascii(call: &Call<'_>) -> Result<Value, SqlError> {

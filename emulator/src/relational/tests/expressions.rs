@@ -186,10 +186,7 @@ fn session_and_catalog_functions_answer() {
             "SELECT DB_NAME(), DB_ID('master'), DB_ID('nosuch'), SUSER_SNAME(), USER_NAME()",
             "tempdb|1|NULL|sa|dbo",
         ),
-        (
-            "SELECT CURRENT_USER, SYSTEM_USER, ORIGINAL_LOGIN(), HOST_NAME(), APP_NAME()",
-            "dbo|sa|sa|host|test",
-        ),
+        ("SELECT CURRENT_USER, SYSTEM_USER, ORIGINAL_LOGIN(), HOST_NAME(), APP_NAME()", "dbo|sa|sa||test"),
         (
             "SELECT SERVERPROPERTY('EngineEdition'), SERVERPROPERTY('InstanceName'), SERVERPROPERTY('nosuch')",
             "3|BROKER|NULL",

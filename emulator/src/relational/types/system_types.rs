@@ -1,6 +1,6 @@
 //! The system data types by name and `user_type_id`, and the lengths `sys.columns` shows.
 
-use crate::value::{Length, SqlType};
+use crate::value::{Length, SqlType, decimal_len, time_len};
 
 /// Name and `user_type_id`, as `sys.types` has them.
 const TYPES: &[(&str, i32)] = &[
@@ -58,30 +58,17 @@ pub(crate) fn byte_length(ty: SqlType) -> i16 {
         SqlType::SmallInt => 2,
         SqlType::Int | SqlType::Real | SqlType::SmallMoney | SqlType::SmallDateTime => 4,
         SqlType::BigInt | SqlType::Money | SqlType::Float | SqlType::DateTime | SqlType::RowVersion => 8,
-        SqlType::Decimal { precision, .. } => match precision {
-            0..=9 => 5,
-            10..=19 => 9,
-            20..=28 => 13,
-            _ => 17,
-        },
+        SqlType::Decimal { precision, .. } => i16::from(decimal_len(precision)),
         SqlType::Char(length) | SqlType::Binary(length) => length as i16,
         SqlType::NChar(length) => length as i16 * 2,
         SqlType::VarChar(length) | SqlType::VarBinary(length) => limited(length, 1),
         SqlType::NVarChar(length) => limited(length, 2),
         SqlType::Text | SqlType::NText | SqlType::Image | SqlType::UniqueIdentifier => 16,
         SqlType::Date => 3,
-        SqlType::Time(scale) => time_length(scale),
-        SqlType::DateTime2(scale) => 3 + time_length(scale),
-        SqlType::DateTimeOffset(scale) => 5 + time_length(scale),
+        SqlType::Time(scale) => i16::from(time_len(scale)),
+        SqlType::DateTime2(scale) => 3 + i16::from(time_len(scale)),
+        SqlType::DateTimeOffset(scale) => 5 + i16::from(time_len(scale)),
         SqlType::Xml => -1,
         SqlType::SqlVariant => 8016,
-    }
-}
-
-fn time_length(scale: u8) -> i16 {
-    match scale {
-        0..=2 => 3,
-        3..=4 => 4,
-        _ => 5,
     }
 }

@@ -4,7 +4,7 @@ use bytes::{BufMut, BytesMut};
 
 use crate::tds::error::ProtocolError;
 use crate::tds::wire::WireReader;
-use crate::value::{Collation, Length, SqlType};
+use crate::value::{Collation, Length, SqlType, decimal_len};
 
 /// The length that means `(max)`. Such values are sent in chunks.
 const MAX_LENGTH: u16 = 0xFFFF;
@@ -168,16 +168,6 @@ pub(super) fn limited_bytes(ty: SqlType) -> Option<u16> {
         SqlType::NChar(n) | SqlType::NVarChar(Length::Limited(n)) => limit(n, 2),
         SqlType::RowVersion => Some(8),
         _ => None,
-    }
-}
-
-/// Bytes of a decimal with its sign.
-pub(super) fn decimal_len(precision: u8) -> u8 {
-    match precision {
-        0..=9 => 5,
-        10..=19 => 9,
-        20..=28 => 13,
-        _ => 17,
     }
 }
 

@@ -7,7 +7,9 @@ use super::info::{Form, TypeInfo};
 use super::variant;
 use crate::tds::error::ProtocolError;
 use crate::tds::wire::WireReader;
-use crate::value::{Date, DateTime, DateTime2, DateTimeOffset, Decimal, SqlType, Text, Time, Value};
+use crate::value::{
+    Date, DateTime, DateTime2, DateTimeOffset, Decimal, SqlType, Text, Time, Value, time_len,
+};
 
 /// The total length that marks a chunked value as NULL.
 pub(super) const CHUNKS_NULL: u64 = u64::MAX;
@@ -168,11 +170,13 @@ fn temporal(ty: SqlType, mut bytes: &[u8]) -> Option<Value> {
             Value::DateTime(date_time(days, u32::from(bytes.get_u16_le()) * THIRDS_PER_MINUTE)?)
         }
         (SqlType::Date, 3) => Value::Date(date(bytes)?),
-        (SqlType::Time(scale), length) if length == time_len(scale) => Value::Time(time(bytes, scale)?),
-        (SqlType::DateTime2(scale), length) if length == time_len(scale) + 3 => {
+        (SqlType::Time(scale), length) if length == usize::from(time_len(scale)) => {
+            Value::Time(time(bytes, scale)?)
+        }
+        (SqlType::DateTime2(scale), length) if length == usize::from(time_len(scale)) + 3 => {
             Value::DateTime2(date_time2(bytes, scale)?)
         }
-        (SqlType::DateTimeOffset(scale), length) if length == time_len(scale) + 5 => {
+        (SqlType::DateTimeOffset(scale), length) if length == usize::from(time_len(scale)) + 5 => {
             let (utc, mut offset) = bytes.split_at(length - 2);
             let offset_minutes = offset.get_i16_le();
             let utc = date_time2(utc, scale)?;
@@ -181,15 +185,6 @@ fn temporal(ty: SqlType, mut bytes: &[u8]) -> Option<Value> {
         }
         _ => return None,
     })
-}
-
-/// Bytes of a time of that scale.
-pub(super) fn time_len(scale: u8) -> usize {
-    match scale {
-        0..=2 => 3,
-        3..=4 => 4,
-        _ => 5,
-    }
 }
 
 fn date_time(days: i32, thirds: u32) -> Option<DateTime> {
@@ -209,6 +204,6 @@ fn time(bytes: &[u8], scale: u8) -> Option<Time> {
 }
 
 fn date_time2(bytes: &[u8], scale: u8) -> Option<DateTime2> {
-    let (time_part, date_part) = bytes.split_at(time_len(scale));
+    let (time_part, date_part) = bytes.split_at(usize::from(time_len(scale)));
     Some(DateTime2 { date: date(date_part)?, time: time(time_part, scale)? })
 }

@@ -1,9 +1,8 @@
 //! The bytes of values of fixed size, checked against the declared type.
 
-use super::info::decimal_len;
-use super::read::{LAST_DAY, MAX_OFFSET, THIRDS_PER_DAY, THIRDS_PER_MINUTE, TICKS_PER_DAY, time_len};
+use super::read::{LAST_DAY, MAX_OFFSET, THIRDS_PER_DAY, THIRDS_PER_MINUTE, TICKS_PER_DAY};
 use super::write::Misfit;
-use crate::value::{Date, DateTime, DateTime2, Decimal, SqlType, Time, Value};
+use crate::value::{Date, DateTime, DateTime2, Decimal, SqlType, Time, Value, decimal_len, time_len};
 
 /// Up to 17 bytes, the longest being a decimal of 38 digits with its sign.
 #[derive(Debug, Clone, Copy, Default)]
@@ -148,7 +147,7 @@ fn date(day: Date) -> Option<Scalar> {
 fn time(moment: Time, scale: u8) -> Option<Scalar> {
     let unit = 10_u64.pow(u32::from(7_u8.checked_sub(scale)?));
     let fits = moment.ticks < TICKS_PER_DAY && moment.ticks.is_multiple_of(unit);
-    fits.then(|| Scalar::of(&(moment.ticks / unit).to_le_bytes()[..time_len(scale)]))
+    fits.then(|| Scalar::of(&(moment.ticks / unit).to_le_bytes()[..usize::from(time_len(scale))]))
 }
 
 fn date_time2(moment: DateTime2, scale: u8) -> Option<Scalar> {
