@@ -6,6 +6,10 @@ use clap::CommandFactory;
 
 const NAMES_PER_LINE: usize = 8;
 
+const LAUNCH: &str = "  ssbroker init orders --queue dbo.OrderQueue --kind launch -- ./order-reader
+  ssbroker setup run setup.sql
+  ssbroker activator run";
+
 const FIRST_JOB: &str = "  ssbroker init mail --jobs --language python
   ssbroker setup run setup.sql
   ssbroker jobs add mail ann@example.com
@@ -14,10 +18,10 @@ const FIRST_JOB: &str = "  ssbroker init mail --jobs --language python
 const DEMO: &str = "  ssbroker demo --keep    # prints the address of a console";
 
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Job commands", &["init", "jobs", "schedule", "find", "dlq"]),
+    ("Activator commands", &["init", "activator", "scaler"]),
+    ("Message commands", &["send", "request", "receive", "peek", "tail", "end", "timer", "drain", "watch"]),
+    ("Job commands", &["jobs", "schedule", "find", "dlq"]),
     ("Setup commands", &["demo", "emulator", "verify", "setup"]),
-    ("Service commands", &["activator", "watch", "scaler"]),
-    ("Message commands", &["send", "request", "receive", "peek", "tail", "end", "timer", "drain"]),
     ("Monitoring commands", &["console", "doctor", "top", "queues", "dialogs", "outbox", "waits", "routes"]),
     ("Recovery commands", &["unsent", "requests", "reroute"]),
     ("Other commands", &["bench", "completions"]),
@@ -28,7 +32,9 @@ pub(super) fn with_groups(program: clap::Command) -> clap::Command {
     let styles = program.get_styles();
     let (header, literal) = (styles.get_header(), styles.get_literal());
     let mut text = format!(
-        "{{about}}\n\n{header}A first job, in the database of SSBROKER_CONNECTION:{header:#}\n{FIRST_JOB}\n\n\
+        "{{about}}\n\n\
+         {header}Launch a program when messages arrive, in the database of SSBROKER_CONNECTION:{header:#}\n{LAUNCH}\n\n\
+         {header}Or run a first job, from another folder:{header:#}\n{FIRST_JOB}\n\n\
          {header}Example without SQL Server:{header:#}\n{DEMO}\n\n{{usage-heading}} {{usage}}\n"
     );
     for (heading, names) in GROUPS {
@@ -66,6 +72,19 @@ pub(super) fn commands_of_level(words: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_help_opens_with_launching_and_its_examples_are_valid() {
+        let program = crate::cli::Arguments::command();
+        let help = with_groups(program.clone()).render_help().to_string();
+        let places =
+            ["--kind launch", "--jobs", "\n  activator ", "\n  jobs "].map(|text| help.find(text).unwrap());
+        assert!(places.is_sorted(), "{help}");
+
+        for line in LAUNCH.lines().chain(FIRST_JOB.lines()) {
+            program.clone().try_get_matches_from(line.split_whitespace()).unwrap();
+        }
+    }
 
     #[test]
     fn each_visible_command_is_listed_once_on_a_line_that_fits() {

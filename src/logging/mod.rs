@@ -129,8 +129,10 @@ fn filter(level: LogLevel, muted_module: Option<&str>) -> EnvFilter {
     };
     let muted = muted_module.map(|module| format!(",{module}=off")).unwrap_or_default();
     // hyper_util logs parts of secret URLs. notify logs each write to a log file next to the configuration, and logging
-    // that causes another write.
-    EnvFilter::new(format!("{level},tiberius=off,hyper_util=off,notify=off{muted}"))
+    // that causes another write. rustls warns of each client that names the emulator by its IP address, which is harmless.
+    EnvFilter::new(format!(
+        "{level},tiberius=off,hyper_util=off,notify=off,rustls::msgs::handshake=off{muted}"
+    ))
 }
 
 /// Writes whole lines. After a partial write, such as on a full disk, the next line still starts on a new line. Lost

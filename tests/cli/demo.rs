@@ -80,6 +80,15 @@ fn a_tree_of_1200_files_is_verified_file_by_file() {
 }
 
 #[test]
+fn it_says_on_stderr_what_it_does_and_what_to_try_next() {
+    let ended = crate::support::Ended::from(blocking_command(&["demo", "--messages", "1"]).output().unwrap());
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    for text in ["This demo sends", "To try next"] {
+        assert!(ended.err.contains(text) && !ended.out.contains(text), "{ended:?}");
+    }
+}
+
+#[test]
 fn an_empty_folder_gets_generated_messages() {
     let tree = tempfile::tempdir().unwrap();
     let demo = finish(command(&[]).current_dir(tree.path()).spawn().unwrap());

@@ -37,6 +37,13 @@ const GENERATED: u64 = 200;
 /// Longest time a handler may spend on a message.
 const LONGEST_WORK: Duration = Duration::from_secs(24 * 60 * 60);
 
+const INTRODUCTION: &str = "This demo sends messages with the client library to an emulator of SQL Server.\n\
+    The activator launches handlers as the messages arrive, and the demo verifies each reply.";
+
+const NEXT_STEPS: &str = "To try next:
+  ssbroker demo --messages 48 --work 1s    # the activator adds handlers while messages wait
+  ssbroker --help                          # how to launch your own program";
+
 /// The module that logs each failed job. The shop's jobs fail on purpose and the console shows their errors, whereas the
 /// log would push the console's address off the screen.
 pub(super) const MUTED_MODULE: &str = "ssbroker::client::engine::jobs::run";
@@ -91,6 +98,10 @@ pub(super) async fn run(arguments: Arguments) -> Result<ExitStatus, CliError> {
         source = source(&arguments) => source?,
         () = signals.next() => return Ok(interrupted()),
     };
+    if !arguments.json {
+        terminal::remark(INTRODUCTION);
+    }
+
     let stage = Stage::set(&arguments).await?;
     let mut shown = tokio::select! {
         shown = show(&stage, &source, &arguments) => shown,
@@ -151,6 +162,9 @@ async fn show(stage: &Stage, source: &Source, arguments: &Arguments) -> Result<E
         terminal::say(report.to_json());
     } else {
         terminal::say(&report);
+        if report.is_well() {
+            terminal::remark(NEXT_STEPS);
+        }
     }
     Ok(if report.is_well() { ExitStatus::Done } else { ExitStatus::NotWell })
 }
