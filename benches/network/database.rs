@@ -48,9 +48,9 @@ impl Setup {
         Ok(Self { script, password })
     }
 
-    /// Starts a new emulator.
-    pub(super) async fn start(&self) -> Outcome<Database> {
-        let server = Server::start().await?;
+    /// Starts a new emulator with this many worker threads.
+    pub(super) async fn start(&self, threads: usize) -> Outcome<Database> {
+        let server = Server::start(threads).await?;
         Broker::connect(&server.connection_string).await?.batch("CREATE DATABASE bench").await?;
         let database = Database { server, password: self.password.clone(), backlog: 0 };
 

@@ -57,9 +57,9 @@ struct Options {
     /// Measure only the library
     #[arg(long)]
     no_peers: bool,
-    /// Be the emulator of one run.
+    /// Be the emulator of one run, with this many worker threads.
     #[arg(long, hide = true)]
-    serve: bool,
+    serve: Option<usize>,
     /// `cargo bench` passes this flag.
     #[arg(long = "bench", hide = true)]
     _bench: bool,
@@ -76,8 +76,12 @@ struct Benchmark {
 
 fn main() -> Outcome {
     let options = Options::parse();
-    if options.serve {
-        return Runtime::new()?.block_on(server::serve());
+    if let Some(threads) = options.serve {
+        return Builder::new_multi_thread()
+            .worker_threads(threads)
+            .enable_all()
+            .build()?
+            .block_on(server::serve());
     }
 
     let responder = Runtime::new()?;
@@ -131,6 +135,7 @@ impl Benchmark {
             delay,
             duration: Duration::from_secs(self.options.seconds),
             peer_connections: self.options.peer_connections.unwrap_or(row.connections),
+            server_threads: 1,
         }
     }
 
@@ -169,15 +174,16 @@ impl Benchmark {
         }
 
         for round in 0..self.options.runs {
-            let figures = conditions.run_library(conditions.ordinary_login()).await;
-            own.0.push(logged(&conditions, "ssbroker", figures)?);
+            let run =
+                async |conditions: Conditions<'_>| conditions.run_library(conditions.ordinary_login()).await;
+            add_run(&mut own, conditions, "ssbroker", run).await?;
             for PeerRuns { peer, style, runs } in &mut peers {
                 // Plain code mostly waits for round trips and varies little, so it is repeated only for a ratio.
                 if round > 0 && *style == Style::Plain && row.styles.last() != Some(&Style::Plain) {
                     continue;
                 }
-                let figures = conditions.run_peer(peer, *style).await;
-                runs.0.push(logged(&conditions, &format!("{}, {}", peer.name, style.name()), figures)?);
+                let run = async |conditions: Conditions<'_>| conditions.run_peer(peer, *style).await;
+                add_run(runs, conditions, &format!("{}, {}", peer.name, style.name()), run).await?;
             }
         }
         Ok(RowResult { row, own, peers })
@@ -188,10 +194,10 @@ impl Benchmark {
         let conditions = self.conditions(&rows::END, Duration::ZERO);
         let (mut administrator, mut consumer) = (Runs::default(), Runs::default());
         for _ in 0..self.options.runs {
-            let figures = conditions.run_library(Login::Administrator).await;
-            administrator.0.push(logged(&conditions, "sa", figures)?);
-            let figures = conditions.run_library(Login::Consumer).await;
-            consumer.0.push(logged(&conditions, "ssbroker_consumer", figures)?);
+            let run = async |conditions: Conditions<'_>| conditions.run_library(Login::Administrator).await;
+            add_run(&mut administrator, conditions, "sa", run).await?;
+            let run = async |conditions: Conditions<'_>| conditions.run_library(Login::Consumer).await;
+            add_run(&mut consumer, conditions, "ssbroker_consumer", run).await?;
         }
         println!("\nLogins, without a delay:\n");
         report::print_logins(conditions.row, &administrator, &consumer);
@@ -199,9 +205,27 @@ impl Benchmark {
     }
 }
 
+/// The emulator's threads collide on its mutex, more for some clients than for others. So a client's first run is
+/// made with one thread and with two, and its later runs use the number that was faster.
+async fn add_run(
+    runs: &mut Runs,
+    conditions: Conditions<'_>,
+    client: &str,
+    run: impl AsyncFn(Conditions<'_>) -> Outcome<Figures>,
+) -> Outcome {
+    let choices = runs.0.first().map_or(vec![1, 2], |first| vec![first.server_threads]);
+    let mut results = Vec::new();
+    for server_threads in choices {
+        let conditions = Conditions { server_threads, ..conditions };
+        results.push(logged(&conditions, client, run(conditions).await)?);
+    }
+    runs.0.extend(results.into_iter().max_by(|one, other| one.per_second.total_cmp(&other.per_second)));
+    Ok(())
+}
+
 /// Prints the rate of a run, or adds the row and the client to its error.
 fn logged(conditions: &Conditions<'_>, client: &str, figures: Outcome<Figures>) -> Outcome<Figures> {
-    let run = format!("{}, {client}", conditions.row.name);
+    let run = format!("{}, {client}, emulator threads {}", conditions.row.name, conditions.server_threads);
     let figures = figures.map_err(|error| format!("{run}: {error}"))?;
     eprintln!("{run}: {} a second", report::rounded(figures.per_second));
     if figures.duration < conditions.duration {

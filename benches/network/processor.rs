@@ -1,4 +1,4 @@
-//! The processor time of a client, as Linux reports it.
+//! The processor time of a client or of the emulator, as Linux reports it.
 
 use std::fs;
 use std::time::Duration;

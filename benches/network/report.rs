@@ -23,12 +23,14 @@ impl Runs {
         self.median(|figures| figures.per_second)
     }
 
-    fn count_cells(&self) -> [String; 5] {
+    fn count_cells(&self) -> [String; 7] {
         [
             decimal(self.median(|figures| figures.requests_per_message), 3),
             rounded(self.median(|figures| figures.bytes_per_message)),
             decimal(self.median(|figures| figures.statements_per_message), 1),
             decimal(self.median(|figures| figures.microseconds_per_message), 1),
+            decimal(self.median(|figures| figures.server_microseconds_per_message), 1),
+            decimal(self.median(|figures| figures.server_threads as f64), 0),
             decimal(self.median(|figures| figures.busy_connections), 1),
         ]
     }
@@ -96,7 +98,15 @@ pub(super) fn print_rates(table: &Table, peers: &[Peer], results: &[RowResult<'_
 
 /// Prints the costs of the library, and of the peer that gives the ratio.
 pub(super) fn print_counts(results: &[RowResult<'_>]) {
-    let costs = ["Requests per message", "Bytes", "Statements", "Client's µs", "Busy connections"];
+    let costs = [
+        "Requests per message",
+        "Bytes",
+        "Statements",
+        "Client's µs",
+        "Emulator's µs",
+        "Its threads",
+        "Busy connections",
+    ];
     let mut titles = vec!["Row".to_owned()];
     titles.extend(costs.into_iter().flat_map(|cost| [cost, "peer"]).map(String::from));
     print_header(&titles);

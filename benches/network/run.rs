@@ -9,10 +9,16 @@ use crate::own::Library;
 use crate::peer::PeerProcess;
 use crate::proxy::Proxy;
 use crate::rows::{Row, Style, Task};
+use crate::server::Server;
 use crate::support::{Outcome, Peer};
 
-/// The time after the first commit that does not count. Batches grow in it, and jobs open their connections.
-const WARM_UP: Duration = Duration::from_millis(150);
+/// A client is warm once this many intervals in a row have not exceeded its best rate by `STEADY_GAIN`. Until then
+/// batches grow, jobs open their connections, and Node.js compiles.
+const STEADY_INTERVALS: u32 = 2;
+const STEADY_GAIN: f64 = 1.03;
+const WARM_UP_INTERVAL: Duration = Duration::from_secs(1);
+/// The backlog has messages for this much warm-up at the row's `backlog_per_second`, which clients stay far below.
+const WARM_UP_BACKLOG: Duration = Duration::from_secs(4);
 /// A run fails if its client commits nothing for this long.
 const STALL: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(2);
@@ -40,6 +46,9 @@ pub(super) struct Figures {
     pub(super) statements_per_message: f64,
     /// The client's processor time, or NaN.
     pub(super) microseconds_per_message: f64,
+    /// The emulator's processor time, or NaN.
+    pub(super) server_microseconds_per_message: f64,
+    pub(super) server_threads: usize,
     /// The mean number of connections that wait for a response.
     pub(super) busy_connections: f64,
     /// Less than the time that was asked for if the backlog was used up.
@@ -47,6 +56,7 @@ pub(super) struct Figures {
 }
 
 /// What all runs of a row have in common. Each run gets a new emulator.
+#[derive(Clone, Copy)]
 pub(super) struct Conditions<'a> {
     pub(super) setup: &'a Setup,
     /// The runtime of the worker that answers requests. Its time is not the client's.
@@ -55,6 +65,7 @@ pub(super) struct Conditions<'a> {
     pub(super) delay: Duration,
     pub(super) duration: Duration,
     pub(super) peer_connections: u32,
+    pub(super) server_threads: usize,
 }
 
 impl Conditions<'_> {
@@ -78,7 +89,7 @@ impl Conditions<'_> {
         login: Login,
         start: impl AsyncFnOnce(&str) -> Outcome<C>,
     ) -> Outcome<Figures> {
-        let mut database = self.setup.start().await?;
+        let mut database = self.setup.start(self.server_threads).await?;
         self.fill(&mut database).await?;
         // The responder has no delay, and is the same for every client.
         let responder = match self.row.task {
@@ -91,7 +102,7 @@ impl Conditions<'_> {
         let proxy = Proxy::start(&database.connection_string(login), self.delay)?;
         let mut client = start(&proxy.connection_string).await?;
         let available = if self.row.task.is_initiator() { u64::MAX } else { database.backlog };
-        let figures = self.measure(&mut client, &proxy, available).await?;
+        let figures = self.measure(&mut client, &database.server, &proxy, available).await?;
 
         let application = database.client_application().await?;
         let committed = client.stop().await?;
@@ -105,7 +116,7 @@ impl Conditions<'_> {
 
     async fn fill(&self, database: &mut Database) -> Outcome {
         let messages =
-            (f64::from(self.row.backlog_per_second) * (WARM_UP + self.duration).as_secs_f64()) as u32;
+            (f64::from(self.row.backlog_per_second) * (WARM_UP_BACKLOG + self.duration).as_secs_f64()) as u32;
         // A peer locks a conversation group on each of its connections.
         let dialogs = SHARED_DIALOGS.max(self.peer_connections);
         match self.row.task {
@@ -115,26 +126,57 @@ impl Conditions<'_> {
         }
     }
 
+    /// Waits until the client's rate is steady, and returns its count.
+    async fn warm_up(&self, client: &mut impl Client, available: u64) -> Outcome<u64> {
+        let mut count = commit_after(client, Duration::ZERO, available).await?;
+        let (mut best, mut steady) = (0.0, 0);
+
+        while steady < STEADY_INTERVALS {
+            if ((available - count) as f64) < best * (WARM_UP_INTERVAL + self.duration).as_secs_f64() {
+                eprintln!("{}: the backlog is too short to wait for a steady rate", self.row.name);
+                break;
+            }
+
+            let (begun, before) = (Instant::now(), count);
+            count = commit_after(client, WARM_UP_INTERVAL, available).await?;
+            let rate = (count - before) as f64 / begun.elapsed().as_secs_f64();
+            steady = if rate > best * STEADY_GAIN { 0 } else { steady + 1 };
+            best = rate.max(best);
+        }
+        Ok(count)
+    }
+
     /// The measurement begins and ends at a commit, so that it includes no part of a batch.
-    async fn measure(&self, client: &mut impl Client, proxy: &Proxy, available: u64) -> Outcome<Figures> {
-        commit_after(client, Duration::ZERO, available).await?;
-        let first = commit_after(client, WARM_UP, available).await?;
+    async fn measure(
+        &self,
+        client: &mut impl Client,
+        server: &Server,
+        proxy: &Proxy,
+        available: u64,
+    ) -> Outcome<Figures> {
+        let first = self.warm_up(client, available).await?;
+
         let (begun, _) = (Instant::now(), proxy.take_traffic());
-        let time_before = client.processor_time();
+        let (time_before, server_time_before) = (client.processor_time(), server.processor_time());
         let last = commit_after(client, self.duration, available).await?;
         let (duration, traffic) = (begun.elapsed(), proxy.take_traffic());
         let time = client.processor_time().and_then(|time| time.checked_sub(time_before?));
+        let server_time = server.processor_time().and_then(|time| time.checked_sub(server_time_before?));
         if last == first {
             return Err("the backlog was used up during the warm-up; raise --seconds".into());
         }
 
         let messages = (last - first) as f64;
+        let per_message =
+            |time: Option<Duration>| time.map_or(f64::NAN, |time| time.as_micros() as f64 / messages);
         Ok(Figures {
             per_second: messages / duration.as_secs_f64(),
             requests_per_message: traffic.requests as f64 / messages,
             bytes_per_message: traffic.bytes as f64 / messages,
             statements_per_message: f64::NAN,
-            microseconds_per_message: time.map_or(f64::NAN, |time| time.as_micros() as f64 / messages),
+            microseconds_per_message: per_message(time),
+            server_microseconds_per_message: per_message(server_time),
+            server_threads: self.server_threads,
             busy_connections: traffic.busy.div_duration_f64(duration),
             duration,
         })

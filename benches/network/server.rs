@@ -1,11 +1,13 @@
 //! The emulator of one run. It is a second process of this program, because `ssbroker emulator` shows no counters.
 
 use std::process::Stdio;
+use std::time::Duration;
 
 use ssbroker_emulator::Emulator;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 
+use crate::processor;
 use crate::support::Outcome;
 
 /// Prints the connection string of a new emulator. Then it answers each application name on stdin with that
@@ -28,9 +30,9 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) async fn start() -> Outcome<Self> {
+    pub(super) async fn start(threads: usize) -> Outcome<Self> {
         let mut process = Command::new(std::env::current_exe()?)
-            .arg("--serve")
+            .arg(format!("--serve={threads}"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .kill_on_drop(true)
@@ -38,6 +40,10 @@ impl Server {
         let mut output = BufReader::new(process.stdout.take().ok_or("the emulator has no output")?).lines();
         let connection_string = output.next_line().await?.ok_or("the emulator has not started")?;
         Ok(Self { process, output, connection_string })
+    }
+
+    pub(super) fn processor_time(&self) -> Option<Duration> {
+        processor::time_of(self.process.id()?, "")
     }
 
     /// The statements of an application that have read or written a table, a catalog, a queue or a conversation.

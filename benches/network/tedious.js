@@ -1,6 +1,8 @@
 // What peers.py does, with tedious: node tedious.js MODULES CONNECTION TASK STYLE CONNECTIONS
 'use strict';
+const { once } = require('events');
 const fs = require('fs');
+const net = require('net');
 const path = require('path');
 const { randomUUID } = require('crypto');
 
@@ -59,13 +61,20 @@ function run(client, text) {
   });
 }
 
+// tedious leaves Nagle's algorithm on, which stalls a request of several packets for 40 ms.
+async function openSocket(host, port) {
+  const socket = net.connect({ host, port, noDelay: true });
+  await once(socket, 'connect');
+  return socket;
+}
+
 async function connect() {
   const to = Object.fromEntries(connection.split(';').map((part) => part.split('=')));
   const [host, port] = to.server.replace(/^tcp:/, '').split(',');
   const client = { group: randomUUID(), uncommitted: 0, deferred: '' };
   client.connection = new Connection({
     server: host,
-    options: { port: +port, database: to.database, encrypt: false },
+    options: { port: +port, database: to.database, encrypt: false, connector: () => openSocket(host, +port) },
     authentication: { type: 'default', options: { userName: to['user id'], password: to.password } },
   });
   await new Promise((resolve, reject) => client.connection.connect((error) => (error ? reject(error) : resolve())));
