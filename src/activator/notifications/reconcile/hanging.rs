@@ -47,7 +47,9 @@ impl Backlog {
         let age = state.oldest.known().flatten();
         let waiting =
             Waiting { depth: state.depth.known(), oldest: age.and_then(|age| now.checked_sub(age)) };
-        let waits = ready == Some(true) || (waiting.depth.is_some_and(|depth| depth > 1) && is_held(state));
+        let has_backlog =
+            ready == Some(true) || (waiting.depth.is_some_and(|depth| depth > 1) && is_held(state));
+        let waits = has_backlog && !is_disabled(state);
         let was_taken = self.last.replace(waiting).is_some_and(|last| waiting.follows(&last));
 
         let readers = waiting_readers(state);
@@ -77,6 +79,11 @@ impl Waiting {
         let is_newer = self.oldest.zip(before.oldest).is_some_and(|(now, before)| now > before + TOLERANCE);
         is_less || is_newer
     }
+}
+
+/// No process can receive from a disabled queue, so that time says nothing about a hang.
+fn is_disabled(state: &QueueState) -> bool {
+    state.details.as_ref().known().and_then(Option::as_ref).is_some_and(|details| !details.is_receive_enabled)
 }
 
 /// Whether a transaction holds some messages while others wait behind them. A monitor is inactive after an empty
@@ -232,6 +239,19 @@ mod tests {
         assert_eq!(backlog.see(&held(2), 1, start + 2 * MINUTE).since, Some(start + MINUTE));
         let retained = looked(false, 9, None, MonitorState::Inactive);
         assert_eq!(backlog.see(&retained, 1, start + 3 * MINUTE).since, None, "they are handled and kept");
+    }
+
+    #[test]
+    fn the_time_for_which_the_queue_was_disabled_does_not_count() {
+        let (mut backlog, start) = (Backlog::default(), Instant::now());
+        let enabled = looked(true, 5, None, MonitorState::Notified);
+        let mut disabled = looked(true, 5, None, MonitorState::Notified);
+        let Visible::Known(Some(details)) = &mut disabled.details else { panic!("the queue is visible") };
+        details.is_receive_enabled = false;
+
+        backlog.see(&enabled, 1, start);
+        assert_eq!(backlog.see(&disabled, 1, start + MINUTE), Unread::default());
+        assert_eq!(backlog.see(&enabled, 1, start + 20 * MINUTE).since, Some(start + 20 * MINUTE));
     }
 
     #[test]
