@@ -12,7 +12,7 @@ BEGIN TRY
             THROW;
         IF ERROR_NUMBER() NOT IN (8426, 8429)
             SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
-                ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
+            ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
     END CATCH;
     BEGIN TRY
         ROLLBACK TRANSACTION ssb_before_lock;
