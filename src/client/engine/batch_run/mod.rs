@@ -99,6 +99,10 @@ enum Commit {
 }
 
 /// The result of the RECEIVE that can go with a commit.
+#[allow(
+    clippy::large_enum_variant,
+    reason = "it is only returned, and a box would cost an allocation for each batch"
+)]
 pub(super) enum Prefetch {
     Batch(Batch),
     Empty,
