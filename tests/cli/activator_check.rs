@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use crate::support::blocking_command;
+use crate::support::{blocking_command, own_copy};
 
 fn check(file: &Path) -> Output {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -14,9 +14,9 @@ fn check(file: &Path) -> Output {
 #[test]
 fn the_reference_files_are_valid() {
     for file in ["activator-config/EAService.config", "activator-config/activator.toml"] {
-        let output = blocking_command(&[])
-            .current_dir(env!("CARGO_MANIFEST_DIR"))
-            .args(["activator", "check", file])
+        let own = own_copy(env!("CARGO_MANIFEST_DIR"), file);
+        let output = blocking_command(&["activator", "check", file])
+            .current_dir(&own)
             .env("EA_PASSWORD", "secret")
             .output()
             .unwrap();
@@ -70,7 +70,8 @@ fn each_broken_variant_is_refused_with_every_fault_in_its_place() {
 #[cfg(unix)]
 #[test]
 fn a_login_of_windows_is_accepted_and_told_what_it_needs() {
-    let output = check(Path::new("samples/activated/EAService.config"));
+    let file = "samples/activated/EAService.config";
+    let output = check(&own_copy(env!("CARGO_MANIFEST_DIR"), file).path().join(file));
     let said = String::from_utf8_lossy(&output.stderr);
     let doubt = "samples/activated/EAService.config:9: connection string: 'Integrated Security' logs in with a Kerberos \
                  ticket: name the keytab of the account in the variable KRB5_CLIENT_KTNAME";

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use crate::support::blocking_command;
+use crate::support::{blocking_command, own_copy};
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("activator-config")
@@ -53,7 +53,9 @@ fn a_file_of_the_ancestor_is_recognised_by_check_and_read_by_convert() {
 fn a_lenient_check_warns_of_what_a_strict_one_refuses() {
     let file = "invalid/unknown-element.config";
     assert_eq!(activator(&["check", file]).status.code(), Some(1));
-    let lenient = activator(&["check", "--lenient", file]);
+    let own = own_copy(folder(), file);
+    let lenient =
+        blocking_command(&["activator", "check", "--lenient", file]).current_dir(&own).output().unwrap();
     assert_eq!(lenient.status.code(), Some(0), "{}", said(&lenient));
     assert!(
         said(&lenient)

@@ -11,7 +11,7 @@ use std::process::Command;
 
 use aws_lc_rs::digest::{SHA256, digest};
 
-use crate::support::{blocking_command, require};
+use crate::support::{blocking_command, own_copy, require};
 
 /// The image recipes, each with the folder it is built in.
 const RECIPES: [(&str, &str); 2] =
@@ -27,9 +27,13 @@ fn read(file: &str) -> String {
 
 /// Checks a configuration as a user would, with the environment variable that our configurations refer to.
 fn check(file: &Path) {
-    let mut program = blocking_command(&[]);
-    let output =
-        program.args(["activator", "check"]).arg(file).env("EA_PASSWORD", "s3cret").output().unwrap();
+    let name = file.file_name().unwrap();
+    let own = own_copy(file.parent().unwrap(), name);
+    let output = blocking_command(&["activator", "check"])
+        .arg(own.path().join(name))
+        .env("EA_PASSWORD", "s3cret")
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 

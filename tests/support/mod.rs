@@ -39,7 +39,7 @@ pub(crate) use link::{Link, Loss, Transfer};
 pub(crate) use log::Log;
 pub(crate) use named_server::{NamedServer, OwnDatabase};
 #[cfg(feature = "cli")]
-pub(crate) use program::{Ended, PROGRAM, blocking_command, path_with_program, without_server};
+pub(crate) use program::{Ended, PROGRAM, blocking_command, own_copy, path_with_program, without_server};
 pub(crate) use result_types::ResultTypes;
 pub(crate) use servers::linked_servers;
 pub(crate) use time::{in_real_time, is_paused};

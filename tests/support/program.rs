@@ -1,7 +1,10 @@
 //! Starts the `ssbroker` program, without the connection settings of whoever runs the tests.
 
+use std::fs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
+
+use tempfile::TempDir;
 
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_ssbroker");
 
@@ -26,6 +29,18 @@ pub(crate) fn blocking_command(arguments: &[&str]) -> Command {
 /// A `PATH` on which a Unix shell finds the program.
 pub(crate) fn path_with_program() -> String {
     format!("{}:{}", Path::new(PROGRAM).parent().unwrap().display(), std::env::var("PATH").unwrap())
+}
+
+/// A temporary folder with a copy of `folder/file` at the relative path `file`.
+///
+/// Root rejects a configuration that another user owns, as it does in a clone that is mounted into a container.
+pub(crate) fn own_copy(folder: impl AsRef<Path>, file: impl AsRef<Path>) -> TempDir {
+    assert!(file.as_ref().is_relative());
+    let own = TempDir::new().unwrap();
+    let copy = own.path().join(&file);
+    fs::create_dir_all(copy.parent().unwrap()).unwrap();
+    fs::write(copy, fs::read(folder.as_ref().join(file)).unwrap()).unwrap();
+    own
 }
 
 /// The exit code and output of a command.

@@ -45,9 +45,10 @@ fn without_legacy(mut config: super::Config) -> super::Config {
 
 #[test]
 fn both_reference_files_mean_the_same() {
-    let mut old = load(&folder().join("EAService.config"), &TestResolver).unwrap();
+    let read = |name| parse_named(name, &std::fs::read(folder().join(name)).unwrap()).unwrap();
+    let mut old = read("EAService.config");
     old.config = without_legacy(old.config);
-    let mut new = load(&folder().join("activator.toml"), &TestResolver).unwrap();
+    let mut new = read("activator.toml");
     assert_eq!(new.config.state.dir, Path::new("/var/lib/ssbroker"));
     // The XML format cannot set the state folder, so it gets this platform's default.
     new.config.state.dir = STATE_FOLDER.into();
