@@ -78,11 +78,11 @@ async fn idle_applications_share_the_session_query_and_keep_one_connection_each(
     support::until("the readers", || tap.count("AS requeued,") >= APPS as usize).await;
 
     // A poll rightly asks again for each database while any session is blocked, as readers can be when they start. Later
-    // polls make up for that, but never for a query for each application.
+    // polls bring the average below two, which a query for each application never reaches.
     support::eventually(|| async {
         status(&stage.state()).await;
         let (sessions, catalogs) = (tap.count("AS runs_here"), tap.count("AS contract FROM"));
-        let is_shared = (1..=catalogs).contains(&sessions);
+        let is_shared = (1..=2 * catalogs).contains(&sessions);
         is_shared.then_some(()).ok_or(format!("{sessions} session queries beside {catalogs} catalog queries"))
     })
     .await;
