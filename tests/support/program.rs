@@ -1,4 +1,4 @@
-//! Starts the `ssbroker` program, without the connection settings of whoever runs the tests.
+//! Starts the `ssbroker` program, without the connection settings in the test runner's environment.
 
 use std::fs;
 use std::path::Path;
