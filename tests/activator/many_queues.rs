@@ -12,8 +12,20 @@ const QUEUES: usize = 40;
 
 /// Starts an activator behind a link, and waits for the first inspection of every queue.
 async fn start(state: &TempDir, script: &str) -> (Site, Link, Daemon) {
+    start_with_faults(state, script, []).await
+}
+
+async fn start_with_faults(
+    state: &TempDir,
+    script: &str,
+    faults: impl IntoIterator<Item = (Trigger, Fault)>,
+) -> (Site, Link, Daemon) {
     let names: Vec<String> = (0..QUEUES).map(|number| format!("q{number}")).collect();
     let site = Site::new(&names.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    for (trigger, fault) in faults {
+        site.embedded.emulator.faults().plan(trigger, fault);
+    }
+
     let link = Link::to(&site.embedded.emulator).await;
     let connection = link.route(&site.embedded.emulator.connection_string("Sales")) + ";Encrypt=false";
     let apps: String = names.iter().map(|name| shell(name, script, "")).collect();
@@ -68,4 +80,19 @@ async fn a_due_retry_launches_its_handler_during_a_full_poll() {
 
     daemon.launched(1).await;
     assert!((1..QUEUES).contains(&(slowed.struck() as usize)), "the full poll has ended or never began");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_count_that_keeps_failing_lets_the_full_poll_reach_the_last_queue() {
+    let state = TempDir::new().unwrap();
+    // The depths become due after five seconds, before these inspections can finish.
+    let inspection = Trigger::request().containing("AS can_select").always();
+    let depths = Trigger::request().containing("GROUP BY t.parent_object_id").always();
+    let faults = [(inspection, Fault::Delay(Duration::from_millis(200))), (depths, Fault::CutBefore)];
+
+    let (site, _link, daemon) = start_with_faults(&state, "exec sleep 300", faults).await;
+
+    site.send(&format!("q{}", QUEUES - 1), 1).await;
+    daemon.launched(1).await;
 }
