@@ -49,6 +49,18 @@ impl Folder {
         daemon.outcomes(1).await;
         assert!(!has_killed(&daemon.records()));
     }
+
+    /// Crashes an activator that waits for the program after its script has died. Returns the process ids of both.
+    async fn crash_during_stop(&self) -> (u32, u32) {
+        let daemon = self.daemon("", "");
+        let program = self.launch(&daemon).await;
+        let script = daemon.launched(1).await[0];
+
+        daemon.request_stop().await;
+        until("the signal", || self.at("signals").exists() && !is_running(script)).await;
+        daemon.crash().await;
+        (script, program)
+    }
 }
 
 fn has_killed(records: &[Record]) -> bool {
@@ -81,6 +93,29 @@ async fn a_stop_reaches_an_adopted_program_in_another_process_group() {
     second.request_stop().await;
     folder.finish_after_signal(&second).await;
     second.stopped().await;
+}
+
+#[tokio::test]
+async fn a_successor_lets_a_program_finish_whose_script_has_died() {
+    let folder = Folder::new();
+    let (script, _) = folder.crash_during_stop().await;
+
+    let successor = folder.daemon("", "");
+    assert_eq!(successor.launched(1).await, [script]);
+    folder.finish_after_signal(&successor).await;
+    successor.launched(2).await;
+    assert_eq!(fs::read_to_string(folder.at("signals")).unwrap(), "1\n");
+}
+
+#[tokio::test]
+async fn a_successor_kills_a_program_that_does_not_finish_without_its_script() {
+    let folder = Folder::new();
+    let (script, program) = folder.crash_during_stop().await;
+
+    let successor = folder.daemon("", "stop_grace = '100ms'");
+    assert_eq!(successor.launched(1).await, [script]);
+    successor.launched(2).await;
+    assert!(!is_running(program));
 }
 
 #[tokio::test]
