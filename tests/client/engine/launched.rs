@@ -90,6 +90,29 @@ async fn an_outage_of_ten_minutes_makes_no_dead_letter() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_process_that_starts_late_in_an_outage_pauses_before_it_counts_an_attempt() {
+    let shop = shop_without_poison_handling().await;
+    let _clock = clock_ahead_by(&shop, 3600.0).await;
+    for text in ["before", "1", "2", "3", "4", "5"] {
+        shop.begin_with(&[text]).await;
+    }
+    let end = Instant::now() + 60 * SECOND;
+    let handler = move |delivery: Delivery| async move {
+        if Instant::now() < end && text_of(&delivery) != "before" {
+            return Err(HandlerError::from("the warehouse is down"));
+        }
+        store(&delivery).await
+    };
+
+    // All messages look old, so the first process leaves four of them only their last attempt before it pauses.
+    let _first = launch(&shop, 1, handler, with_launch_defaults).await;
+    sleep(10 * SECOND).await;
+    let _late = launch(&shop, 1, handler, with_launch_defaults).await;
+    sleep(70 * SECOND).await;
+    assert_eq!((shop.rows("dead_letters").await, shop.stored().await.len()), (0, 6));
+}
+
 /// Sends a bad message, and returns for how many seconds it keeps this worker running.
 async fn seconds_until_dead(shop: &Objects, worker: Worker<impl Handler>) -> u64 {
     shop.begin_with(&["bad"]).await;
