@@ -44,7 +44,8 @@ def wait_until_idle(desk):
 
 def test_the_rust_handler_keeps_a_failed_message_and_runs_it_again(desk: Desk):
     activator = start_rust_handler(desk)
-    activator.expect("handled invoice 42")
+    # No span appears between the level and the text.
+    activator.expect("INFO activated_worker::handler: handled invoice 42")
 
     # The outage also shows that the handler has the restricted login.
     desk.run(f"ssbroker setup run -; {SEND} 43", "REVOKE INSERT ON dbo.Invoices FROM billing")
