@@ -5,10 +5,12 @@
 //! first event.
 
 use super::event_loop::EventLoop;
+use crate::activator::config::Config;
 use crate::activator::inbox::{Input, Receipt};
 use crate::activator::launch::{LaunchId, Outcome};
 use crate::activator::monitoring::log_lines;
 use crate::activator::platform;
+use crate::activator::process::children::is_legacy;
 use crate::activator::state::history::Run;
 use crate::activator::state::journal::{Entry, KeptNotice, Process, Replay, RunningLaunch, UnfinishedLaunch};
 use crate::activator::supervisor::{AnyEvent, Event};
@@ -21,16 +23,23 @@ pub(crate) trait ProcessTable {
     /// Whether this exact process is still running.
     fn is_running(&self, process: &Process) -> bool;
 
+    /// Whether a process that has exited has left others that belong to its launch, as a start script leaves its program.
+    fn is_outlived(&self, running: &RunningLaunch) -> bool;
+
     /// Finds the process that was started with this launch id.
     fn find(&self, launch: LaunchId) -> Option<Process>;
 }
 
 /// The real process table.
-pub(crate) struct System;
+pub(crate) struct System<'a>(&'a Config);
 
-impl ProcessTable for System {
+impl ProcessTable for System<'_> {
     fn is_running(&self, process: &Process) -> bool {
         platform::is_running(process)
+    }
+
+    fn is_outlived(&self, running: &RunningLaunch) -> bool {
+        !is_legacy(self.0, &running.notice.app) && platform::is_outlived(&running.process, running.launch)
     }
 
     fn find(&self, launch: LaunchId) -> Option<Process> {
@@ -46,6 +55,8 @@ pub(crate) struct Recovered {
     pub(crate) entries: Vec<Entry>,
     /// Running processes to adopt.
     pub(crate) adopted: Vec<RunningLaunch>,
+    /// Launches to adopt although their process has exited, because the rest of their session still runs.
+    pub(crate) outlived: Vec<RunningLaunch>,
     /// Notifications to act on, once all survivors are counted.
     pub(crate) remembered: Vec<KeptNotice>,
 }
@@ -66,7 +77,7 @@ impl EventLoop {
             self.take_in(Event::Paused { app }.into()).await;
         }
         let known = launches_of(&replay);
-        let Recovered { entries, adopted, remembered } = settle(replay, &System);
+        let Recovered { entries, adopted, outlived, remembered } = settle(replay, &System(&self.config));
         let mut is_kept = true;
         for entry in entries {
             log_lines::write_recovered(&entry, app_of(&entry, &known));
@@ -78,7 +89,10 @@ impl EventLoop {
             }
         }
         for survivor in adopted {
-            self.adopt(survivor).await;
+            self.adopt(survivor, false).await;
+        }
+        for survivor in outlived {
+            self.adopt(survivor, true).await;
         }
         for kept in remembered {
             let services = &self.config.notifications;
@@ -97,12 +111,16 @@ impl EventLoop {
         }
     }
 
-    async fn adopt(&mut self, RunningLaunch { launch, notice, process }: RunningLaunch) {
+    async fn adopt(&mut self, RunningLaunch { launch, notice, process }: RunningLaunch, is_outlived: bool) {
         let KeptNotice { app, service, target } = notice;
         let pid = process.pid;
-        self.children.adopt(&app, launch, process, &self.config);
+        self.children.adopt(&app, launch, process, is_outlived, &self.config);
         let event = AnyEvent::Adopted { launch, app, pid, service, target };
         self.take_in(Input { event, receipt: Receipt::none() }).await;
+
+        if is_outlived {
+            self.take_in(Input { event: AnyEvent::Outlived { launch }, receipt: Receipt::none() }).await;
+        }
     }
 
     /// Adds to the history the processes that ended while no daemon ran, and those that may have run without being
@@ -154,6 +172,8 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
     for running in replay.running {
         if system.is_running(&running.process) {
             recovered.adopted.push(running);
+        } else if system.is_outlived(&running) {
+            recovered.outlived.push(running);
         } else {
             // No daemon waited for the process, so its exit status is unknown, as is whether it received any messages.
             recovered.act_again(running.notice);
@@ -207,6 +227,10 @@ mod tests {
     impl ProcessTable for Even {
         fn is_running(&self, process: &Process) -> bool {
             process.pid.is_multiple_of(2)
+        }
+
+        fn is_outlived(&self, _running: &RunningLaunch) -> bool {
+            false
         }
 
         fn find(&self, launch: LaunchId) -> Option<Process> {

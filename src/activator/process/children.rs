@@ -78,11 +78,17 @@ impl Children {
         self.tasks.spawn(watcher.clone().guard(watcher.started(started, receipt, feeding)));
     }
 
-    /// Waits for a process that an earlier daemon started.
-    pub(crate) fn adopt(&mut self, app: &str, launch: LaunchId, process: Process, config: &Config) {
+    /// Waits for a process that an earlier daemon started, or for the rest of its session if that has outlived it.
+    pub(crate) fn adopt(
+        &mut self,
+        app: &str,
+        launch: LaunchId,
+        process: Process,
+        is_outlived: bool,
+        config: &Config,
+    ) {
         self.runs.adopt(launch);
-        let is_legacy = config.applications.iter().any(|one| one.name == app && one.is_legacy());
-        let watcher = self.watcher(app, launch, process, is_legacy);
+        let watcher = Watcher { is_outlived, ..self.watcher(app, launch, process, is_legacy(config, app)) };
         self.track(&watcher, None);
         self.tasks.spawn(watcher.clone().guard(watcher.adopted()));
     }
@@ -158,6 +164,7 @@ impl Children {
         Watcher {
             session: Session::new(app, launch, process, self.helper.path.clone()),
             is_legacy,
+            is_outlived: false,
             has_default_helper: self.helper.is_default,
             program: PathBuf::new(),
             runs: Arc::clone(&self.runs),
@@ -172,6 +179,8 @@ impl Children {
 struct Watcher {
     session: Session,
     is_legacy: bool,
+    /// Whether the process had exited before its session was adopted.
+    is_outlived: bool,
     has_default_helper: bool,
     /// Empty for a process adopted from an earlier daemon.
     program: PathBuf,
@@ -253,7 +262,7 @@ impl Watcher {
 
         let mut ended = std::pin::pin!(async {
             let outcome = ended.await;
-            if self.session.was_signalled() {
+            if self.is_outlived || self.session.was_signalled() {
                 self.session.stopped().await;
             }
             outcome
@@ -328,6 +337,11 @@ impl Watcher {
         }
         self.board.keep_tail(app, self.session.launch, last_lines.to_owned());
     }
+}
+
+/// Whether the application of this name is a legacy handler, whose children may outlive it.
+pub(crate) fn is_legacy(config: &Config, app: &str) -> bool {
+    config.applications.iter().any(|one| one.name == app && one.is_legacy())
 }
 
 /// A stamp of the program's file, used to detect whether a failure is the same as the previous one.

@@ -136,6 +136,10 @@ pub(crate) enum AnyEvent {
         service: String,
         target: Target,
     },
+    /// The process of an adopted launch has exited, but others of its session still run.
+    Outlived {
+        launch: LaunchId,
+    },
     /// The application's queue can be used again, after an outage or after it was disabled.
     Recovered {
         app: String,

@@ -146,6 +146,7 @@ impl Supervisor {
                 self.adopted(launch, app, pid, now, &mut actions);
                 self.restore_source(launch, &service, target);
             }
+            AnyEvent::Outlived { launch } => self.outlived(launch, now, &mut actions),
             AnyEvent::Recovered { app } => self.recovered(&app, now, &mut actions),
             AnyEvent::QueueSeen { app, listener, is_enabled } => {
                 self.queue_seen(&app, listener, is_enabled, now, &mut actions);

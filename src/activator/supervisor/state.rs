@@ -54,7 +54,7 @@ pub(super) struct Launch {
     pub(super) ending: Option<EndReason>,
     /// Whether this daemon feeds it. A reload may have changed the kind of its application since.
     pub(super) is_fed: bool,
-    /// Whether it was launched as a legacy handler that receives by itself, which a signal would interrupt.
+    /// Whether a signal would interrupt it, as it does a legacy handler that receives by itself.
     pub(super) expects_no_signal: bool,
     /// Whether a reload has replaced the connection string that it was launched with.
     pub(super) has_old_connection: bool,

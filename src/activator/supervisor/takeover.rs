@@ -4,7 +4,7 @@
 
 use super::event::Action;
 use super::record::Record;
-use super::state::{AppState, Launch, Phase};
+use super::state::{AppState, EndReason, Launch, Phase};
 use super::{Stage, Supervisor, resident};
 use crate::activator::launch::{LaunchId, Source, Target};
 use std::time::Instant;
@@ -63,6 +63,15 @@ impl Supervisor {
         } else if self.stage != Stage::Running {
             self.terminate(launch, now, out);
         }
+    }
+
+    /// Stops an adopted launch whose first process has exited. The earlier daemon may have signalled the others, and a
+    /// second signal makes many programs abort. So they first get `stop_grace` without a signal.
+    pub(super) fn outlived(&mut self, id: LaunchId, now: Instant, out: &mut Vec<Action>) {
+        let Some(launch) = self.launches.get_mut(&id) else { return };
+        launch.ending.get_or_insert(EndReason::Asked);
+        launch.expects_no_signal = true;
+        self.terminate(id, now, out);
     }
 
     /// Records what an adopted process was launched for, so that its successor gets the same connection and names.

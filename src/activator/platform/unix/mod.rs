@@ -55,8 +55,8 @@ pub(crate) use named_pipes::{make_named_pipe, wait_for_lock, wait_until_readable
 pub(crate) use pipe::standard_input;
 pub(crate) use pipe::{output_pipe, unbuffered_output, unread_input};
 pub(crate) use processes::{
-    ask_to_end, end_child, ended, find_launched, identify, is_running, kill, kill_group, kill_tree,
-    leftovers, reap, reap_children, release_leftovers, wait_for_child,
+    ask_to_end, end_child, ended, find_launched, identify, is_outlived, is_running, kill, kill_group,
+    kill_tree, leftovers, reap, reap_children, release_leftovers, wait_for_child,
 };
 pub(crate) use service_manager::{tell, watchdog};
 pub(crate) use services::{

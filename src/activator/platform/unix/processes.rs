@@ -100,6 +100,13 @@ pub(crate) fn leftovers(process: &Process, _launch: LaunchId) -> Vec<u32> {
     pids().filter(|pid| is_member(*pid, process)).collect()
 }
 
+/// Whether processes of a launch still run in the session of `process`, which may have exited long ago. Another session
+/// may have got its id since then, so they must have the launch id too.
+pub(crate) fn is_outlived(process: &Process, launch: LaunchId) -> bool {
+    let mark = mark(launch);
+    leftovers(process, launch).into_iter().any(|pid| has_variable(pid, mark.as_bytes()))
+}
+
 /// Does nothing, because the daemon holds nothing for the processes that a handler leaves running.
 pub(crate) fn release_leftovers(_launch: LaunchId) {}
 

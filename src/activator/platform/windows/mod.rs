@@ -34,8 +34,8 @@ pub(crate) use pipe::standard_input;
 pub(crate) use pipe::{output_pipe, unbuffered_output, unread_input};
 pub(crate) use processes::{
     ask_to_end, end_child, ended, exec_handler, find_launched, host_name, identify, inherits_orphans,
-    is_running, kill, kill_group, kill_tree, leftovers, own_environment, own_program, reap, reap_children,
-    release_leftovers, spawn, spawn_guard, wait_for_child,
+    is_outlived, is_running, kill, kill_group, kill_tree, leftovers, own_environment, own_program, reap,
+    reap_children, release_leftovers, spawn, spawn_guard, wait_for_child,
 };
 pub(crate) use service::{install_service, remove_service, service_report, start_service, stop_service};
 pub(crate) use service_manager::{run_service, tell, watchdog};

@@ -247,6 +247,11 @@ pub(crate) fn leftovers(process: &Process, launch: LaunchId) -> Vec<u32> {
     left
 }
 
+/// Always false, because Windows ends a job when neither its handler nor a daemon holds it open.
+pub(crate) fn is_outlived(_process: &Process, _launch: LaunchId) -> bool {
+    false
+}
+
 /// The host of a handler's console is in its job too, and exits by itself a moment after the handler.
 fn is_leftover(pid: u32) -> bool {
     let process = match system_calls::open_process(pid) {
