@@ -127,7 +127,7 @@ async fn seconds_until_dead(shop: &Objects, worker: Worker<impl Handler>) -> u64
 #[tokio::test(start_paused = true)]
 async fn a_lone_bad_message_waits_until_it_looks_two_minutes_old_unless_it_is_from_the_future() {
     for (ahead, expected) in
-        [(0.01, 126..157), (-3.0, 123..154), (100.0, 36..38), (3600.0, 6..8), (-3600.0, 6..8)]
+        [(0.01, 126..157), (-3.0, 123..154), (100.0, 36..38), (3600.0, 36..38), (-3600.0, 6..8)]
     {
         let shop = virtual_shop(DEAD_LETTERS).await;
         let _clock = clock_ahead_by(&shop, ahead).await;

@@ -71,6 +71,8 @@ pub(crate) struct Facts {
     pub(crate) age: Option<Duration>,
     /// Whether this process has handled nothing since it first failed the message. Only a launched worker tracks that.
     pub(crate) has_no_success_since: bool,
+    /// Whether a launched worker that has handled nothing yet fails the message for the first time.
+    pub(crate) is_first_in_new_process: bool,
     /// How long it would wait before its next attempt, and whether that is a step of `http.retry_schedule`.
     pub(crate) delay: Duration,
     pub(crate) is_scheduled: bool,
@@ -282,9 +284,13 @@ impl RetryRule {
 
     /// How long the message waits for an outage to show, if its failure acts as `retry_after`. Waiting for as long as
     /// the message is old doubles the delays, in whichever process it fails.
+    ///
+    /// A new process may have started long into an outage, so it lets an old message wait once. The message has to be
+    /// in the queue, because its wait must keep that process alive.
     pub(crate) fn outage_wait(&self, facts: &Facts) -> Option<Duration> {
         let (shortest, longest) = self.outage_waits?;
-        let age = facts.age.filter(|age| *age < YOUNG)?;
+        let waits_once = facts.is_first_in_new_process && facts.place == Place::Queue;
+        let age = facts.age.filter(|age| *age < YOUNG || waits_once)?;
         let is_error = matches!(facts.kind, FailureKind::Error | FailureKind::TimedOut);
         let endangers_queue = facts.rollbacks.is_some();
         (is_error && facts.has_no_success_since && !endangers_queue).then(|| age.clamp(shortest, longest))
@@ -314,13 +320,13 @@ impl Facts {
     /// Whether this is the first failure of the message that suggests an outage. Its retries are not new evidence.
     ///
     /// Failures that only another process has seen and not counted do not matter, because each process needs evidence
-    /// of its own to pause.
+    /// of its own to pause. In a new launched process, the counted ones do not matter either.
     pub(crate) fn is_new_evidence(&self) -> bool {
         let has_only_asked =
             matches!(self.kind, FailureKind::RetryAfter(_)) && (self.attempts, self.retries) == (1, 1);
         // `suggests_outage` has ignored these earlier attempts.
         let attempts = if self.is_scheduled || has_only_asked { 0 } else { self.attempts };
-        (attempts, self.uncounted, self.transient) == (0, 0, 0)
+        self.is_first_in_new_process || (attempts, self.uncounted, self.transient) == (0, 0, 0)
     }
 
     /// Whether the message has to leave the queue before another rollback disables the queue.
@@ -511,14 +517,18 @@ mod tests {
         assert_eq!([0, 7, 119, 120].map(aged).map(wait), [Some(1), Some(7), Some(30), None]);
         assert_eq!(wait(Facts { kind: FailureKind::TimedOut, ..aged(7) }), Some(7));
         assert_eq!(wait(Facts { kind: ASKS_TO_WAIT, ..aged(7) }), Some(60));
+        let found_old = Facts { is_first_in_new_process: true, ..aged(120) };
+        assert_eq!((wait(found_old), found_old.is_new_evidence()), (Some(30), true));
 
         let counted = [
+            Facts { age: None, ..found_old },
+            Facts { place: Place::Row, ..found_old },
             Facts { age: None, ..aged(7) },
             Facts { has_no_success_since: false, ..aged(7) },
             Facts { kind: FailureKind::Refused, ..aged(7) },
             Facts { is_rolled_back: true, rollbacks: Some((1, 1)), ..aged(7) },
         ];
-        assert_eq!(counted.map(wait), [None; 4]);
+        assert_eq!(counted.map(wait), [None; 6]);
         assert_eq!(after(PoisonPolicy::default(), aged(7)).0, GiveUp(Attempts));
     }
 
