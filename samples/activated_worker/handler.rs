@@ -27,7 +27,7 @@ async fn run() -> ssbroker::Result<StopReason> {
 #[tokio::main]
 pub(crate) async fn main() -> ExitCode {
     let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false);
-    log.with_env_filter("info,tiberius=off").init();
+    log.with_env_filter("info,ssbroker=warn,tiberius=off").init();
 
     match run().await {
         Ok(_) => ExitCode::SUCCESS,
