@@ -297,7 +297,7 @@ impl Reconciler {
         // An inspection can end a backoff, so those queues go first.
         due.sort_by_cached_key(|at| !self.parts.board.handlers(&self.queues[*at].app.name).is_backing_off);
 
-        let mut counts_at = begun + SWEEP / 2;
+        let mut counts_at = Some(begun + SWEEP / 2);
         for at in due {
             let queue = &mut self.queues[at];
             queue.inspect_at = begun + queue.longest_pause();
@@ -312,10 +312,11 @@ impl Reconciler {
                 self.sweep_if_due(broker).await?;
             }
             let now = Instant::now();
-            if counts_at <= now {
-                self.poll_counts(broker).await?;
-                // Slow counts get at most half of the time, so that the inspections finish.
-                counts_at = Instant::now() + now.elapsed();
+            if counts_at.is_some_and(|at| at <= now) {
+                // The inspections must finish, so slow counts get at most half of the time. Failing ones stay due, and
+                // the end of the round reports their error.
+                let has_counted = self.poll_counts(broker).await.is_ok();
+                counts_at = has_counted.then(|| Instant::now() + now.elapsed());
             }
         }
         Ok(())
