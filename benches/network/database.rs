@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::process::Command;
 
-use ssbroker::Broker;
+use ssbroker::{Broker, BrokerOptions};
 use tempfile::NamedTempFile;
 
 use crate::rows::Task;
@@ -124,7 +124,11 @@ impl Database {
 
     pub(super) async fn fill(&mut self, dialogs: u32, messages_on_each: u32) -> Outcome {
         let values = [i64::from(dialogs).into(), i64::from(messages_on_each).into()];
-        self.connect(Login::Producer).await?.execute(include_str!("sql/fill.sql"), &values).await?;
+        // A million messages take longer than the default timeout.
+        let options = BrokerOptions::from_connection_string(&self.unmeasured(Login::Producer))?;
+        let broker = Broker::with_options(options.with_command_timeout(None)).await?;
+        broker.execute(include_str!("sql/fill.sql"), &values).await?;
+
         self.backlog += u64::from(dialogs) * u64::from(messages_on_each);
         Ok(())
     }
