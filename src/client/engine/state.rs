@@ -94,10 +94,16 @@ impl State {
         for unit in ended.into_iter().rev() {
             self.listing.push_front(unit);
         }
+
         let count = groups as usize + SPARE_CANDIDATES;
         if !self.is_paused() {
-            return self.listing.first(count);
+            // Only untried groups can show or disprove an outage. Slow retries must not use up a launched worker's time
+            // for that.
+            let untried = (!self.young_failures.is_empty())
+                .then(|| self.listing.first_for(Probe::Untried { is_newest: false }, &self.outage, count));
+            return untried.filter(|it| !it.is_empty()).unwrap_or_else(|| self.listing.first(count));
         }
+
         let due = self.outage.next_probes().into_iter().flatten().filter(|(_, at)| *at <= now);
         let mut candidates = due.map(|(probe, _)| self.listing.first_for(probe, &self.outage, count));
         candidates.find(|it| !it.is_empty()).unwrap_or_default()

@@ -96,10 +96,10 @@ impl Launch {
     /// - It counts crashes, as with [`PoisonPolicy::with_ledger`](crate::client::PoisonPolicy::with_ledger).
     /// - It gives an outage time to show. While a message is under two minutes old, and the worker has handled nothing
     ///   since it first failed that message, an error, a panic or a timeout counts no attempt. The message waits for as
-    ///   long as it is old, between 1 and 30 seconds, or until another one succeeds. Until its first success, the worker
-    ///   also lets each older message wait once, because it may have started long into an outage. The age compares this
-    ///   machine's clock with the server's. A message never waits if its enqueue time is in the future, or unknown as
-    ///   after a requeue.
+    ///   long as it is old, between 1 and 30 seconds, or until another one succeeds. Meanwhile, dialogs that have not
+    ///   failed go first. Until its first success, the worker also lets each older message wait once, for a second,
+    ///   because it may have started long into an outage. The age compares this machine's clock with the server's. A
+    ///   message never waits if its enqueue time is in the future, or unknown as after a requeue.
     ///
     /// Turn off the queue's poison message handling. "Launching a program" in the manual says what these defaults cost.
     pub fn worker<H: Handler>(&self, handler: H) -> Worker<H> {

@@ -113,6 +113,43 @@ async fn a_process_that_starts_late_in_an_outage_pauses_before_it_counts_an_atte
     assert_eq!((shop.rows("dead_letters").await, shop.stored().await.len()), (0, 6));
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_outage_with_slow_failures_makes_no_dead_letter() {
+    for (processes, age, seconds) in [(1, 0.01, 10), (1, 0.01, 40), (1, 3600.0, 10), (3, 3600.0, 40)] {
+        let shop = shop_without_poison_handling().await;
+        let _clock = clock_ahead_by(&shop, age).await;
+        for _ in 0..8 {
+            shop.begin_with(&["order"]).await;
+        }
+        let end = Instant::now() + 300 * SECOND;
+        let handler = move |delivery: Delivery| async move {
+            if Instant::now() < end {
+                sleep(seconds * SECOND).await;
+                return Err(HandlerError::from("the warehouse does not answer"));
+            }
+            store(&delivery).await
+        };
+
+        let _processes = launch(&shop, processes, handler, with_launch_defaults).await;
+        sleep(380 * SECOND).await;
+        let outcome = (shop.rows("dead_letters").await, shop.stored().await.len());
+        assert_eq!(outcome, (0, 8), "{processes} processes, messages of {age} s, failures of {seconds} s");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn processes_with_a_short_life_dead_letter_an_old_bad_message() {
+    let shop = shop_without_poison_handling().await;
+    let _clock = clock_ahead_by(&shop, 3600.0).await;
+    shop.begin_with(&["bad", "behind"]).await;
+
+    for _ in 0..5 {
+        let worker = with_launch_defaults(shop.broker.worker(shop.queue(), obey));
+        worker.run_until(sleep(5 * SECOND)).await.unwrap();
+    }
+    assert_eq!((shop.rows("dead_letters").await, shop.stored().await), (1, vec!["behind".to_owned()]));
+}
+
 /// Sends a bad message, and returns for how many seconds it keeps this worker running.
 async fn seconds_until_dead(shop: &Objects, worker: Worker<impl Handler>) -> u64 {
     shop.begin_with(&["bad"]).await;
@@ -127,7 +164,7 @@ async fn seconds_until_dead(shop: &Objects, worker: Worker<impl Handler>) -> u64
 #[tokio::test(start_paused = true)]
 async fn a_lone_bad_message_waits_until_it_looks_two_minutes_old_unless_it_is_from_the_future() {
     for (ahead, expected) in
-        [(0.01, 126..157), (-3.0, 123..154), (100.0, 36..38), (3600.0, 36..38), (-3600.0, 6..8)]
+        [(0.01, 126..157), (-3.0, 123..154), (100.0, 36..38), (3600.0, 6..8), (-3600.0, 6..8)]
     {
         let shop = virtual_shop(DEAD_LETTERS).await;
         let _clock = clock_ahead_by(&shop, ahead).await;

@@ -285,15 +285,21 @@ impl RetryRule {
     /// How long the message waits for an outage to show, if its failure acts as `retry_after`. Waiting for as long as
     /// the message is old doubles the delays, in whichever process it fails.
     ///
-    /// A new process may have started long into an outage, so it lets an old message wait once. The message has to be
-    /// in the queue, because its wait must keep that process alive.
+    /// A new process may have started long into an outage, so it lets an old message wait once. That wait is short, so
+    /// that even a process with a short life counts an attempt. The message has to be in the queue, because its wait
+    /// must keep the process alive.
     pub(crate) fn outage_wait(&self, facts: &Facts) -> Option<Duration> {
         let (shortest, longest) = self.outage_waits?;
         let waits_once = facts.is_first_in_new_process && facts.place == Place::Queue;
-        let age = facts.age.filter(|age| *age < YOUNG || waits_once)?;
+        let wait = match facts.age? {
+            age if age < YOUNG => age.clamp(shortest, longest),
+            _ if waits_once => shortest,
+            _ => return None,
+        };
+
         let is_error = matches!(facts.kind, FailureKind::Error | FailureKind::TimedOut);
         let endangers_queue = facts.rollbacks.is_some();
-        (is_error && facts.has_no_success_since && !endangers_queue).then(|| age.clamp(shortest, longest))
+        (is_error && facts.has_no_success_since && !endangers_queue).then_some(wait)
     }
 
     /// How a message leaves the queue after its last attempt.
@@ -518,7 +524,7 @@ mod tests {
         assert_eq!(wait(Facts { kind: FailureKind::TimedOut, ..aged(7) }), Some(7));
         assert_eq!(wait(Facts { kind: ASKS_TO_WAIT, ..aged(7) }), Some(60));
         let found_old = Facts { is_first_in_new_process: true, ..aged(120) };
-        assert_eq!((wait(found_old), found_old.is_new_evidence()), (Some(30), true));
+        assert_eq!((wait(found_old), found_old.is_new_evidence()), (Some(1), true));
 
         let counted = [
             Facts { age: None, ..found_old },

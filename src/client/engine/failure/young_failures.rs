@@ -29,6 +29,10 @@ impl YoungFailures {
         }
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(crate) fn contains(&self, message: MessageKey) -> bool {
         self.0.contains_key(&message)
     }
