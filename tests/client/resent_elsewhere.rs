@@ -105,6 +105,22 @@ async fn an_ordinary_login_waits_for_them_without_the_pump() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_login_that_cannot_see_its_dialogs_does_not_confirm_them() {
+    for (closes, expected) in [(false, ErrorKind::PendingUnknown), (true, ErrorKind::PermissionDenied)] {
+        let stage = Stage::start().await;
+        let grants = "GRANT EXECUTE ON SCHEMA::ssbroker TO plain; DENY VIEW DEFINITION TO plain";
+        let login = ordinary_login(&stage, grants).await;
+        let replicas = Replicas::with_login(stage, &login, Kind::Slots).await;
+        replicas.send(&replicas.own, false).await;
+        replicas.fail_and_repair_elsewhere(EXPIRED).await;
+
+        let error = replicas.finish(closes).await.unwrap_err();
+        assert_eq!(error.kind(), expected, "{error}");
+        assert!(error.to_string().contains("VIEW DEFINITION"), "{error}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn they_are_reported_once_if_they_become_unsent() {
     for kind in KINDS {
         for (closes, sends_again) in [(false, false), (true, false), (false, true)] {

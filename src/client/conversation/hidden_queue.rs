@@ -16,7 +16,7 @@ pub(crate) async fn find(session: &mut Session, conversation: ConversationHandle
         .map(|row| QueueName::in_schema(row.get::<String>("schema_name")?, row.get::<String>("queue_name")?))
         .collect::<Result<Vec<_>>>()?;
     let last = queues.pop().ok_or_else(|| {
-        let text = format!("checking {conversation} for unread messages needs RECEIVE on its queue");
+        let text = format!("checking {conversation} for unread messages needs RECEIVE on its queue, and no denial of VIEW DEFINITION");
         Error::new(ErrorKind::PermissionDenied, text)
     })?;
     for queue in queues {

@@ -144,6 +144,33 @@ async fn the_role_lets_a_login_follow_messages_that_were_resent_on_separate_dial
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_login_that_cannot_see_its_dialogs_waits_for_messages_that_were_resent_elsewhere() {
+    let stage = without_pump().await;
+    stage.install().await;
+    let login = restricted(&stage).await;
+    stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app; DENY VIEW DEFINITION TO app;").await;
+    let pool = login.dialog_pool(PoolOptions::default().lifetime(Duration::from_secs(10))).unwrap();
+    let sender = pool.sender("web", "orders").contract("Classic").key("k");
+    sender.send_all(messages(1)).await.unwrap();
+    sender.flush().await.unwrap();
+
+    stage.sql("ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
+    sender.send_all(messages(3)).await.unwrap();
+
+    let other = orders(&stage.broker);
+    let worker = stage.broker.worker("dbo.Replies", UnknownType::Ignore).repairs(other.pool());
+    worker.run_until(tokio::time::sleep(Duration::from_secs(15))).await.unwrap();
+    assert_eq!(other.pool().stats().resent, 3);
+    let error = sender.flush().await.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::Transient, "{error}");
+
+    stage.sql("ALTER QUEUE dbo.Orders WITH STATUS = ON;").await;
+    stage.pass_minutes(2).await;
+    sender.flush().await.unwrap();
+    assert_eq!(stage.count("dbo.Orders WHERE message_type_name = N'Work'").await, 4);
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_a_pools_dialog_without_pending_messages_is_recorded_and_old_records_go() {
     const DELIVERED: &str = "ssbroker_internal.delivered_dialogs";
     let stage = with_record().await;

@@ -133,8 +133,9 @@ impl<'a> MovedSearch<'a> {
                 state.reports.add(route, new, |counts| &mut counts.of_dialogs);
             }
 
-            let is_in_sight = state.dialogs.knows(dialog) && (is_open || state.hides_dialogs);
-            if is_delivered || (is_open && is_in_sight && has_none_pending) {
+            // A dialog that is hidden from this login does not look open, and another process may have ended it.
+            let is_in_sight = state.dialogs.knows(dialog) && is_open;
+            if is_delivered || (is_in_sight && has_none_pending) {
                 state.unsent.confirm(dialog, self.last_send);
             } else if !is_in_sight && state.unsent.unconfirmed_after(dialog).is_some() {
                 out_of_sight.entry(route).or_default().push(dialog);

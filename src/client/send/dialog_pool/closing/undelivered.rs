@@ -8,7 +8,7 @@ use crate::client::send::dialog_pool::state::MovedMessages;
 
 /// How a login gets to see pending messages.
 pub(crate) const SEE_PENDING: &str = "create ssbroker.count_pending with sql/07-sending.sql and sql/18-roles.sql, and \
-     add its user to the role ssbroker_sender";
+     add its user to the role ssbroker_sender; without the pump, do not deny it VIEW DEFINITION";
 
 /// Counts of messages that were not delivered.
 #[derive(Debug, Default)]
