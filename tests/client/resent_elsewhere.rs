@@ -6,10 +6,12 @@ use ssbroker::client::{Broker, DialogPool, ErrorKind, PoolOptions};
 
 use super::repairs::ordinary_login;
 use super::stage::Stage;
+use crate::support::Log;
 
 const SHORT: Duration = Duration::from_millis(100);
 const EXPIRED: u32 = 8489;
 const WRONG_CONTRACT: u32 = 8408;
+const HIDE_DIALOGS: &str = "DENY VIEW DEFINITION TO plain";
 
 #[derive(Clone, Copy, Debug)]
 enum Kind {
@@ -31,6 +33,12 @@ impl Replicas {
     async fn start(kind: Kind) -> Self {
         let stage = Stage::start().await;
         let login = stage.objects.broker.clone();
+        Self::with_login(stage, &login, kind).await
+    }
+
+    async fn with_ordinary_login(kind: Kind) -> Self {
+        let stage = Stage::start().await;
+        let login = ordinary_login(&stage, "GRANT EXECUTE ON SCHEMA::ssbroker TO plain").await;
         Self::with_login(stage, &login, kind).await
     }
 
@@ -97,26 +105,73 @@ async fn every_kind_of_pool_waits_for_them() {
 #[tokio::test(start_paused = true)]
 async fn an_ordinary_login_waits_for_them_without_the_pump() {
     for kind in KINDS {
-        let stage = Stage::start().await;
-        let login = ordinary_login(&stage, "GRANT EXECUTE ON SCHEMA::ssbroker TO plain").await;
-        let replicas = Replicas::with_login(stage, &login, kind).await;
+        let replicas = Replicas::with_ordinary_login(kind).await;
         replicas.assert_waits_for_resent_messages(false, &format!("{kind:?}")).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_login_that_cannot_see_its_dialogs_does_not_confirm_them() {
-    for (closes, expected) in [(false, ErrorKind::PendingUnknown), (true, ErrorKind::PermissionDenied)] {
-        let stage = Stage::start().await;
-        let grants = "GRANT EXECUTE ON SCHEMA::ssbroker TO plain; DENY VIEW DEFINITION TO plain";
-        let login = ordinary_login(&stage, grants).await;
-        let replicas = Replicas::with_login(stage, &login, Kind::Slots).await;
-        replicas.send(&replicas.own, false).await;
-        replicas.fail_and_repair_elsewhere(EXPIRED).await;
+    for kind in KINDS {
+        for (is_denied_later, closes) in [(false, false), (false, true), (true, false), (true, true)] {
+            let replicas = Replicas::with_ordinary_login(kind).await;
+            if !is_denied_later {
+                replicas.stage.run(HIDE_DIALOGS).await;
+            }
+            replicas.send(&replicas.own, false).await;
+            replicas.stage.run(HIDE_DIALOGS).await;
+            replicas.fail_and_repair_elsewhere(EXPIRED).await;
 
+            let case = format!("{kind:?}, denied later: {is_denied_later}, closes: {closes}");
+            let error = replicas.finish(closes).await.expect_err(&case);
+            // Only the pool in a table leaves its dialogs open, and so has no need to find their queue.
+            let ends_dialogs = closes && !matches!(kind, Kind::SharedTable);
+            let expected = if ends_dialogs { ErrorKind::PermissionDenied } else { ErrorKind::PendingUnknown };
+            assert_eq!(error.kind(), expected, "{case}: {error}");
+            assert!(error.to_string().contains("VIEW DEFINITION"), "{case}: {error}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn ending_a_hidden_dialog_does_not_confirm_them() {
+    let replicas = Replicas::with_ordinary_login(Kind::Slots).await;
+    // The pool remembers the queue, which it could not find after the denial.
+    replicas.send(&replicas.own, true).await;
+    replicas.own.close().await.unwrap();
+
+    replicas.send(&replicas.own, false).await;
+    replicas.stage.run(HIDE_DIALOGS).await;
+    replicas.fail_and_repair_elsewhere(EXPIRED).await;
+    for closes in [false, true] {
         let error = replicas.finish(closes).await.unwrap_err();
-        assert_eq!(error.kind(), expected, "{error}");
-        assert!(error.to_string().contains("VIEW DEFINITION"), "{error}");
+        assert_eq!(error.kind(), ErrorKind::PendingUnknown, "closes: {closes}: {error}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_denial_while_the_pool_runs_delays_the_confirmation_until_it_is_revoked() {
+    for kind in KINDS {
+        for has_dialog_per_message in [false, true] {
+            let log = Log::capture();
+            let replicas = Replicas::with_ordinary_login(kind).await;
+            let (stage, objects) = (&replicas.stage, &replicas.stage.objects);
+            let sender =
+                replicas.own.sender(&*objects.initiator, &*objects.target).contract(&*objects.contract);
+            let sender = if has_dialog_per_message { sender.dialog_per_message() } else { sender };
+            for _ in 0..2 {
+                sender.send(&*objects.request, "order").await.unwrap();
+            }
+
+            let case = format!("{kind:?}, dialog per message: {has_dialog_per_message}");
+            stage.run(HIDE_DIALOGS).await;
+            let error = sender.flush().await.expect_err(&case);
+            assert_eq!(error.kind(), ErrorKind::PendingUnknown, "{case}: {error}");
+            assert_eq!(log.lines_with("may be lost"), [""; 0], "{case}");
+
+            stage.run("GRANT VIEW DEFINITION TO plain").await;
+            sender.flush().await.expect(&case);
+        }
     }
 }
 

@@ -224,9 +224,9 @@ impl Way {
         let Some(destination) = destination else { return Ok(None) };
 
         let dialogs = broker.dialog(&*destination.from, &*destination.to);
-        let status =
-            dialogs.contract(destination.contract.as_deref().unwrap_or("DEFAULT")).status_of_all().await?;
-        delivery::of_destination(broker, destination, &status.reason).await
+        let reason =
+            dialogs.contract(destination.contract.as_deref().unwrap_or("DEFAULT")).pending_reason().await?;
+        delivery::of_destination(broker, destination, &reason).await
     }
 }
 

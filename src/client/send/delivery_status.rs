@@ -34,6 +34,11 @@ impl DeliveryStatus {
         self.state.is_some_and(ConversationState::is_finished)
     }
 
+    /// Whether this login sees no endpoint, although one may exist.
+    pub(crate) fn may_be_hidden(&self) -> bool {
+        self.state.is_none() && self.may_be_hidden
+    }
+
     /// Whether everything sent so far has reached the target, as far as this login can know. A conversation
     /// that failed or is gone did not deliver what was pending on it.
     #[must_use]
@@ -173,45 +178,31 @@ pub(crate) struct SeparateStatus {
     pub(crate) unsent: u64,
     /// The id of the last of those.
     pub(crate) last_unsent: i64,
+    /// Whether the pending messages were counted only on the dialogs that this login sees.
+    pub(crate) is_by_dialog: bool,
 }
 
 /// Counts only the unsent messages after the id `after_unsent`, and may ignore pending ones from before `since`.
-pub(crate) async fn of_separate(
-    session: &mut Session,
-    spec: &DialogSpec,
-    after_unsent: i64,
-    since: Option<SqlDateTime>,
-    sees_dialogs: bool,
-) -> Result<SeparateStatus> {
-    read_separate_status(
-        session,
-        &separate_status(spec, Counted::Separate, after_unsent, since, sees_dialogs),
-    )
-    .await
-}
-
-/// Like [`of_separate`], but every login also counts the pending messages of shared dialogs.
 pub(crate) async fn of_destination(
     session: &mut Session,
     spec: &DialogSpec,
+    counted: Counted,
     after_unsent: i64,
     since: Option<SqlDateTime>,
-    sees_dialogs: bool,
 ) -> Result<SeparateStatus> {
-    read_separate_status(session, &separate_status(spec, Counted::All, after_unsent, since, sees_dialogs))
-        .await
-}
-
-async fn read_separate_status(session: &mut Session, statement: &Statement<'_>) -> Result<SeparateStatus> {
-    let results = session.execute(statement).await?;
+    let results = session.execute(&separate_status(spec, counted, after_unsent, since)).await?;
     let row = results.first_row().ok_or_else(|| {
         Error::new(ErrorKind::Protocol, "the server did not return the number of pending messages")
     })?;
     let reason = row.get::<Option<String>>("reason")?.unwrap_or_default();
+    // The pump's procedure counts all messages, and its row lacks this column.
+    let is_by_dialog =
+        row.columns().iter().any(|column| column == "is_by_dialog") && row.get("is_by_dialog")?;
     Ok(SeparateStatus {
         delivery: DeliveryStatus { state: None, pending: read_pending(row)?, reason, may_be_hidden: false },
         unsent: row.get::<i64>("unsent")?.unsigned_abs(),
         last_unsent: row.get("last_unsent")?,
+        is_by_dialog,
     })
 }
 

@@ -8,6 +8,7 @@ use crate::client::connect::SessionPool;
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::statements::slots::targets::Counted;
 use crate::client::statements::{DialogSpec, Opening, Relation, Scope};
 use crate::client::values::{
     Body, ContractName, ConversationGroup, ConversationHandle, MessageTypeName, OutgoingMessage, ServiceName,
@@ -138,13 +139,12 @@ impl DialogBuilder {
         }
     }
 
-    /// The status of the messages on all dialogs to this destination.
-    pub(crate) async fn status_of_all(&self) -> Result<super::DeliveryStatus> {
-        let mut session = self.sessions.get().await?;
+    /// The server's reason for a pending message on any dialog to this destination. Empty if there is none.
+    pub(crate) async fn pending_reason(&self) -> Result<String> {
+        let (mut session, spec) = (self.sessions.get().await?, self.spec.clone()?);
         let status =
-            super::delivery_status::of_separate(&mut session, &self.spec.clone()?, i64::MAX, None, true)
-                .await?;
-        Ok(status.delivery)
+            super::delivery_status::of_destination(&mut session, &spec, Counted::None, i64::MAX, None);
+        Ok(status.await?.delivery.reason)
     }
 
     pub(crate) fn into_spec(self) -> Result<DialogSpec> {

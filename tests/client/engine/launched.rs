@@ -114,6 +114,7 @@ async fn a_process_that_starts_late_in_an_outage_pauses_before_it_counts_an_atte
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
 async fn an_outage_with_slow_failures_makes_no_dead_letter() {
     for (processes, age, seconds) in [(1, 0.01, 10), (1, 0.01, 40), (1, 3600.0, 10), (3, 3600.0, 40)] {
         let shop = shop_without_poison_handling().await;

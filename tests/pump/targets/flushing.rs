@@ -1,8 +1,8 @@
 //! `flush` and `close` report the messages that other code has moved to `ssbroker.unsent`.
 
 use ssbroker::ErrorKind;
-use ssbroker::client::PoolOptions;
 use ssbroker::client::workers::UnknownType;
+use ssbroker::client::{PoolOptions, Table};
 
 use super::*;
 
@@ -144,12 +144,23 @@ async fn the_role_lets_a_login_follow_messages_that_were_resent_on_separate_dial
 }
 
 #[tokio::test(start_paused = true)]
+#[expect(deprecated, reason = "it covers the pool in a table")]
+#[ignore = "slow, portable"]
 async fn a_login_that_cannot_see_its_dialogs_waits_for_messages_that_were_resent_elsewhere() {
+    let options = || PoolOptions::default().lifetime(Duration::from_secs(10));
+    for options in [options(), options().shared("pool"), options().try_end_of_stream("NoMore").unwrap()] {
+        assert_waits_with_hidden_dialogs(options).await;
+    }
+}
+
+async fn assert_waits_with_hidden_dialogs(options: PoolOptions) {
     let stage = without_pump().await;
     stage.install().await;
+    stage.broker.ensure_tables(&[Table::SharedPool]).await.unwrap().into_result().unwrap();
+    stage.sql("GRANT SELECT, INSERT, UPDATE ON ssbroker.pool_dialogs TO ssbroker_sender;").await;
     let login = restricted(&stage).await;
     stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app; DENY VIEW DEFINITION TO app;").await;
-    let pool = login.dialog_pool(PoolOptions::default().lifetime(Duration::from_secs(10))).unwrap();
+    let pool = login.dialog_pool(options).unwrap();
     let sender = pool.sender("web", "orders").contract("Classic").key("k");
     sender.send_all(messages(1)).await.unwrap();
     sender.flush().await.unwrap();

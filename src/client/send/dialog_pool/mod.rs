@@ -11,6 +11,7 @@
 //! - `first_send.rs` checks a new destination.
 //! - `pace.rs` keeps to the rate limit.
 //! - `lifetime.rs` warns if expiring dialogs can lose messages.
+//! - `visibility.rs` tells a hidden dialog from one that is gone.
 //! - `state` is all that the pool knows: one record for each route, and one for each dialog.
 //! - `slots` chooses a slot, and begins, finds or retires its dialog.
 //! - `queue` lets concurrent calls share a request.
@@ -41,6 +42,7 @@ mod separate;
 mod slots;
 mod state;
 mod transaction;
+mod visibility;
 
 use std::any::Any;
 use std::fmt;

@@ -10,7 +10,7 @@ use crate::client::conversation;
 use crate::client::conversation::outcome::SendAnswer;
 use crate::client::error::Result;
 use crate::client::send::delivery_status::{self, SeparateStatus};
-use crate::client::statements::slots::Origin;
+use crate::client::statements::slots::targets::Counted;
 use crate::client::statements::{DialogSpec, Opening, Scope};
 use crate::client::values::OutgoingMessage;
 
@@ -23,8 +23,8 @@ impl Pool {
         let reading = self.state().routes.target(route, |target| Arc::clone(&target.reading_unsent));
         let _only_caller = reading.lock().await;
         if !self.has_sent_separately(route) {
-            let before =
-                delivery_status::of_separate(session, &route.spec(&self.options), 0, None, false).await?;
+            let spec = route.spec(&self.options);
+            let before = delivery_status::of_destination(session, &spec, Counted::None, 0, None).await?;
             self.state().routes.target(route, |target| {
                 target.first_unsent = Some(*target.last_unsent.get_or_insert(before.last_unsent));
             });
@@ -46,7 +46,6 @@ impl Pool {
         if let Some(rule) = answer.rule {
             self.note_rule(&route, rule);
         }
-        self.state().hides_dialogs |= answer.origin == Some(Origin::Hidden);
         Ok(answer)
     }
 
@@ -60,10 +59,7 @@ impl Pool {
         let spec = route.spec(&self.options);
         loop {
             let after = self.state().routes.target(route, |target| target.last_unsent.unwrap_or(0));
-            let sees_dialogs = !self.state().hides_dialogs;
-            let since = self.state().since;
-            let status =
-                delivery_status::of_separate(&mut session, &spec, after, since, sees_dialogs).await?;
+            let status = self.count_destination(&mut session, &spec, Counted::Separate, after).await?;
 
             // Otherwise a concurrent call has counted some of these rows.
             let state = &mut *self.state();

@@ -52,17 +52,17 @@ pub(in super::super) fn send_separately<'a>(
 /// The dialogs on which a login counts pending messages if it has to count them one by one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Counted {
+    None,
     Separate,
     All,
 }
 
-/// One row about the messages to a destination: `pending`, `reason`, `unsent` and `last_unsent`.
+/// One row about the messages to a destination. `sql/separate_status.sql` describes it.
 pub(crate) fn separate_status(
     spec: &DialogSpec,
     counted: Counted,
     after_unsent: i64,
     since: Option<SqlDateTime>,
-    sees_dialogs: bool,
 ) -> Statement<'_> {
     let contract = spec.contract.as_ref().map_or("DEFAULT", ContractName::as_str);
     Statement::look(template!("sql/separate_status.sql", count_pending = COUNT_PENDING))
@@ -71,7 +71,7 @@ pub(crate) fn separate_status(
         .bind("@contract", "nvarchar(256)", Argument::Text(contract))
         .bind("@after", "bigint", Argument::Value(after_unsent.into()))
         .bind("@since", "datetime2(7)", Argument::Value(since.into()))
-        .bind_int("@sees_dialogs", sees_dialogs.into())
+        .bind_int("@counts_dialogs", (counted != Counted::None).into())
         .bind_int("@includes_shared", (counted == Counted::All).into())
 }
 

@@ -81,7 +81,7 @@ pub(super) fn every_text() -> Vec<String> {
         slots::targets::send_separately(Scope::Own, &full, &many, None),
         slots::targets::send_separately(Scope::Joined, &plain, &mixed, Some(&[])),
         slots::rule::reader_of_service("orders", None),
-        slots::targets::separate_status(&plain, slots::targets::Counted::All, 0, None, true),
+        slots::targets::separate_status(&plain, slots::targets::Counted::All, 0, None),
         slots::targets::foreign_ends(&[handle], Some(&plain), true),
         slots::committing::send_and_commit((&[sends], true), None, None),
         deferred::run_deferred(&[&slots::join_senders(1)], Some(&Statement::new(COMMIT))),

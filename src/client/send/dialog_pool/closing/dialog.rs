@@ -52,7 +52,7 @@ impl SlotInUse<'_> {
         };
         let Some(status) = status else { return Ok(()) };
 
-        if has_vanished(self.pool, standing, &status) {
+        if has_vanished(self.pool, standing, &status) && !self.is_hidden(&status).await? {
             self.report_vanished(dialog).await?;
         }
         // Without the pump, the endpoint is the only evidence of the target's end for `doctor`. The next send replaces it.
@@ -70,6 +70,11 @@ impl SlotInUse<'_> {
             self.replace(dialog).await?;
         }
         Ok(())
+    }
+
+    /// Whether a dialog seems to be gone only because the catalog hides it from this login.
+    async fn is_hidden(&mut self, status: &DeliveryStatus) -> Result<bool> {
+        Ok(status.may_be_hidden() && !self.pool.sees_dialogs(self.session, self.spec).await?)
     }
 
     /// Ends our side if the dialog has not failed and nothing is unread, pending or uncommitted. Returns its status if it
@@ -95,7 +100,8 @@ impl SlotInUse<'_> {
 
         self.slot.clear();
         self.pool.state().dialogs.ended(dialog);
-        if status.pending == Some(0) && !is_ended(self.pool, &status) {
+        // Another process may have ended a dialog that this login does not see, and resent its messages.
+        if status.pending == Some(0) && status.state.is_some() && !is_ended(self.pool, &status) {
             self.pool.state().unsent.confirm_ended(dialog);
         }
         Ok(None)

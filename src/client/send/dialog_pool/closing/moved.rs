@@ -12,6 +12,7 @@ use crate::client::send::delivery_status::{self, DeliveryStatus, UnsentRows};
 use crate::client::send::dialog_pool::state::{SendNumber, State};
 use crate::client::send::dialog_pool::{Pool, Route};
 use crate::client::statements;
+use crate::client::statements::slots::targets::Counted;
 use crate::client::values::{ConversationHandle, Row};
 
 /// The unconfirmed dialogs that the pool no longer uses or that are ended, by the number of their route.
@@ -163,9 +164,7 @@ impl<'a> MovedSearch<'a> {
         };
         loop {
             let after = first_id(&pool.state());
-            let sees_dialogs = !pool.state().hides_dialogs;
-            let since = pool.state().since;
-            let status = delivery_status::of_destination(session, &spec, after, since, sees_dialogs).await?;
+            let status = pool.count_destination(session, &spec, Counted::All, after).await?;
 
             // A concurrent call has counted some of these rows.
             let state = &mut *pool.state();

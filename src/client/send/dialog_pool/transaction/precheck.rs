@@ -6,11 +6,9 @@
 
 use futures_util::FutureExt as _;
 
-use crate::client::connect::Session;
 use crate::client::conversation::{self, validation};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::send::dialog_pool::{Destination, DialogPool, SharedTable};
-use crate::client::statements::precheck;
 use crate::client::values::{MessageTypeName, OutgoingMessage};
 
 /// The errors of a SEND whose message type does not exist, or is not one that the initiator may send.
@@ -66,14 +64,15 @@ impl DialogPool {
     ) -> Result<Option<Error>> {
         let (inner, route) = (&self.inner, &destination.route);
         let mut session = inner.sessions.beside_transactions().get().await?;
-        match self.try_send(&mut session, &destination, Some(&message_type)).await {
+        let spec = self.spec_of(&destination);
+        match inner.try_send(&mut session, &spec, Some(&message_type)).await {
             Err(error) if error.server_number().is_some_and(|number| WRONG_TYPE.contains(&number)) => {
                 // BEGIN DIALOG reports a missing service or contract with error 208 too.
-                self.try_send(&mut session, &destination, None).await?;
+                inner.try_send(&mut session, &spec, None).await?;
                 return Ok(Some(error));
             }
             tried => tried?,
-        }
+        };
         if let Some(table) = SharedTable::of(inner, &destination) {
             table.create_rows(&mut session).await?;
         }
@@ -88,23 +87,5 @@ impl DialogPool {
         let others = accepted.get(route).into_iter().flatten().filter(|other| **other != message_type);
         accepted.insert(route.clone(), others.chain([&message_type]).cloned().collect());
         Ok(None)
-    }
-
-    async fn try_send(
-        &self,
-        session: &mut Session,
-        destination: &Destination,
-        message_type: Option<&MessageTypeName>,
-    ) -> Result<()> {
-        let spec = self.spec_of(destination);
-        let tried = session.execute(&precheck::try_send(&spec, message_type)).await;
-        if tried.is_err() && session.is_clean() {
-            // TRY does not catch every error, so the transaction may still be open.
-            session.rollback_if_open().await?;
-        }
-        if tried?.first_row().is_some_and(|row| row.get::<i32>("is_visible").is_ok_and(|count| count == 0)) {
-            self.inner.state().hides_dialogs = true;
-        }
-        Ok(())
     }
 }

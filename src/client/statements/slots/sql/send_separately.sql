@@ -9,7 +9,7 @@ $(variables)
 -- read_rule.sql
 $(read_rule)
 SELECT @rule_kind AS rule_kind;
-DECLARE @state int = 1, @is_hidden bit = 0;
+DECLARE @state int = 1;
 IF @is_own = 1
     BEGIN TRANSACTION;
 WHILE @position < @count AND @state = 1
@@ -20,8 +20,6 @@ BEGIN
     BEGIN TRY
         -- BEGIN DIALOG
         $(begin_dialog)
-        IF @position = 0
-            SELECT @is_hidden = 1 - COUNT(*) FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
         IF @may_adopt = 1 AND @has_options = 0
             EXEC [ssbroker_internal].[adopt_separate] @handle, @rule_instance;
         ELSE IF @may_adopt = 1 AND @is_version_6 = 1
@@ -47,9 +45,6 @@ BEGIN
         SELECT @position - 1 AS position, ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS error_message;
     END CATCH;
 END;
--- 1 is the origin of a dialog that the catalog does not show to this login.
-IF @is_hidden = 1
-    SELECT 1 AS origin;
 -- No later message may use the last dialog.
 SET @handle = NULL;
 -- commit_own.sql or report_joined.sql

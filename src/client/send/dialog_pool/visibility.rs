@@ -1,0 +1,60 @@
+//! Finds out whether the catalog hides a pool's dialogs from its login, as DENY VIEW DEFINITION does.
+//!
+//! A hidden dialog looks like one that is gone. Permissions can change while a pool runs, so it begins a trial dialog
+//! before it concludes from a missing endpoint that nothing is pending.
+
+use super::{Pool, Route};
+use crate::client::connect::Session;
+use crate::client::error::Result;
+use crate::client::send::delivery_status::{self, SeparateStatus};
+use crate::client::send::destination_check::incomplete;
+use crate::client::statements::slots::targets::Counted;
+use crate::client::statements::{DialogSpec, precheck};
+use crate::client::values::MessageTypeName;
+
+impl Pool {
+    /// Counts the undelivered messages of all processes to a destination. The number of pending ones is unknown if it
+    /// would have to come from dialogs that are hidden.
+    pub(super) async fn count_destination(
+        &self,
+        session: &mut Session,
+        spec: &DialogSpec,
+        counted: Counted,
+        after_unsent: i64,
+    ) -> Result<SeparateStatus> {
+        let since = self.state().since;
+        let mut status = delivery_status::of_destination(session, spec, counted, after_unsent, since).await?;
+        if status.is_by_dialog
+            && status.delivery.pending == Some(0)
+            && !self.sees_dialogs(session, spec).await?
+        {
+            status.delivery.pending = None;
+        }
+        Ok(status)
+    }
+
+    /// Whether the catalog shows the dialogs of this spec's sending service now. It must run outside a transaction.
+    pub(super) async fn sees_dialogs(&self, session: &mut Session, spec: &DialogSpec) -> Result<bool> {
+        // The spec of a slot would lock the slot's group.
+        self.try_send(session, &Route::of(spec).spec(&self.options), None).await
+    }
+
+    /// Begins a dialog, sends an empty message if there is a type, and rolls both back. Returns whether the catalog
+    /// showed the dialog. It must run outside a transaction.
+    pub(super) async fn try_send(
+        &self,
+        session: &mut Session,
+        spec: &DialogSpec,
+        message_type: Option<&MessageTypeName>,
+    ) -> Result<bool> {
+        let tried = session.execute(&precheck::try_send(spec, message_type)).await;
+        if tried.is_err() && session.is_clean() {
+            // TRY does not catch every error, so the transaction may still be open.
+            session.rollback_if_open().await?;
+        }
+
+        let is_visible = tried?.first_row().ok_or_else(incomplete)?.get::<i32>("is_visible")? > 0;
+        self.state().hides_dialogs |= !is_visible;
+        Ok(is_visible)
+    }
+}
