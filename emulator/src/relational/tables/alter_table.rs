@@ -39,7 +39,8 @@ pub(crate) fn alter_table(
     env: &mut dyn Environment,
     tx: &mut Tx<'_>,
 ) -> Op<()> {
-    let (table, object) = tx.table_to_alter(&engine_name(&statement.name)?)?;
+    let table_name = engine_name(&statement.name)?;
+    let (table, object) = tx.table_to_alter(&table_name)?;
     tx.require_on_table(Permission::Alter, table)?;
     let name = object.name.to_string();
     let old = tx.table_def(table).cloned().unwrap_or_default();
@@ -54,8 +55,15 @@ pub(crate) fn alter_table(
             switch_constraints((table, &name), names, *check, *validate, &mut ctx)
         }
         AlterTableAction::EnableTrigger { enable, names } => {
-            let names: Vec<_> =
-                names.iter().map(|trigger| crate::engine::ObjectName::plain(trigger.as_str())).collect();
+            // A trigger is in the schema of its table, whatever the user's default schema is.
+            let schema = ctx.tx.schema_name_of(&table_name)?;
+            let beside_table = |trigger: &Ident| crate::engine::ObjectName {
+                database: table_name.database.clone(),
+                schema: Some(schema.to_string()),
+                name: trigger.as_str().to_owned(),
+            };
+
+            let names: Vec<_> = names.iter().map(beside_table).collect();
             let named = Some(&names[..]).filter(|names| !names.is_empty());
             let missing =
                 |trigger: &crate::engine::ObjectName| errors::no_trigger_of_table(&trigger.name, &name);
