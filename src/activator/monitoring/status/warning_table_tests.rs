@@ -10,15 +10,16 @@ fn raised_by(checks: &[Check]) -> Vec<&'static str> {
     checks.iter().flat_map(|check| [check.id_of_application(), check.id_of_service()]).flatten().collect()
 }
 
-/// The ids in the manual's table, each with the work that it is said to block.
+/// The ids in the manual's tables, each with the work that it is said to block.
 fn documented() -> Vec<(&'static str, &'static str)> {
-    let lines = MANUAL.lines().skip_while(|line| !line.starts_with("| Id | Blocks |")).skip(2);
+    let tables = MANUAL.split("| Id | Blocks |").skip(1);
+    let rows = tables.flat_map(|table| table.lines().skip(2).take_while(|line| line.starts_with('|')));
     let ids_of_row = |row: &'static str| {
         let cells: Vec<&str> = row.split('|').map(str::trim).collect();
         let blocks = cells[2];
         cells[1].split(", ").map(move |id| (id.trim_matches('`'), blocks))
     };
-    lines.take_while(|line| line.starts_with('|')).flat_map(ids_of_row).collect()
+    rows.flat_map(ids_of_row).collect()
 }
 
 /// The manual writes a family of ids as `right-...`.
