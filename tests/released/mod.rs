@@ -18,6 +18,7 @@ mod finishing_procedures;
 mod installers;
 mod jobs_and_servers;
 mod kept_errors;
+mod launched_workers;
 mod leases_and_snapshots;
 mod options;
 mod pump_and_watches;

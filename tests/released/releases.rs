@@ -52,4 +52,5 @@ releases! {
     unread_errors,           "0.7.0", "17e6fa89",  8, [snapshot], [commands, upgrade];
     kept_errors,             "0.8.0", "b841e8c2",  9, [], [upgrade];
     finishing_procedures,    "0.9.0", "cd22491d", 10, [snapshot], [upgrade];
+    launched_workers,       "0.10.0", "8a9e6933", 11, [configuration, snapshot], [upgrade];
 }
