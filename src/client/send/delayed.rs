@@ -323,6 +323,9 @@ async fn send_claimed(
             }
         }
     }
+    if done.sent == 0 {
+        slot.note_nothing_sent();
+    }
     delete(session, &due).await?;
     Ok(Outcome::Done(done))
 }

@@ -68,6 +68,9 @@ impl RowWork for Identified<'_> {
     ) -> Result<Attempt<Vec<SendOnce>>> {
         slot.sending(self.0.iter().map(|(_, message)| message));
         let sent = send_chunks(session, Scope::Joined, slot.opening()?, self.0).await?;
+        if sent.outcomes.iter().all(|outcome| matches!(outcome, SendOnce::Failed(_))) {
+            slot.note_nothing_sent();
+        }
 
         // If one message can be repeated, the next attempt sends all of them again, in order.
         let cause = sent.outcomes.iter().find_map(passing_error).cloned();

@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use super::dialog_pool::{
-    Destination, DialogHold, DialogPool, LockOrder, NotSent, SlotMessages, TransactionSession, commit_with,
+    Destination, DialogHold, DialogPool, LockOrder, NotSent, SeparateSend, SlotMessages, TransactionSession,
+    commit_with,
 };
 use super::store_delayed::{Delayed, store_delayed};
 use crate::client::connect::Session;
@@ -44,8 +45,29 @@ impl Staged {
 pub(crate) enum Sent {
     /// It is committed, and its connection has a new, empty transaction.
     Committed,
-    /// It is open, and has sent on these dialogs.
-    Open(Vec<DialogHold>),
+    /// It is open, and has sent its messages.
+    Open(Holds),
+}
+
+/// What an open transaction has sent on. Keep it until the transaction is over.
+pub(crate) struct Holds {
+    shared: Vec<DialogHold>,
+    separate: Vec<SeparateSend>,
+}
+
+impl Holds {
+    /// The shared dialogs. `None` stands for one that is not known.
+    pub(crate) fn dialogs(&self) -> impl Iterator<Item = Option<ConversationHandle>> {
+        self.shared.iter().map(DialogHold::dialog)
+    }
+
+    /// Reports that the transaction is committed.
+    pub(crate) fn committed(self) {
+        drop(self.separate);
+        for hold in self.shared {
+            hold.committed();
+        }
+    }
 }
 
 /// Whether [`send_staged`] tries to commit with these messages. The transaction must then have no other work left.
@@ -72,8 +94,10 @@ pub(crate) async fn send_staged(
     }
 
     let mut positions: Vec<usize> = (0..staged.len()).filter(|index| staged[*index].due.is_none()).collect();
+    let mut separate = Vec::new();
     if go_with_commit(staged.iter().copied()) {
-        positions = Box::pin(send_separate(transaction.session(), staged, positions, true)).await?;
+        positions =
+            Box::pin(send_separate(transaction.session(), staged, positions, true, &mut separate)).await?;
         let parts = by_slot(staged, &positions);
         if !parts.is_empty() && Box::pin(commit_with(transaction, parts, !locked.is_empty())).await? {
             return Ok(Sent::Committed);
@@ -81,16 +105,19 @@ pub(crate) async fn send_staged(
     }
 
     // A new rule for a target is one reason why that commit does not happen, so the dialogs are chosen again.
-    let positions = Box::pin(send_separate(transaction.session(), staged, positions, false)).await?;
-    send_shared(transaction, staged, &positions, locked).await
+    let positions =
+        Box::pin(send_separate(transaction.session(), staged, positions, false, &mut separate)).await?;
+    let shared = send_shared(transaction, staged, &positions, locked).await?;
+    Ok(Sent::Open(Holds { shared, separate }))
 }
 
-/// Sends those of these messages that need a dialog of their own. Returns the positions of the others.
+/// Sends those of these messages that need a dialog of their own, and adds to `sends`. Returns the positions of the others.
 async fn send_separate(
     session: &mut Session,
     staged: &[&Staged],
     positions: Vec<usize>,
     is_checked_later: bool,
+    sends: &mut Vec<SeparateSend>,
 ) -> Result<Vec<usize>, NotSent> {
     let mut shared = Vec::new();
     let mut separate = Vec::new();
@@ -105,7 +132,7 @@ async fn send_separate(
     for (Staged { pool, destination, .. }, indexes) in by_dialog(staged, &separate).into_values() {
         let messages: Vec<&OutgoingMessage> = indexes.iter().map(|index| &staged[*index].message).collect();
         let sent = pool.send_separately_in(session, destination, &messages).await;
-        sent.map_err(|NotSent { index, error }| not_sent(staged, indexes[index], error))?;
+        sends.push(sent.map_err(|NotSent { index, error }| not_sent(staged, indexes[index], error))?);
     }
     Ok(shared)
 }
@@ -120,7 +147,7 @@ async fn send_shared(
     staged: &[&Staged],
     positions: &[usize],
     locked: &[ConversationHandle],
-) -> Result<Sent, NotSent> {
+) -> Result<Vec<DialogHold>, NotSent> {
     let dialogs = by_dialog(staged, positions);
     let (mut holds, mut locked) = (Vec::new(), locked.to_vec());
     for (Staged { pool, destination, .. }, indexes) in dialogs.into_values() {
@@ -130,7 +157,7 @@ async fn send_shared(
         locked.extend(hold.sent_without_slot());
         holds.push(hold);
     }
-    Ok(Sent::Open(holds))
+    Ok(holds)
 }
 
 /// The messages at these positions, as the request of a commit takes them.

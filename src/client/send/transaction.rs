@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::dialog_pool::{DialogHold, MAX_ATTEMPTS};
+use super::dialog_pool::MAX_ATTEMPTS;
 use super::sender::Sender;
 use super::staged::{Sent, Staged, send_staged};
 use crate::client::connect::{PooledSession, Session, SessionPool};
@@ -171,7 +171,7 @@ impl Transaction {
             }
             Sent::Open(holds) => {
                 session.commit().await?;
-                holds.into_iter().for_each(DialogHold::committed);
+                holds.committed();
             }
         }
         Ok(())

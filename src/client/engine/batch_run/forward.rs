@@ -5,7 +5,7 @@ use super::settle::Setback;
 use super::{BatchRun, NOT_NOW};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
-use crate::client::send::dialog_pool::{DialogHold, NotSent};
+use crate::client::send::dialog_pool::NotSent;
 use crate::client::send::staged::{Sent, Staged, go_with_commit, send_staged};
 use crate::client::values::GroupMark;
 
@@ -45,8 +45,8 @@ impl BatchRun<'_> {
                 None
             }
             Ok(Sent::Open(holds)) => {
-                self.effects.forwarded(|it| it.note_dialogs(holds.iter().map(DialogHold::dialog)));
-                batch.after_commit(move || holds.into_iter().for_each(DialogHold::committed));
+                self.effects.forwarded(|it| it.note_dialogs(holds.dialogs()));
+                batch.after_commit(move || holds.committed());
                 None
             }
             // The dialog is busy or the pool cannot connect, which is not the message's fault.

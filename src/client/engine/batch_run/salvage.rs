@@ -118,9 +118,7 @@ impl BatchRun<'_> {
         let sent = send_staged(&mut session, &staged, &[]).await.map_err(|not_sent| not_sent.error)?;
         if let Sent::Open(holds) = sent {
             session.commit().await?;
-            for hold in holds {
-                hold.committed();
-            }
+            holds.committed();
         }
         Ok(())
     }

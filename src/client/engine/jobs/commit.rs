@@ -170,9 +170,7 @@ async fn commit_with_pools(
     };
     let Committing { session, completion, .. } = committing;
     let rows = rows_of(try_commit(session, &completion, None).await?)?;
-    for hold in holds {
-        hold.committed();
-    }
+    holds.committed();
     Ok(rows)
 }
 

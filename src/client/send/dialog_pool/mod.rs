@@ -70,7 +70,7 @@ pub(crate) use send::MAX_ATTEMPTS;
 pub(crate) use slots::BorrowedSlot;
 pub(crate) use slots::groups::DialogOptions;
 pub use state::PoolStats;
-pub(crate) use state::{Cache, MAX_RETIRING};
+pub(crate) use state::{Cache, MAX_RETIRING, SeparateSend};
 pub(crate) use transaction::{
     Attempt, DialogHold, LockOrder, NotSent, RowWork, SlotMessages, TransactionSession, commit_with,
 };

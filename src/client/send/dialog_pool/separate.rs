@@ -4,11 +4,11 @@
 
 use std::sync::Arc;
 
-use super::{Pool, Route};
+use super::{Pool, Route, SeparateSend};
 use crate::client::connect::Session;
 use crate::client::conversation;
-use crate::client::conversation::outcome::SendAnswer;
-use crate::client::error::Result;
+use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
+use crate::client::error::{ErrorKind, Result};
 use crate::client::send::delivery_status::{self, SeparateStatus};
 use crate::client::statements::slots::targets::Counted;
 use crate::client::statements::{DialogSpec, Opening, Scope};
@@ -32,6 +32,7 @@ impl Pool {
         Ok(())
     }
 
+    /// A caller that sees the end of a joined transaction uses [`send_separately_held`](Self::send_separately_held).
     pub(super) async fn send_separately(
         &self,
         session: &mut Session,
@@ -39,14 +40,40 @@ impl Pool {
         spec: &DialogSpec,
         messages: &[&OutgoingMessage],
     ) -> Result<SendAnswer> {
+        let (answer, send) = self.send_separately_held(session, scope, spec, messages).await?;
+        if scope != Scope::Own {
+            send.lose_track();
+        }
+        Ok(answer)
+    }
+
+    /// Also returns the record of the send, which the caller holds until the transaction is over.
+    pub(super) async fn send_separately_held(
+        &self,
+        session: &mut Session,
+        scope: Scope,
+        spec: &DialogSpec,
+        messages: &[&OutgoingMessage],
+    ) -> Result<(SendAnswer, SeparateSend)> {
         let route = Route::of(spec);
         self.prepare_separate(session, &route).await?;
+
+        let mut send = self.state().separate_sends(&route).begin();
         let answer =
-            conversation::send_many(session, scope, Opening::Begin(&spec.separate()), messages).await?;
+            conversation::send_many(session, scope, Opening::Begin(&spec.separate()), messages).await;
+        let may_have_sent = match &answer {
+            Ok(answer) => answer.outcomes.iter().any(SendOutcome::is_sent),
+            Err(error) => error.kind() == ErrorKind::CommitUnknown,
+        };
+        if !may_have_sent {
+            send.note_nothing_sent();
+        }
+
+        let answer = answer?;
         if let Some(rule) = answer.rule {
             self.note_rule(&route, rule);
         }
-        Ok(answer)
+        Ok((answer, send))
     }
 
     pub(super) fn has_sent_separately(&self, route: &Route) -> bool {
@@ -57,9 +84,19 @@ impl Pool {
     pub(super) async fn separate_status(&self, route: &Route) -> Result<SeparateStatus> {
         let mut session = self.sessions.get().await?;
         let spec = route.spec(&self.options);
+        let sends = self.state().separate_sends(route);
+        let finished = sends.finished();
         loop {
             let after = self.state().routes.target(route, |target| target.last_unsent.unwrap_or(0));
-            let status = self.count_destination(&mut session, &spec, Counted::Separate, after).await?;
+            // Hidden dialogs matter only if a message of this pool may be pending on one of them.
+            let status = if sends.has_confirmed(finished) {
+                self.count_visible(&mut session, &spec, Counted::Separate, after).await?
+            } else {
+                self.count_destination(&mut session, &spec, Counted::Separate, after).await?
+            };
+            if status.delivery.pending == Some(0) {
+                sends.confirm(finished);
+            }
 
             // Otherwise a concurrent call has counted some of these rows.
             let state = &mut *self.state();

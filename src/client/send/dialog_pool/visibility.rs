@@ -2,6 +2,9 @@
 //!
 //! A hidden dialog looks like one that is gone. Permissions can change while a pool runs, so it begins a trial dialog
 //! before it concludes from a missing endpoint that nothing is pending.
+//!
+//! The trial fails if the contract is missing, or the login may no longer use it. That proves nothing, so it is an error
+//! for a destination with an unconfirmed message of this pool. Any other destination does not depend on a trial.
 
 use super::{Pool, Route};
 use crate::client::connect::Session;
@@ -22,8 +25,7 @@ impl Pool {
         counted: Counted,
         after_unsent: i64,
     ) -> Result<SeparateStatus> {
-        let since = self.state().since;
-        let mut status = delivery_status::of_destination(session, spec, counted, after_unsent, since).await?;
+        let mut status = self.count_visible(session, spec, counted, after_unsent).await?;
         if status.is_by_dialog
             && status.delivery.pending == Some(0)
             && !self.sees_dialogs(session, spec).await?
@@ -31,6 +33,18 @@ impl Pool {
             status.delivery.pending = None;
         }
         Ok(status)
+    }
+
+    /// Like [`count_destination`](Self::count_destination), but it may miss the pending messages of hidden dialogs.
+    pub(super) async fn count_visible(
+        &self,
+        session: &mut Session,
+        spec: &DialogSpec,
+        counted: Counted,
+        after_unsent: i64,
+    ) -> Result<SeparateStatus> {
+        let since = self.state().since;
+        delivery_status::of_destination(session, spec, counted, after_unsent, since).await
     }
 
     /// Whether the catalog shows the dialogs of this spec's sending service now. It must run outside a transaction.

@@ -3,7 +3,7 @@
 use super::Goal;
 use crate::client::conversation::guard::{self, Ending};
 use crate::client::error::{ErrorKind, Result};
-use crate::client::send::dialog_pool::{Pool, SlotInUse, Standing, groups};
+use crate::client::send::dialog_pool::{Pool, Route, SlotInUse, Standing, groups};
 use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::values::ConversationHandle;
 
@@ -52,7 +52,7 @@ impl SlotInUse<'_> {
         };
         let Some(status) = status else { return Ok(()) };
 
-        if has_vanished(self.pool, standing, &status) && !self.is_hidden(&status).await? {
+        if has_vanished(self.pool, standing, &status) && self.is_known_gone(&status).await? {
             self.report_vanished(dialog).await?;
         }
         // Without the pump, the endpoint is the only evidence of the target's end for `doctor`. The next send replaces it.
@@ -72,9 +72,23 @@ impl SlotInUse<'_> {
         Ok(())
     }
 
-    /// Whether a dialog seems to be gone only because the catalog hides it from this login.
-    async fn is_hidden(&mut self, status: &DeliveryStatus) -> Result<bool> {
-        Ok(status.may_be_hidden() && !self.pool.sees_dialogs(self.session, self.spec).await?)
+    /// Whether a dialog without an endpoint is really gone, and not just hidden from this login.
+    async fn is_known_gone(&mut self, status: &DeliveryStatus) -> Result<bool> {
+        if !status.may_be_hidden() {
+            return Ok(true);
+        }
+
+        let trial = self.pool.sees_dialogs(self.session, self.spec).await;
+        match trial {
+            // With every message confirmed, the answer would only have decided whether to log a warning.
+            Err(error)
+                if self.session.is_clean() && !self.pool.state().has_unconfirmed(&Route::of(self.spec)) =>
+            {
+                tracing::debug!(%error, "a dialog may be gone or hidden, but all its messages were delivered");
+                Ok(false)
+            }
+            trial => trial,
+        }
     }
 
     /// Ends our side if the dialog has not failed and nothing is unread, pending or uncommitted. Returns its status if it

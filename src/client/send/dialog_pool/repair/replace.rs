@@ -16,7 +16,7 @@ use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
 use crate::client::send::dialog_pool::{
-    Dialogs, MAX_ATTEMPTS, Pool, Route, Slot, SlotInUse, Standing, groups, pause,
+    Dialogs, MAX_ATTEMPTS, Pool, Route, SeparateSend, Slot, SlotInUse, Standing, groups, pause,
 };
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, Opening, Scope};
@@ -62,6 +62,8 @@ pub(crate) struct EndedDialog {
     pub(crate) row: Option<(i64, i32)>,
     /// The type of the last pending message, which shows whether that was the end-of-stream message.
     pub(crate) ends_with: Option<MessageTypeName>,
+    /// The sends on separate dialogs, which are held until the transaction is over.
+    separate: Vec<SeparateSend>,
 }
 
 /// The result of trying to end a dialog.
@@ -112,6 +114,10 @@ impl SlotInUse<'_> {
             Replaced::Ended(ended) => {
                 self.pool.state().unsent.confirm_ended(dialog);
                 self.vacate(dialog, &ended);
+                // A joined transaction goes on after this call.
+                for send in ended.separate.iter().filter(|_| self.scope != Scope::Own) {
+                    send.lose_track();
+                }
             }
             Replaced::Unread(_) if self.waits_for_reader && self.has_pending(dialog).await? => {
                 return Err(Error::unread_replies(dialog));
@@ -464,7 +470,10 @@ async fn resend<'p>(
     // A separate dialog belongs to no pool either, and its only message stays separate.
     let stays_together = ended.successor.is_some() || (cause.is_single_dialog && messages.len() > 1);
     let answer = if !stays_together && pool.resends_separately(&Route::of(spec), cause.is_peers_end()) {
-        Box::pin(pool.send_separately(session, Scope::Joined, spec, &messages)).await?
+        let (answer, send) =
+            Box::pin(pool.send_separately_held(session, Scope::Joined, spec, &messages)).await?;
+        ended.separate.push(send);
+        answer
     } else {
         let opening = ended.successor.map_or(Opening::Begin(spec), Opening::Existing);
         conversation::send_many(session, Scope::Joined, opening, &messages).await?

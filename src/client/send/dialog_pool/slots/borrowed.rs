@@ -12,7 +12,9 @@ use super::lease::Lease;
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::{Choice, Destination, DialogPool, MAX_ATTEMPTS, Pool, Route, Sharing};
+use crate::client::send::dialog_pool::{
+    Choice, Destination, DialogPool, MAX_ATTEMPTS, Pool, Route, SeparateSend, Sharing,
+};
 use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
@@ -25,6 +27,8 @@ pub(crate) struct BorrowedSlot {
     inner: Arc<Pool>,
     /// The connections on which the dialog is begun and repaired.
     sessions: SessionPool,
+    /// The send on separate dialogs, if one has begun. It comes first, so that a `flush` that waits for the lease sees it.
+    separate_send: Option<SeparateSend>,
     lease: Lease,
     spec: DialogSpec,
     sharing: Sharing,
@@ -163,6 +167,7 @@ impl DialogPool {
         Ok(BorrowedSlot {
             inner,
             sessions: sessions.clone(),
+            separate_send: None,
             lease,
             spec,
             sharing,
@@ -226,6 +231,8 @@ impl BorrowedSlot {
     /// Records messages that are about to be sent in a transaction that is still open.
     pub(crate) fn sending<'m>(&mut self, messages: impl IntoIterator<Item = &'m OutgoingMessage>) {
         if self.separate.is_some() {
+            let sends = self.inner.state().separate_sends(&Route::of(&self.spec));
+            self.separate_send = Some(sends.begin());
             return;
         }
         // The transaction may commit although this value never learns of it.
@@ -235,6 +242,13 @@ impl BorrowedSlot {
         for message in messages {
             self.unsettled.0 += 1;
             self.unsettled.1 += message.body.len() as u64;
+        }
+    }
+
+    /// Records that the messages of the last call of [`sending`](Self::sending) were all rejected or rolled back.
+    pub(crate) fn note_nothing_sent(&mut self) {
+        if let Some(send) = &mut self.separate_send {
+            send.note_nothing_sent();
         }
     }
 

@@ -5,6 +5,7 @@ mod dialogs;
 mod rate_limit;
 mod reports;
 mod routes;
+mod separate_sends;
 mod unsent;
 
 pub(crate) use cache::Cache;
@@ -12,7 +13,10 @@ pub use dialogs::PoolStats;
 pub(crate) use dialogs::{Dialogs, InSlot, MAX_RETIRING, SetAside, Standing};
 pub(super) use rate_limit::Rate;
 pub(super) use reports::{MovedMessages, Report};
+pub(crate) use separate_sends::{SeparateSend, SeparateSends};
 pub(super) use unsent::SendNumber;
+
+use std::sync::Arc;
 
 use super::{Lease, PoolOptions, Route, groups};
 use crate::client::runtime::Instant;
@@ -69,6 +73,18 @@ impl State {
     /// Changes when the pool follows messages under another handle, so that a count of its dialogs may have missed them.
     pub(crate) fn moves(&self) -> u64 {
         self.dialogs.counts.resent + self.unsent.trims
+    }
+
+    pub(crate) fn separate_sends(&mut self, route: &Route) -> Arc<SeparateSends> {
+        self.routes.target(route, |target| Arc::clone(&target.separate_sends))
+    }
+
+    /// Whether the pool has sent a message on this route whose delivery no check has confirmed.
+    pub(crate) fn has_unconfirmed(&mut self, route: &Route) -> bool {
+        let separate = self.separate_sends(route);
+        let mut dialogs = self.unsent.dialogs(Some(route.number()));
+        !separate.has_confirmed(separate.finished())
+            || dialogs.any(|dialog| self.unsent.unconfirmed_after(dialog).is_some())
     }
 
     /// Records which slot a dialog is in, so that readers and transactions find it without the lease.

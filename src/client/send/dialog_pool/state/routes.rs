@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::OnceCell;
 
+use super::SeparateSends;
 use crate::client::runtime::{HashMap, HashSet, Instant};
 use crate::client::send::dialog_pool::{CallQueue, Route, Slots};
 use crate::client::statements::slots::rule::Rule;
@@ -47,6 +48,7 @@ pub(crate) struct Target {
     pub(crate) first_unsent: Option<i64>,
     /// Held by the call that first reads `last_unsent`, so that concurrent calls need not.
     pub(crate) reading_unsent: Arc<tokio::sync::Mutex<()>>,
+    pub(crate) separate_sends: Arc<SeparateSends>,
     /// Whether a call has relied on a single dialog to it, as one with a key does.
     pub(crate) needs_order: bool,
     /// Whether a send has begun to check the destination.

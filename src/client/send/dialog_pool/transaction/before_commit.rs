@@ -24,7 +24,8 @@ use crate::client::send::dialog_pool::send::is_over;
 use crate::client::send::dialog_pool::slots::{slot_of_key, stable_hash};
 use crate::client::send::dialog_pool::state::InSlot;
 use crate::client::send::dialog_pool::{
-    BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS, Pool, SharedTable, Sharing, Slot, SlotInUse, groups,
+    BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS, Pool, SeparateSend, SharedTable, Sharing, Slot,
+    SlotInUse, groups,
 };
 use crate::client::statements::jobs::Completion;
 use crate::client::statements::{LockWait, Opening, SEND_SIZES, Scope};
@@ -188,11 +189,12 @@ impl DialogPool {
         session: &mut Session,
         destination: &Destination,
         messages: &[&OutgoingMessage],
-    ) -> Result<(), NotSent> {
+    ) -> Result<SeparateSend, NotSent> {
         self.inner.require_same_database(session).await?;
-        let answer =
-            self.inner.send_separately(session, Scope::Joined, &self.spec_of(destination), messages).await?;
-        all_sent(answer.outcomes, answer.rolled_back, 0)
+        let spec = self.spec_of(destination);
+        let (answer, send) = self.inner.send_separately_held(session, Scope::Joined, &spec, messages).await?;
+        all_sent(answer.outcomes, answer.rolled_back, 0)?;
+        Ok(send)
     }
 
     async fn send_in_slot(

@@ -65,7 +65,11 @@ impl BorrowedSlot {
         let attempt = work.attempt(&mut session, self).await;
         if matches!(attempt, Ok(Attempt::Commit(_))) {
             session.commit().await?;
-        } else if session.is_clean() {
+            return attempt;
+        }
+
+        self.note_nothing_sent();
+        if session.is_clean() {
             session.rollback_if_open().await?;
         }
         attempt
