@@ -2,10 +2,11 @@
 
 use super::transaction::Transaction;
 use crate::client::error::Result;
+use crate::client::receive::Batch;
 use crate::client::values::{Results, SqlValue};
 
-/// Runs a statement, so that one function can serve a [`Broker`](crate::Broker), a [`Transaction`] and a handler's
-/// [`Delivery`](crate::Delivery).
+/// Runs a statement, so that one function can serve a [`Broker`](crate::Broker), a [`Transaction`], a [`Batch`] and a
+/// handler's [`Delivery`](crate::Delivery).
 ///
 /// ```no_run
 /// use ssbroker::{Broker, Delivery, Executor, HandlerResult, Result};
@@ -34,6 +35,12 @@ pub trait Executor: Send {
     /// # Errors
     /// As the `execute` method of the type itself.
     fn execute(&mut self, sql: &str, values: &[SqlValue]) -> impl Future<Output = Result<Results>> + Send;
+}
+
+impl Executor for Batch {
+    async fn execute(&mut self, sql: &str, values: &[SqlValue]) -> Result<Results> {
+        Self::execute(self, sql, values).await
+    }
 }
 
 impl Executor for Transaction {
