@@ -8,6 +8,7 @@
 //! message can still arrive between the check and the end. So a consumer does not end an active dialog that
 //! other senders share.
 
+use super::hidden_queue::PossibleQueues;
 use super::{errors, pending};
 use crate::client::connect::{Response, Session};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -128,10 +129,11 @@ pub(crate) async fn attempt(
 /// pending or uncommitted. Also returns the row of [`statements::undelivered`], as it was just before the end.
 pub(crate) async fn end_if_delivered(
     session: &mut Session,
-    queue: &QueueName,
+    queues: &PossibleQueues,
     dialog: ConversationHandle,
 ) -> Result<(Ending, Row)> {
-    let results = session.execute(&statements::guard::end_if_delivered(queue, dialog)).await;
+    let statement = statements::guard::end_if_delivered(&queues.last, &queues.others, dialog);
+    let results = session.execute(&statement).await;
     // The request cannot catch every error, such as that its queue has been dropped.
     if session.in_transaction() {
         session.rollback_if_open().await?;

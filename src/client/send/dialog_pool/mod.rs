@@ -78,7 +78,7 @@ pub(crate) use transaction::{
 use closing::{Goal, Presence, Selection, close};
 use queue::{Admission, CallQueue};
 use send::{Sent, pause};
-use slots::{Lease, SharedTable, Slot, SlotInUse, SlotLock, Slots, groups};
+use slots::{HiddenServices, Lease, SharedTable, Slot, SlotInUse, SlotLock, Slots, groups};
 use state::{Dialogs, Standing, State};
 
 /// The initial and the maximum interval at which draining and closing poll for pending messages.

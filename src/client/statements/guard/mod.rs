@@ -113,7 +113,7 @@ pub(crate) fn end_guarded<'a>(
         ("read_state", read_state),
         ("check_shared", &check_shared),
         ("check_waiting", &check_waiting(waiting_table)),
-        ("check_and_end", &check_and_end(&queue, rule, pending_are_kept)),
+        ("check_and_end", &check_and_end(&queue, &[], rule, pending_are_kept)),
     ]);
     let statement = Statement::new(text).bind_handle("@handle", handle).bind(
         "@queue",
@@ -148,7 +148,7 @@ pub(crate) fn end_each_guarded(
         ("assumed_state", rule.assumed_state()),
         ("check_shared", &check_shared),
         ("check_waiting", &check_waiting(waiting_table)),
-        ("check_and_end", &check_and_end(&queue.quoted(), rule, false)),
+        ("check_and_end", &check_and_end(&queue.quoted(), &[], rule, false)),
     ]);
     Statement::new(text).bind_length(handles.len()).bind_handles(handles.iter().copied())
 }
@@ -160,10 +160,17 @@ pub(crate) fn and_commit(end_each: Statement<'static>) -> Statement<'static> {
     Statement { text: text.into(), ..end_each }
 }
 
-/// Locks, checks and ends a dialog, and commits. `sql/end_if_delivered.sql` describes its two rows.
-pub(crate) fn end_if_delivered(queue: &QueueName, handle: ConversationHandle) -> Statement<'static> {
-    let text = template!("sql/end_if_delivered.sql", lock_group = LOCK_GROUP, delivery_status = UNDELIVERED)
-        .fill(&[("check_and_end", &check_and_end(&queue.quoted(), &EndRule::IfDelivered, false))]);
+/// Locks, checks and ends a dialog, and commits. `sql/end_if_delivered.sql` describes its two rows. It looks for
+/// unread messages in `queue` and in `other_queues`.
+pub(crate) fn end_if_delivered(
+    queue: &QueueName,
+    other_queues: &[QueueName],
+    handle: ConversationHandle,
+) -> Statement<'static> {
+    let text =
+        template!("sql/end_if_delivered.sql", lock_group = LOCK_GROUP, delivery_status = UNDELIVERED).fill(
+            &[("check_and_end", &check_and_end(&queue.quoted(), other_queues, &EndRule::IfDelivered, false))],
+        );
     Statement::new(text).bind_handle("@handle", handle)
 }
 
@@ -204,8 +211,8 @@ fn check_waiting(table: Option<&'static str>) -> String {
     table.map_or_else(String::new, |table| template!("sql/check_waiting.sql").fill(&[("table", table)]))
 }
 
-/// Ends `@handle` unless a message would be deleted, and sets `@outcome`.
-fn check_and_end(queue: &str, rule: &EndRule, pending_are_kept: bool) -> String {
+/// Ends `@handle` unless a message would be deleted, and sets `@outcome`. An end with an error has no `other_queues`.
+fn check_and_end(queue: &str, other_queues: &[QueueName], rule: &EndRule, pending_are_kept: bool) -> String {
     let keeps_pending = pending_are_kept || matches!(rule, EndRule::BeforeError { .. });
     let find_pending = if keeps_pending { "SET @pending = 0;".to_owned() } else { find_pending(rule) };
     let keep_waiting_error = keep_waiting_error(rule, !keeps_pending);
@@ -220,6 +227,7 @@ fn check_and_end(queue: &str, rule: &EndRule, pending_are_kept: bool) -> String 
             )
             .fill(&[
                 ("queue", queue),
+                ("check_other_queues", &check_other_queues(other_queues)),
                 ("find_pending", &find_pending),
                 ("keep_waiting_error", &keep_waiting_error),
             ]);
@@ -237,6 +245,20 @@ fn check_and_end(queue: &str, rule: &EndRule, pending_are_kept: bool) -> String 
         ("keep_waiting_error", &keep_waiting_error),
         ("end_with_error", end_with_error),
     ])
+}
+
+/// Sets `@found` if one of these queues has a message of `@handle`. RECEIVE returns nothing for a conversation of another
+/// queue (measured on SQL Server 2025).
+fn check_other_queues(queues: &[QueueName]) -> String {
+    let check = |queue: &QueueName| {
+        let queue = queue.quoted();
+        format!(
+            "SET @found_before = @found;\n\
+             RECEIVE TOP (1) @found = conversation_handle FROM {queue} WHERE conversation_handle = @handle;\n\
+             SET @found = ISNULL(@found, @found_before);"
+        )
+    };
+    queues.iter().map(check).collect::<Vec<_>>().join("\n")
 }
 
 fn keep_waiting_error(rule: &EndRule, has_read_state: bool) -> String {

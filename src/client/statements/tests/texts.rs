@@ -73,7 +73,11 @@ pub(super) fn every_text() -> Vec<String> {
         undelivered(handle),
         Statement::look(RECEIVABLE_QUEUES),
         has_message(&QueueName::new("dbo.q").unwrap(), handle),
-        guard::end_if_delivered(&QueueName::new("dbo.q").unwrap(), handle),
+        guard::end_if_delivered(
+            &QueueName::new("dbo.q").unwrap(),
+            &[QueueName::new("dbo.r").unwrap()],
+            handle,
+        ),
         slots::dialogs_to(&plain, [group; 2], group),
         undelivered_of_each(&[handle], true),
         count_unsent(&[handle]),

@@ -17,7 +17,7 @@ use crate::client::send::delivery_status::DialogStatus;
 use crate::client::send::dialog_pool::repair::Ends;
 use crate::client::send::dialog_pool::state::{Report, SetAside};
 use crate::client::send::dialog_pool::{
-    PENDING_CHECKS, Pool, Route, Slot, SlotInUse, Standing, groups, within,
+    HiddenServices, PENDING_CHECKS, Pool, Route, Slot, SlotInUse, Standing, groups, within,
 };
 use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::statements::DialogSpec;
@@ -72,6 +72,7 @@ struct Closing<'a> {
     /// began.
     delivered: HashSet<ConversationHandle>,
     moved: MovedSearch<'a>,
+    hidden_services: HiddenServices,
     /// Whether this round began a dialog, which the next one has to close.
     has_successors: bool,
 }
@@ -126,9 +127,20 @@ impl Drop for RunningCall<'_> {
 
 impl<'a> Closing<'a> {
     fn new(pool: &'a Pool, selection: &'a Selection, goal: Goal) -> Self {
-        let (statuses, is_alone, selected, delivered) = Default::default();
+        let (statuses, is_alone, selected, delivered, hidden_services) = Default::default();
         let moved = MovedSearch::new(pool, selection.route());
-        Self { pool, selection, goal, statuses, is_alone, selected, delivered, moved, has_successors: false }
+        Self {
+            pool,
+            selection,
+            goal,
+            statuses,
+            is_alone,
+            selected,
+            delivered,
+            moved,
+            hidden_services,
+            has_successors: false,
+        }
     }
 
     /// Runs the rounds, and returns the messages that are still pending after the last one.
@@ -226,7 +238,7 @@ impl<'a> Closing<'a> {
     }
 
     /// A pool that closes stops counting as running first, so that the last of several ends the dialogs.
-    async fn close_leftovers(&self) -> Result<()> {
+    async fn close_leftovers(&mut self) -> Result<()> {
         let pool = self.pool;
         let only = self.selection.route();
         // This pool may have sent on any slot of the route before it forgot the route.
@@ -245,7 +257,7 @@ impl<'a> Closing<'a> {
                 pool.leave_if_inactive(hash).await;
                 ends = if pool.presence.is_alone(hash).await? { Ends::All } else { Ends::Owned };
             }
-            pool.clean_up(&mut *pool.sessions.get().await?, &route, ends).await;
+            pool.clean_up(&mut *pool.sessions.get().await?, &route, ends, &mut self.hidden_services).await;
         }
         Ok(())
     }
@@ -280,7 +292,8 @@ impl<'a> Closing<'a> {
         }
 
         let mut session = self.pool.sessions.get().await?;
-        let mut in_use = SlotInUse::new(self.pool, &mut session, slot, spec);
+        let hidden_services = Some(&mut self.hidden_services);
+        let mut in_use = SlotInUse { hidden_services, ..SlotInUse::new(self.pool, &mut session, slot, spec) };
         in_use.close(dialog, standing, may_end, self.goal).await?;
         let remaining = in_use.dialog();
         if in_use.unsent > 0 {

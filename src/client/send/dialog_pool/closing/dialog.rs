@@ -97,9 +97,9 @@ impl SlotInUse<'_> {
         &mut self,
         dialog: ConversationHandle,
     ) -> Result<Option<DeliveryStatus>> {
-        let queue = self.queue_of(dialog).await?;
+        let queues = self.possible_queues(dialog).await?;
         let request = EndInFlight { pool: self.pool, dialog, is_answered: false };
-        let (ending, row) = match request.finish(guard::end_if_delivered(self.session, &queue, dialog).await)
+        let (ending, row) = match request.finish(guard::end_if_delivered(self.session, &queues, dialog).await)
         {
             Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(self.spec) => {
                 tracing::info!(%dialog, %error, "a dialog that another user began stays open");

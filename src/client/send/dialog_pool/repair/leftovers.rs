@@ -7,7 +7,9 @@
 
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::Result;
-use crate::client::send::dialog_pool::{Pool, Route, Slot, SlotInUse, closing::forget_unused_routes, groups};
+use crate::client::send::dialog_pool::{
+    HiddenServices, Pool, Route, Slot, SlotInUse, closing::forget_unused_routes, groups,
+};
 use crate::client::statements::slots::rule::Rule;
 use crate::client::statements::{DialogSpec, slots};
 use crate::client::values::{ConversationHandle, ConversationState};
@@ -67,7 +69,7 @@ impl Pool {
             self.check_once(&mut session, route).await;
         };
         scanned.get_or_init(prepare).await;
-        self.clean_up_found(&mut session, leftovers).await;
+        self.clean_up_found(&mut session, leftovers, &mut HiddenServices::default()).await;
         drop(session);
 
         if self.state().routes.len() > self.options.max_destinations {
@@ -84,14 +86,25 @@ impl Pool {
     }
 
     /// Repairs the finished dialogs that this pool does not know, and ends open ones whose messages are delivered.
-    pub(crate) async fn clean_up(&self, session: &mut Session, route: &Route, ends: Ends) {
+    pub(crate) async fn clean_up(
+        &self,
+        session: &mut Session,
+        route: &Route,
+        ends: Ends,
+        hidden_services: &mut HiddenServices,
+    ) {
         let leftovers = self.scan(session, route, ends).await;
-        self.clean_up_found(session, leftovers).await;
+        self.clean_up_found(session, leftovers, hidden_services).await;
     }
 
     /// Sending works without this, so a failure is only logged.
-    async fn clean_up_found(&self, session: &mut Session, leftovers: Result<Vec<Leftover>>) {
-        if let Err(error) = async { self.repair_or_end(session, leftovers?).await }.await {
+    async fn clean_up_found(
+        &self,
+        session: &mut Session,
+        leftovers: Result<Vec<Leftover>>,
+        hidden_services: &mut HiddenServices,
+    ) {
+        if let Err(error) = async { self.repair_or_end(session, leftovers?, hidden_services).await }.await {
             tracing::warn!(%error, "dialogs that other processes have left could not be repaired or ended");
         }
     }
@@ -113,7 +126,12 @@ impl Pool {
         Ok(work)
     }
 
-    async fn repair_or_end(&self, session: &mut Session, leftovers: Vec<Leftover>) -> Result<()> {
+    async fn repair_or_end(
+        &self,
+        session: &mut Session,
+        leftovers: Vec<Leftover>,
+        hidden_services: &mut HiddenServices,
+    ) -> Result<()> {
         if leftovers.is_empty() {
             return Ok(());
         }
@@ -122,7 +140,8 @@ impl Pool {
         session.batch(slots::SHORT_LOCK_TIMEOUT).await?;
         for Leftover { dialog, spec, state, .. } in leftovers.into_iter().take(MAX_CLEANED) {
             let mut slot = Slot::default();
-            let mut in_use = SlotInUse::new(self, session, &mut slot, &spec);
+            let hidden_services = Some(&mut *hidden_services);
+            let mut in_use = SlotInUse { hidden_services, ..SlotInUse::new(self, session, &mut slot, &spec) };
             if state.is_finished() {
                 in_use.replace(dialog).await?
             } else {

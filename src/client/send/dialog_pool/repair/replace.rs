@@ -257,20 +257,6 @@ impl SlotInUse<'_> {
             replaced => replaced,
         }
     }
-
-    /// The queue of our side of a dialog. The result is cached if this login can see the service.
-    pub(crate) async fn queue_of(&mut self, dialog: ConversationHandle) -> Result<QueueName> {
-        let service = &self.spec.from;
-        if let Some(queue) = self.pool.state().queues.get(service) {
-            return Ok(queue.clone());
-        }
-        match conversation::queue_of(self.session, service).await {
-            Err(error) if error.kind() == ErrorKind::ObjectMissing => {
-                conversation::hidden_queue::find(self.session, dialog).await
-            }
-            queue => queue.inspect(|queue| self.pool.state().queues.insert(service.clone(), queue.clone())),
-        }
-    }
 }
 
 impl EndedDialog {

@@ -3,6 +3,7 @@
 //!
 //! `slot.rs` decides which of these applies, and `repair/replace.rs` finds out why a dialog has ended or failed.
 
+use super::own_queue::HiddenServices;
 use super::slot::{Decision, Slot};
 use crate::client::connect::Session;
 use crate::client::conversation;
@@ -35,6 +36,8 @@ pub(crate) struct SlotInUse<'a> {
     pub(crate) skips_finished: bool,
     /// Whether the caller's messages may use the slot's dialog.
     pub(crate) sharing: Sharing,
+    /// Present in a call that ends many dialogs, so that it looks for a hidden service's queue only once.
+    pub(crate) hidden_services: Option<&'a mut HiddenServices>,
 }
 
 impl<'a> SlotInUse<'a> {
@@ -57,6 +60,7 @@ impl<'a> SlotInUse<'a> {
             locked: &[],
             skips_finished: false,
             sharing: Sharing::Required,
+            hidden_services: None,
         }
     }
 

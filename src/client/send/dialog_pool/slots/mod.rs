@@ -4,11 +4,13 @@ mod borrowed;
 pub(super) mod groups;
 mod in_use;
 mod lease;
+mod own_queue;
 mod shared_table;
 mod slot;
 
 pub(crate) use borrowed::BorrowedSlot;
 pub(super) use in_use::{SlotInUse, UnknownBegin};
 pub(super) use lease::{Lease, SlotLock, Slots};
+pub(super) use own_queue::HiddenServices;
 pub(super) use shared_table::{ClaimedSlot, SharedTable};
 pub(super) use slot::{Decision, Room, Slot, UseLimits, slot_of_key, stable_hash};

@@ -49,7 +49,7 @@ impl SeparateSend {
         self.may_have_sent = false;
     }
 
-    /// For a caller that cannot hold this until the transaction is over. No check then confirms the destination for good.
+    /// For a caller that cannot hold this until the transaction is over. The destination then always counts as unconfirmed.
     pub(crate) fn lose_track(&self) {
         self.sends.has_lost_track.fetch_or(self.may_have_sent, SeqCst);
     }

@@ -5,6 +5,8 @@ BEGIN TRY
     $(find_pending)
     -- RECEIVE finds a message of one conversation by an index seek, which SELECT on a queue does not.
     RECEIVE TOP (1) @found = conversation_handle FROM $(queue) WHERE conversation_handle = @handle;
+    -- The same for each other queue that may be the conversation's, if the login cannot see its service
+    $(check_other_queues)
     IF @found IS NOT NULL
         SET @outcome = 'unread';
     ELSE IF @stays_active = 1

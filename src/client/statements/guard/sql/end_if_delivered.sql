@@ -5,7 +5,7 @@
 -- the first row shows whether they were delivered.
 SET NOCOUNT ON;
 DECLARE @outcome nvarchar(10) = 'active', @state char(2) = 'CO', @sent bigint, @found uniqueidentifier,
-    @stays_active bit = 0;
+    @found_before uniqueidentifier, @stays_active bit = 0;
 BEGIN TRY
     BEGIN TRANSACTION;
     -- slots/sql/lock_group.sql. The messages of a transaction that is still sending on the dialog could not be counted.
