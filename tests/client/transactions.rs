@@ -136,8 +136,8 @@ async fn c038_a_savepoint_saves_the_transaction_from_an_error_that_does_not_doom
 }
 
 /// Case C039. On the server, a fifth rollback makes senders wait behind a long-running reader. This tests the client's
-/// part: failing handlers cause no rollback, whatever the queue's poison message setting is. The warning about a batch
-/// that is open for 30 s is tested next to the code that logs it.
+/// part: a failure that leaves the transaction open causes no rollback, whatever the queue's poison message setting is.
+/// The warning about a batch that is open for 30 s is tested next to the code that logs it.
 #[tokio::test(start_paused = true)]
 async fn c039_failing_messages_cause_no_roll_back_and_a_send_passes_a_reader_that_holds_its_messages() {
     let (stage, mut reader) = stage_with_message().await;

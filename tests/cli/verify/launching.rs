@@ -36,6 +36,16 @@ async fn it_names_refused_recommendations_a_refused_poll_and_a_refused_rollback(
 
 #[tokio::test]
 #[ignore = "slow"]
+async fn it_names_a_savepoint_that_is_lost_in_a_reset() {
+    let server = refusing(Trigger::request, &[("ROLLBACK TRANSACTION before_handling", 6401)]).await;
+    let run = Verification::run(&server, &ONLY).await;
+
+    assert!(run.report["checks"][0]["seen"].as_str().unwrap().contains("6401"), "{}", run.ended.err);
+    assert_eq!(run.verdict_on("Workers, requests and ending conversations"), "not safe to use");
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn workers_are_unsafe_if_a_policy_rejects_the_count_of_an_attempt() {
     let server = refusing(Trigger::request, &[("INSERT INTO [ssbroker].[attempts]", 33504)]).await;
     let run = Verification::run(&server, &ONLY).await;

@@ -445,6 +445,7 @@ async fn a_lost_server_is_no_verdict() {
 async fn an_answer_that_contradicts_the_product_makes_its_area_unsafe() {
     let faults = [
         ("READPAST beside an uncommitted row", "SELECT id FROM dbo.t_"),
+        ("SEND after five rollbacks beside an open RECEIVE, poison handling off", "@h (N'late')"),
         ("row locks after a rollback to a savepoint", "earlier row locked"),
         ("send_sequence after a rollback to a savepoint", "WHEN @during = @before + 1"),
         ("RECEIVE of a locked group by its id, with TIMEOUT 0", "WHERE conversation_group_id = @g"),

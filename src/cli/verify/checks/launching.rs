@@ -1,5 +1,6 @@
 //! The activator's main job as `docs/activator/launching.md` sets it up, with `init --queue --kind launch --login`: a
 //! launch after a lost notification, five rollbacks, the re-enabling, an ordinary launch, and then a Rust worker.
+//! That worker impersonates a user, and so never resets its session. The steps of `session-reset` make up for that.
 //!
 //! `verify` creates no login. So the activator uses that of `verify`, and a user without a login gets the grants of `--login`.
 
@@ -10,7 +11,7 @@ use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::activator::{beside_activator, configured};
 use super::first_jobs::run_setup;
-use super::launched_worker;
+use super::{launched_worker, resets};
 use crate::cli::state_folder::StateFolder;
 use crate::client::QueueName;
 
@@ -76,10 +77,12 @@ pub(super) async fn launches_and_reenables(scratch: &Scratch) -> Outcome<String>
     let lost = lose_notification(scratch).await;
     let launched = run_activator(scratch, folder, &text).await;
     let worked = run_worker(scratch).await;
+    let reset = resets::keep_savepoints(scratch).await;
 
-    installed.and(live).and(grants).and(lost).and(launched).and(worked)?;
+    installed.and(live).and(grants).and(lost).and(launched).and(worked).and(reset)?;
     Ok("the files of `init --queue --kind launch --login` work: a handler is launched, also after a lost notification, the \
-        queue is enabled again after five rollbacks, and a restricted worker dead-letters only its bad messages"
+        queue is enabled again after five rollbacks, a restricted worker dead-letters only its bad messages, and a \
+        session can be reset in its transaction"
         .to_owned())
 }
 

@@ -3,10 +3,12 @@
 
 use std::time::Duration;
 
-use super::super::problem::{Outcome, same};
+use tokio::sync::mpsc;
+
+use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::receiving::beside;
-use crate::client::{HandlerError, HandlerResult, OwnedDelivery as Delivery, with_state};
+use crate::client::{Error, HandlerError, HandlerResult, OwnedDelivery as Delivery, with_state};
 
 const ROWS: &str = "SELECT text FROM dbo.t_# ORDER BY text;";
 const RECEIVE: &str = "RECEIVE CAST(CAST(message_body AS varchar(50)) AS nvarchar(50)) FROM [qb_#];";
@@ -41,9 +43,10 @@ async fn on_one_session(scratch: &Scratch) -> Outcome {
 
 /// The handlers share a transaction, so the failure of a later one rolls back across a reset.
 async fn in_one_batch(scratch: &Scratch) -> Outcome {
-    async fn handle(delivery: Delivery, insert: String) -> HandlerResult {
+    async fn handle(delivery: Delivery, (insert, errors): (String, mpsc::Sender<Error>)) -> HandlerResult {
         let text = delivery.message().body.to_text()?;
-        delivery.execute(insert, &[text.as_str().into()]).await?;
+        let inserted = delivery.execute(insert, &[text.as_str().into()]).await;
+        inserted.inspect_err(|error| _ = errors.try_send(error.clone()))?;
         match (text.as_str(), delivery.attempt()) {
             ("message 3", 1) => Err(HandlerError::retry_after(Duration::ZERO, "it fails on purpose")),
             _ => Ok(()),
@@ -54,8 +57,20 @@ async fn in_one_batch(scratch: &Scratch) -> Outcome {
     );
     let texts = ["message 1", "message 2", "message 3", "message 4"];
     scratch.enqueue(&texts).await?;
-    let worker = scratch.broker.worker(scratch.name("qb_#"), with_state(insert, handle)).max_messages(4);
+
+    // The journal has no errors of a handler's SQL, so the handler passes them on.
+    let (errors, mut first_error) = mpsc::channel(1);
+    let all_rows = texts.join(", ");
+    let stored = async {
+        tokio::select! {
+            stored = scratch.wait_for(ROWS, &all_rows) => stored,
+            Some(error) = first_error.recv() => Err(Problem::from(error).with_sql(&insert)),
+        }
+    };
+
+    let handler = with_state((insert.clone(), errors), handle);
+    let worker = scratch.broker.worker(scratch.name("qb_#"), handler).max_messages(4);
     let control = worker.handle();
-    beside(worker, scratch.wait_for(ROWS, &texts.join(", "))).await?;
+    beside(worker, stored).await?;
     same("the number of the worker's failed requests", &control.stats().troubles, &0)
 }

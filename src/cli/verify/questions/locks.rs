@@ -30,6 +30,36 @@ pub(super) async fn after_savepoints(scratch: &Scratch) -> Outcome<String> {
     queue_status(scratch).await
 }
 
+/// SQL Server 2014 is reported to request a schema lock on the queue at the fifth rollback in a row, although poison
+/// message handling is off. That request waits for an open RECEIVE, and SEND waits behind it. With the feature off,
+/// consumers do not limit their rollbacks.
+pub(super) async fn send_after_rollbacks(scratch: &Scratch) -> Outcome<String> {
+    const ROLL_BACK: &str = "BEGIN TRANSACTION;
+        WAITFOR (RECEIVE TOP (1) CAST(message_body AS nvarchar(10)) FROM [qb_#]), TIMEOUT 10000;
+        ROLLBACK;";
+    scratch.run("ALTER QUEUE [qb_#] WITH POISON_MESSAGE_HANDLING (STATUS = OFF);").await?;
+    deliver(scratch).await?;
+
+    beside_transaction(scratch, RECEIVE, async |other| {
+        // A batch can wait for a schema lock while it is compiled, so an earlier one sets the timeout.
+        other.run("SET LOCK_TIMEOUT 2000;").await?;
+        deliver(scratch).await?;
+        for _ in 0..5 {
+            other.expect(ROLL_BACK, "<a/>").await?;
+        }
+
+        // The server would request the lock in the background.
+        other.run("WAITFOR DELAY '00:00:01';").await?;
+        let sent = other.attempt(&format!("{BEGIN_DIALOG} SEND ON CONVERSATION @h (N'late');")).await?;
+        Ok(match sent.as_str() {
+            "" => "not blocked".to_owned(),
+            LOCK_TIMEOUT => "blocked".to_owned(),
+            _ => sent,
+        })
+    })
+    .await
+}
+
 pub(super) async fn group_after_a_savepoint(scratch: &Scratch) -> Outcome<String> {
     deliver(scratch).await?;
     let received =

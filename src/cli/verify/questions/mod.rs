@@ -104,6 +104,8 @@ fn in_shared_database() -> Vec<Question> {
             needs("on", &[Receiving, Procedure, Trigger, Tracking]);
         "group after a roll back to a savepoint before RECEIVE" => locks::group_after_a_savepoint,
             needs("locked", Area::LIBRARY);
+        "SEND after five rollbacks beside an open RECEIVE, poison handling off" => locks::send_after_rollbacks,
+            needs("not blocked", &[Receiving]);
         "second rollback to one savepoint" => savepoints::second_rollback;
         "row locks after a rollback to a savepoint" => savepoints::row_locks,
             needs("earlier row locked", &[Receiving]);
