@@ -143,7 +143,7 @@ impl Database {
             Task::Empty | Task::Wait => received,
             Task::Reply => Contents { replies: done, ..received },
             Task::End => Contents { ended_by_target: done, left_to_initiator: done, ..received },
-            Task::Insert | Task::Deferred => Contents { inserted: done, ..received },
+            Task::Insert | Task::Deferred | Task::Bulk => Contents { inserted: done, ..received },
         };
         let found = self.contents().await?;
         if found != expected {

@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use ssbroker::client::sql::SqlValue;
 use ssbroker::client::workers::WorkerHandle;
-use ssbroker::{Broker, Delivery, Error, Handler, HandlerResult, Worker};
+use ssbroker::{Broker, Delivery, Error, Handler, HandlerResult, Receiver, Worker};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
@@ -32,7 +33,7 @@ enum Role {
     Callers(Arc<Calls>),
 }
 
-/// What the tasks that call `send` or `request` share.
+/// What the tasks that call `send`, `request` or `next` share.
 #[derive(Default)]
 struct Calls {
     begun: AtomicU64,
@@ -46,6 +47,9 @@ impl Library {
             return Self::call(row, connection).await;
         }
         let (broker, task) = (Broker::connect(connection).await?, row.task);
+        if task == Task::Bulk {
+            return Ok(Self::receive(broker.receive("bt").open().await?));
+        }
         let worker = broker.worker("bt", move |delivery: Delivery| handle(task, delivery));
         Ok(Self::work(match row.setting {
             Setting::MaxMessages(count) => worker.max_messages(count),
@@ -66,6 +70,12 @@ impl Library {
         let (mut tasks, role) = (JoinSet::new(), Role::Worker(worker.handle()));
         tasks.spawn(async move { worker.run_forever().await.map(drop) });
         Self { tasks, role }
+    }
+
+    fn receive(receiver: Receiver) -> Self {
+        let (mut tasks, calls) = (JoinSet::new(), Arc::<Calls>::default());
+        tasks.spawn(store_batches(receiver, Arc::clone(&calls)));
+        Self { tasks, role: Role::Callers(calls) }
     }
 
     async fn call(row: &Row, connection: &str) -> Outcome<Self> {
@@ -116,7 +126,7 @@ impl Client for Library {
 async fn handle(task: Task, delivery: Delivery) -> HandlerResult {
     let body = || delivery.message().body.as_bytes().to_vec();
     match task {
-        Task::Empty | Task::Send => Ok(()),
+        Task::Empty | Task::Send | Task::Bulk => Ok(()),
         Task::Reply => delivery.reply("DEFAULT", body()).await,
         Task::End => delivery.end().await,
         Task::Request => {
@@ -130,6 +140,24 @@ async fn handle(task: Task, delivery: Delivery) -> HandlerResult {
             Ok(())
         }
     }
+}
+
+/// Makes the requests of the manual's loop. The bodies are binary, so they are parameters instead of JSON.
+async fn store_batches(mut receiver: Receiver, calls: Arc<Calls>) -> Result<(), Error> {
+    while !calls.is_stopped.load(Ordering::Relaxed) {
+        let Some(mut batch) = receiver.next_within(Duration::from_secs(1)).await? else { continue };
+        let messages = batch.take_messages();
+        let bodies: Vec<SqlValue> = messages.iter().map(|it| it.body.as_bytes().to_vec().into()).collect();
+        let rows: Vec<String> = (1..=bodies.len()).map(|number| format!("(@P{number})")).collect();
+
+        batch.execute(format!("INSERT INTO bs VALUES {}", rows.join(", ")), &bodies).await?;
+        // Each conversation of the backlog has a group of its own.
+        batch.end_if_finished(messages[0].conversation).await?;
+        batch.commit().await?;
+        calls.committed.fetch_add(messages.len() as u64, Ordering::Relaxed);
+    }
+    receiver.close().await;
+    Ok(())
 }
 
 async fn call_in_a_loop(task: Task, has_keys: bool, broker: Broker, calls: Arc<Calls>) -> Result<(), Error> {

@@ -52,8 +52,9 @@ def send_statement(handle: str, body: bytes) -> str:
     return f"SEND ON CONVERSATION '{handle}' ({binary(body)});"
 
 
-def insert_statement(body: bytes) -> str:
-    return f"INSERT INTO bs VALUES ({binary(body)});"
+def insert_statement(*bodies: bytes) -> str:
+    rows = ", ".join(f"({binary(body)})" for body in bodies)
+    return f"INSERT INTO bs VALUES {rows};"
 
 
 class Progress:
@@ -163,7 +164,7 @@ class Client:
         return True
 
     def consume_many(self) -> bool:
-        most = 100 if self.task in ("insert", "deferred") else 1000
+        most = 100 if self.task in ("insert", "deferred", "bulk") else 1000
         receive = sql("receive_many" if self.is_batched else "receive", most=most, handle_type=self.handle_type)
         messages = self.receive(receive)
         statements = []
@@ -173,6 +174,8 @@ class Client:
             statements = self.end_statements([message[0] for message in messages])
         elif self.task in ("insert", "deferred"):
             statements = [insert_statement(message[2]) for message in messages]
+        elif self.task == "bulk" and messages:
+            statements = [insert_statement(*(message[2] for message in messages))]
         self.commit_after(statements, len(messages))
         return bool(messages)
 

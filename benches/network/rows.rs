@@ -17,6 +17,8 @@ pub(super) enum Task {
     Insert,
     /// Inserts its body in a request that also does something else.
     Deferred,
+    /// Inserts its body together with the others of its batch, in one statement. The library uses a `Receiver`.
+    Bulk,
     /// Waits 50 ms, as for a call to another service.
     Wait,
 }
@@ -32,6 +34,7 @@ impl Task {
             Self::Request => "request",
             Self::Insert => "insert",
             Self::Deferred => "deferred",
+            Self::Bulk => "bulk",
             Self::Wait => "wait",
         }
     }
@@ -160,6 +163,15 @@ const BATCHES: &[Row] = &[
         description: "the same, [deferred](../library/workers.md#deferred-statements)",
         task: Task::Deferred,
         setting: Setting::MaxMessages(100),
+        connections: 1,
+        styles: &[Style::Batched],
+        backlog_per_second: 25_000,
+    },
+    Row {
+        name: "receiver",
+        description: "a [`Receiver`](../library/receiving.md#the-loop) with one INSERT for each batch of 100",
+        task: Task::Bulk,
+        setting: Setting::Default,
         connections: 1,
         styles: &[Style::Batched],
         backlog_per_second: 25_000,

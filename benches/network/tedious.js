@@ -25,7 +25,7 @@ const STATEMENTS = Object.fromEntries(fs.readdirSync(folder).map((file) => [
 const sql = (name, values) => STATEMENTS[name].replace(/\$(\w+)/g, (_, key) => values[key]);
 const binary = (...parts) => `0x${parts.map((part) => part.toString('hex')).join('')}`;
 const sendStatement = (handle, body) => `SEND ON CONVERSATION '${handle}' (${binary(body)});`;
-const insertStatement = (body) => `INSERT INTO bs VALUES (${binary(body)});`;
+const insertStatement = (...bodies) => `INSERT INTO bs VALUES ${bodies.map((body) => `(${binary(body)})`).join(', ')};`;
 
 let bodyNumber = 0;
 let committed = 0;
@@ -137,12 +137,13 @@ async function requestMany(client) {
 
 async function consumeMany(client) {
   const inserts = ['insert', 'deferred'].includes(task);
-  const values = { most: inserts ? 100 : 1000, handle_type: handleType };
+  const values = { most: inserts || task === 'bulk' ? 100 : 1000, handle_type: handleType };
   const messages = await receive(client, sql(isBatched ? 'receive_many' : 'receive', values));
   let statements = [];
   if (task === 'reply') statements = messages.map(({ handle, body }) => sendStatement(handle, body));
   else if (task === 'end') statements = endStatements(messages.map(({ handle }) => handle));
   else if (inserts) statements = messages.map(({ body }) => insertStatement(body));
+  else if (task === 'bulk' && messages.length > 0) statements = [insertStatement(...messages.map(({ body }) => body))];
   await commitAfter(client, statements, messages.length);
   return messages.length > 0;
 }
