@@ -249,7 +249,8 @@ impl Audit<'_> {
             self.scenario.orders_of(producer).all(|order| self.ledger.answered.contains(&order.number));
         // A producer does not know a dialog that it began just before its connection was cut.
         let closed = self.senders_for(producer).all(|sender| self.ledger.closed.contains(&sender));
-        answered || (closed && self.is_calm())
+        let ends = !self.scenario.has_pool_in_table(self.scenario.producers[producer].kind);
+        answered || (closed && ends && self.is_calm())
     }
 
     /// The producers whose dialogs can carry the orders of this one. All pumps read one table of delayed messages.

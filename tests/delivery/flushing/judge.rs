@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use ssbroker::client::{ErrorKind, Result, Results};
+use ssbroker::client::{Error, ErrorKind, Result, Results};
 
 use crate::delivery::scenario::MessageId;
 
@@ -97,11 +97,23 @@ pub(in crate::delivery) struct Judge {
     history: RefCell<History>,
     /// Whether a call may lose its connection or run out of time. That excuses no claim about messages.
     has_connection_faults: bool,
+    /// Whether the catalog hides its dialogs from its login.
+    has_hidden_dialogs: bool,
 }
 
 impl Judge {
     pub(in crate::delivery) fn new(has_connection_faults: bool) -> Self {
         Self { has_connection_faults, ..Self::default() }
+    }
+
+    pub(super) fn hide_dialogs(&mut self) {
+        self.has_hidden_dialogs = true;
+    }
+
+    /// Whether the error says truly that this login cannot see enough. Nothing excuses a false `Ok`.
+    pub(super) fn excuses(&self, error: &Error) -> bool {
+        self.has_hidden_dialogs
+            && matches!(error.kind(), ErrorKind::PendingUnknown | ErrorKind::PermissionDenied)
     }
 
     pub(in crate::delivery) fn note_sent(&self, messages: impl IntoIterator<Item = MessageId>) {
@@ -121,7 +133,7 @@ impl Judge {
         let error = result.as_ref().err();
         let is_interrupted =
             error.is_some_and(|it| !it.to_string().contains("not every message was delivered"));
-        if is_interrupted && self.has_connection_faults {
+        if (is_interrupted && self.has_connection_faults) || error.is_some_and(|it| self.excuses(it)) {
             return Some((result, None));
         }
 

@@ -1,9 +1,10 @@
 //! `flush` and `close` tell the truth: a seeded simulation in which two processes repair each other's dialogs.
 //!
 //! The main simulation has the same `judge`, but seldom calls `flush` just after a message has changed its dialog. This
-//! one also has pools with an end of stream, a restricted login, and an old stuck message.
+//! one also has every kind of pool, transactions, restricted logins, and an old stuck message (`setting.rs`).
 
 pub(super) mod judge;
+mod setting;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -12,15 +13,15 @@ use std::time::Duration;
 use fastrand::Rng;
 use futures_util::future::join_all;
 use ssbroker::client::workers::UnknownType;
-use ssbroker::client::{Broker, PoolOptions, Sender, Table};
+use ssbroker::client::{Broker, Sender};
 use tokio::time::sleep;
 
-use super::logins::{as_user, create_user, grants_of_sender};
 use super::runtime::on_virtual_time;
 use super::scenario::MessageId;
 use super::seeds::Selection;
-use crate::support::{Embedded, Log, run_script};
+use crate::support::{Embedded, Log};
 use judge::{Judge, OLD, Undelivered};
+use setting::{DENY_DEFINITIONS, Login, SHORT, Setting};
 
 const OBJECTS: &str = "
     CREATE QUEUE web WITH POISON_MESSAGE_HANDLING (STATUS = OFF); CREATE SERVICE web ON QUEUE web;
@@ -33,31 +34,17 @@ const EXPIRED: u32 = 8489;
 /// After this one, they become unsent.
 const WRONG_CONTRACT: u32 = 8408;
 
-const SHORT: Duration = Duration::from_millis(200);
 const ROUNDS: usize = 6;
-
-/// Six consecutive seeds have all combinations.
-#[derive(Clone, Copy, Debug)]
-struct Setting {
-    has_pump: bool,
-    is_restricted: bool,
-    has_end_of_stream: bool,
-}
-
-impl Setting {
-    fn of(seed: u64) -> Self {
-        Self {
-            has_pump: !seed.is_multiple_of(3),
-            is_restricted: seed % 3 == 2,
-            has_end_of_stream: seed % 2 == 1,
-        }
-    }
-}
+/// How many seeds `cargo test` plays.
+const QUICK: u64 = 2;
+/// How many of them the gate plays.
+const IN_GATE: u64 = 12;
 
 struct Process {
     broker: Broker,
     sender: Sender,
     judge: Judge,
+    login: Login,
 }
 
 struct Run {
@@ -65,7 +52,9 @@ struct Run {
     admin: Broker,
     random: Rng,
     processes: Vec<Process>,
-    sent: usize,
+    /// How many messages have got a number.
+    numbered: usize,
+    accepted: BTreeSet<MessageId>,
     /// The kinds of result that the calls have had.
     results: BTreeSet<String>,
     objections: Vec<String>,
@@ -76,18 +65,7 @@ impl Run {
         let setting = Setting::of(seed);
         let admin = server.create_database("Shop").await;
         admin.batch(OBJECTS).await.unwrap();
-        let table = if setting.has_pump { Table::SendProcedure } else { Table::Sending };
-        admin.ensure_tables(&[Table::DeadLetters, table]).await.unwrap().into_result().unwrap();
-
-        let mut connection = server.emulator.connection_string("Shop");
-        if setting.is_restricted {
-            run_script(&admin, include_str!("../../../sql/18-roles.sql")).await;
-            admin
-                .batch(&(create_user("web") + &grants_of_sender("web", "orders", &["DEFAULT"])))
-                .await
-                .unwrap();
-            connection = as_user(&connection, "web");
-        }
+        setting.prepare(&admin).await;
 
         // The dialog requires encryption, and the database has no master key.
         let stuck = format!(
@@ -95,24 +73,33 @@ impl Run {
              BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH RELATED_CONVERSATION_GROUP = '{OLD_GROUP}';
              SEND ON CONVERSATION @h ('{OLD}');"
         );
-        if seed % 4 >= 2 {
+        if setting.has_old_message {
             admin.batch(&stuck).await.unwrap();
             sleep(Duration::from_secs(11)).await;
         }
 
-        let mut options = PoolOptions::default().close_timeout(SHORT);
-        if setting.has_end_of_stream {
-            options = options.try_end_of_stream("DEFAULT").unwrap().max_sends(3);
-        }
         let mut processes = Vec::new();
-        for _ in 0..2 {
+        for index in 0..2 {
+            let connection = setting.connection_of(index, &server.emulator.connection_string("Shop"));
             let broker = Broker::connect(&connection).await.unwrap();
-            let sender = broker.dialog_pool(options.clone()).unwrap().sender("web", "orders");
-            processes.push(Process { broker, sender, judge: Judge::default() });
+            let sender = broker.dialog_pool(setting.options()).unwrap().sender("web", "orders");
+            processes.push(Process {
+                broker,
+                sender,
+                judge: Judge::default(),
+                login: setting.login_of(index),
+            });
         }
 
-        let (results, objections) = Default::default();
-        Self { server, admin, random: Rng::with_seed(seed), processes, sent: 0, results, objections }
+        let (random, (accepted, results, objections)) = (Rng::with_seed(seed), Default::default());
+        Self { server, admin, random, processes, numbered: 0, accepted, results, objections }
+    }
+
+    async fn deny_definitions(&mut self) {
+        self.admin.batch(DENY_DEFINITIONS).await.unwrap();
+        for process in self.processes.iter_mut().filter(|process| process.login == Login::Hidden) {
+            process.judge.hide_dialogs();
+        }
     }
 
     /// Most rounds keep their messages pending, so that a failure of their dialogs moves them.
@@ -137,16 +124,40 @@ impl Run {
         self.call().await;
     }
 
+    /// Sends one message by itself, or up to three in a transaction. Some transactions are rolled back.
     async fn send(&mut self) {
-        let (process, key) = (self.random.usize(..2), self.random.u8(..3));
-        let id = MessageId::Order(self.sent);
-        self.sent += 1;
-        tracing::info!(target: "simulation", process, key, "sends {id}");
+        let (process, way) = (self.random.usize(..2), self.random.u8(..6));
+        let Process { broker, sender, judge, .. } = &self.processes[process];
+        let count = if way < 3 { 1 } else { self.random.usize(1..4) };
+        let mut messages = Vec::new();
+        for id in (self.numbered..self.numbered + count).map(MessageId::Order) {
+            let key = self.random.u8(..3);
+            tracing::info!(target: "simulation", process, way, key, "sends {id}");
+            messages.push((id, if key == 0 { sender.clone() } else { sender.key(key) }));
+        }
+        self.numbered += count;
 
-        let Process { sender, judge, .. } = &self.processes[process];
-        let sender = if key == 0 { sender.clone() } else { sender.key(key) };
-        sender.send("DEFAULT", format!("<m>{id} </m>")).await.unwrap();
-        judge.note_sent([id]);
+        let body = |id: &MessageId| format!("<m>{id} </m>");
+        let commits = way < 5;
+        let sent = async {
+            if let (0..3, [(id, sender)]) = (way, &messages[..]) {
+                return sender.send("DEFAULT", body(id)).await;
+            }
+            let mut tx = broker.begin().await?;
+            for (id, sender) in &messages {
+                tx.send(sender, "DEFAULT", body(id)).await?;
+            }
+            if commits { tx.commit().await } else { tx.rollback().await }
+        };
+
+        match sent.await {
+            Ok(()) if commits => {
+                judge.note_sent(messages.iter().map(|(id, _)| *id));
+                self.accepted.extend(messages.iter().map(|(id, _)| *id));
+            }
+            Err(error) if !judge.excuses(&error) => self.objections.push(format!("a send failed: {error}")),
+            _ => {}
+        }
     }
 
     async fn fail_dialogs(&mut self) {
@@ -165,9 +176,12 @@ impl Run {
     async fn repair(&mut self) {
         let (process, way) = (self.random.usize(..2), self.random.u8(..5));
         tracing::info!(target: "simulation", process, way, "repairs");
-        let Process { broker, sender, .. } = &self.processes[process];
+        let Process { sender, login, .. } = &self.processes[process];
         match way {
             0 | 1 => {
+                // A login with hidden dialogs leaves the queue to the other process.
+                let reader = if *login == Login::Hidden { 1 } else { process };
+                let Process { broker, sender, .. } = &self.processes[reader];
                 let worker = broker.worker("web", UnknownType::Ignore).repairs(sender.pool());
                 worker.run_until(sleep(SHORT)).await.unwrap();
             }
@@ -205,16 +219,23 @@ impl Run {
         Undelivered::read(self.admin.execute(&Undelivered::query(&["web".to_owned()]), &[]).await.unwrap())
     }
 
-    /// The judge takes a message that is neither pending nor unsent to have arrived.
+    /// The judge takes a message that is neither pending nor unsent to have arrived. So each accepted message must be in
+    /// exactly one place, and any other in none.
     async fn check_arrivals(&mut self) {
-        let mut found: BTreeSet<_> = self.observe().await.messages().collect();
+        let mut found: Vec<_> = self.observe().await.messages().collect();
         let queued =
             self.admin.execute("SELECT message_body FROM orders WHERE message_body IS NOT NULL", &[]);
         for row in queued.await.unwrap().into_rows() {
             found.extend(MessageId::in_body(&row.get::<Vec<u8>>(0).unwrap()));
         }
-        let lost = (0..self.sent).map(MessageId::Order).filter(|id| !found.contains(id));
-        self.objections.extend(lost.map(|id| format!("{id} is lost")));
+
+        for id in (0..self.numbered).map(MessageId::Order) {
+            let copies = found.iter().filter(|it| **it == id).count();
+            let expected = usize::from(self.accepted.contains(&id));
+            if copies != expected {
+                self.objections.push(format!("{id} exists {copies} times instead of {expected}"));
+            }
+        }
     }
 }
 
@@ -226,7 +247,10 @@ fn simulate(seeds: Range<u64>) {
         println!("SSBROKER_SIM_SEED={seed}: {:?}", Setting::of(seed));
         on_virtual_time(seed, async |server| {
             let mut run = Run::start(server, seed).await;
-            for _ in 0..ROUNDS {
+            for round in 0..ROUNDS {
+                if Setting::of(seed).denial == Some(round) {
+                    run.deny_definitions().await;
+                }
                 run.play_round().await;
             }
             run.check_arrivals().await;
@@ -236,25 +260,23 @@ fn simulate(seeds: Range<u64>) {
     }
 
     assert!(failures.is_empty(), "{}", failures.join("\n"));
-    assert!(
-        Selection::is_single() || results.iter().eq(["MessageRefused", "Ok", "Transient"]),
-        "{results:?}"
-    );
+    let expected = ["MessageRefused", "Ok", "PendingUnknown", "Transient"];
+    assert!(Selection::is_single() || expected.iter().all(|kind| results.contains(*kind)), "{results:?}");
 }
 
 #[test]
 fn every_flush_and_close_is_right() {
-    simulate(0..2);
+    simulate(0..QUICK);
 }
 
 #[test]
 #[ignore = "slow, portable"]
 fn more_seeds_find_every_flush_and_close_right() {
-    simulate(2..12);
+    simulate(QUICK..IN_GATE);
 }
 
 #[test]
 #[ignore = "slow"]
 fn further_seeds_find_every_flush_and_close_right() {
-    simulate(12..120);
+    simulate(IN_GATE..120);
 }

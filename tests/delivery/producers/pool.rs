@@ -12,10 +12,17 @@ use crate::delivery::ledger::Sent;
 use crate::delivery::scenario::Order;
 use crate::delivery::world::{APPLICATION, DATABASE, ORDER, TARGET, poll};
 
+#[expect(deprecated, reason = "it covers the pool in a table")]
 pub(super) fn open(origin: &Origin) -> DialogPool {
-    let mut options = PoolOptions::default();
-    if let Some(settings) = origin.world.scenario.settings {
+    let (scenario, mut options) = (&origin.world.scenario, PoolOptions::default());
+    if let Some(settings) = scenario.settings {
         options = options.width(settings.readers);
+    }
+    if scenario.limits_rate() {
+        options = options.rate(100.0, 2);
+    }
+    if scenario.has_pool_in_table(origin.kind) {
+        options = options.shared("simulation");
     }
     origin.broker.dialog_pool(options).unwrap()
 }
