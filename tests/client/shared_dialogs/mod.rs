@@ -8,8 +8,10 @@ mod destinations;
 mod ending;
 mod flushing;
 mod hidden_endpoints;
+mod hidden_services;
 mod searches;
 mod slow_requests;
+mod trial_dialogs;
 
 use ssbroker::Broker;
 use ssbroker::client::Table;

@@ -2,9 +2,14 @@
 
 #![allow(dead_code)]
 
+use std::sync::{Arc, LazyLock};
+
 use ssbroker::client::ErrorBody;
 use ssbroker::client::server_codes::NESTED_IN_AGGREGATE;
-use ssbroker::{Broker, Delivery, Handler, HandlerResult, JobQueue, Result, Sender, Worker};
+use ssbroker::{
+    Batch, Broker, ConversationHandle, Delivery, Handler, HandlerResult, JobQueue, MessageTypeName, Result,
+    Sender, Worker,
+};
 use ssbroker_emulator::Emulator;
 
 const _: () = assert!(NESTED_IN_AGGREGATE == 130u32);
@@ -13,6 +18,19 @@ async fn job_queue<H: Handler>(broker: &Broker, handler: H) -> Result<(Sender, W
     let queue: JobQueue = broker.job_queue("mail");
     queue.create().await?;
     Ok((queue.sender(), queue.worker(handler)))
+}
+
+/// These calls of an older method compile only while its message type is a plain `&MessageTypeName`.
+async fn send_in_batch(
+    batch: &mut Batch,
+    conversation: ConversationHandle,
+    name: &str,
+    shared: Arc<MessageTypeName>,
+) -> Result<()> {
+    static REPLY: LazyLock<MessageTypeName> = LazyLock::new(|| "//shop/reply".parse().unwrap());
+    batch.send(conversation, &name.parse()?, "body").await?;
+    batch.send(conversation, &shared, "body").await?;
+    batch.send(conversation, &REPLY, "body").await
 }
 
 fn on_error<H: Handler>(worker: Worker<H>) -> Worker<H> {
