@@ -1,5 +1,6 @@
 //! The manual and the READMEs: their links lead somewhere, their code works, and their wording is plain.
 
+mod batches;
 mod code_blocks;
 mod error_messages;
 mod languages;

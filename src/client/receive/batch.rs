@@ -2,6 +2,8 @@
 //!
 //! Every method sends a command to the receiver's task, which executes it even if the caller's future is dropped.
 //! Committing or returning the batch consumes it, and dropping it returns its messages to the queue.
+//!
+//! `tables.rs` has the methods for attempts and dead letters, and `more.rs` has `receive_more`.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -209,7 +211,7 @@ impl Batch {
     }
 
     /// Sends a message on a conversation, usually a reply on [`Message::conversation`]. It is sent at the
-    /// commit.
+    /// commit. To send to another service, [`execute`](Self::execute) the procedure `ssbroker.send`.
     ///
     /// # Errors
     /// Server errors. Cancelling is safe; the message may still be sent at the commit.
@@ -431,7 +433,10 @@ impl Batch {
         .await
     }
 
-    /// Undoes everything done in the transaction since the messages were received; they stay received.
+    /// Undoes the work in the transaction since the messages were received; they stay received.
+    ///
+    /// It keeps a [dead letter](Self::dead_letter) **and all work before it**, because undoing the letter would lose its
+    /// message. It also keeps the work from before [`receive_more`](Self::receive_more).
     ///
     /// # Errors
     /// Server errors, such as that the transaction can only be rolled back. Cancelling is safe.

@@ -47,7 +47,13 @@ impl Batch {
     }
 
     /// Moves a received message to `ssbroker.dead_letters`; `attempts`, `cause` and up to 2,000 UTF-16 units
-    /// of `reason` are kept with it.
+    /// of `reason` are kept with it. This takes effect when the batch is committed.
+    ///
+    /// A later [`undo`](Self::undo) keeps the dead letter **and all work before it**, because undoing the letter would lose
+    /// its message. So store the dead letters before any work that you may want to undo.
+    ///
+    /// A [`Receiver`](crate::Receiver) gets the message back only through `ssbroker dlq requeue --from`, or
+    /// [`resurrect`](crate::client::DeadLetters::resurrect).
     ///
     /// # Errors
     /// As [`attempts_on`](Self::attempts_on). Cancelling is safe: the statement may still run, and takes effect if the

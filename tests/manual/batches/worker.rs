@@ -1,0 +1,18 @@
+//! The worker that the manual shows as the alternative.
+
+use ssbroker::{Broker, Delivery, HandlerResult, Result, StopReason, with_json};
+
+#[derive(serde::Deserialize)]
+struct Order {
+    number: i32,
+    item: String,
+}
+
+async fn store_order(delivery: Delivery, order: Order) -> HandlerResult {
+    let insert = "INSERT INTO dbo.Orders (number, item) VALUES (@P1, @P2)";
+    delivery.execute_deferred(insert, &[order.number.into(), order.item.into()]).await
+}
+
+pub async fn store_orders(broker: &Broker) -> Result<StopReason> {
+    broker.worker("dbo.OrderQueue", with_json(store_order)).max_messages(100).run_forever().await
+}
