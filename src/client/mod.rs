@@ -145,7 +145,8 @@ pub mod workers {
 ///
 #[doc = include_str!("engine/failure/reference.md")]
 pub mod dead_letters {
-    pub use super::engine::{DeadLetterCause, PoisonAction, PoisonPolicy, RetrySchedule};
+    pub use super::engine::{PoisonAction, PoisonPolicy, RetrySchedule};
+    pub use super::values::DeadLetterCause;
     pub use super::work::{DeadLetter, DeadLetters};
 }
 

@@ -7,13 +7,12 @@ use uuid::Uuid;
 
 use super::batch_run::COMMITTED_BY_HANDLER;
 use super::effects::{Action, Effects};
-use super::failure::read_noted;
 use super::failure::{FailedAttempt, FailureKind};
 use super::replies::{AcceptedReplies, Reply};
 use super::time_limit::{Stopwatch, TimeLimit};
 use crate::client::conversation::{self, guard::EndRule};
 use crate::client::error::{Error, Result};
-use crate::client::receive::Transaction;
+use crate::client::receive::{Transaction, read_noted};
 use crate::client::send::Sender;
 use crate::client::send::staged::Staged;
 use crate::client::statements::{self, Statement};

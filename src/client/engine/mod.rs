@@ -57,7 +57,7 @@ pub(crate) use effects::Effects;
 pub(crate) use end_first::EndFirst;
 pub(crate) use failure::{Admission, Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};
 pub(crate) use failure::{Blocker, Excuse, Presumption, ways_out};
-pub use failure::{DeadLetterCause, HandlerContext, HandlerError, PoisonAction, PoisonPolicy, RetrySchedule};
+pub use failure::{HandlerContext, HandlerError, PoisonAction, PoisonPolicy, RetrySchedule};
 #[cfg(feature = "json")]
 pub(crate) use failure::{WITHOUT_ORDER, describe_pause};
 pub use health::WorkerHealth;

@@ -2,7 +2,8 @@
 //!
 //! A [`Receiver`] (`receiver.rs`) is the handle of a task (`task.rs`) that owns one connection (`connection.rs`). It
 //! returns a [`Batch`] (`batch.rs`), in whose transaction (`transaction.rs`) the caller works until it commits or
-//! returns the messages. Handlers, attempts and the library's tables belong to higher layers.
+//! returns the messages. `tables.rs` has the methods with which the caller's own loop stores attempts and dead letters.
+//! Handlers, and the decision about a failed message, belong to higher layers.
 
 mod after_commit;
 mod at_most_once;
@@ -17,6 +18,7 @@ mod receiver;
 mod rejection;
 mod shorten;
 mod stream;
+mod tables;
 mod task;
 mod transaction;
 mod transaction_state;
@@ -33,5 +35,6 @@ pub(crate) use receiver::{DEFAULT_HOLD, DEFAULT_MESSAGES, DEFAULT_WAIT, LARGEST_
 pub use receiver::{Receive, Receiver};
 pub(crate) use shorten::Shortener;
 pub use stream::BatchStream;
+pub(crate) use tables::read_noted;
 pub(crate) use transaction::{Requests, Transaction};
 pub(crate) use unknown_target::TargetWarning;

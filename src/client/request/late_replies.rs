@@ -1,10 +1,10 @@
 //! The library's own recovery handlers, for replies that no caller waits for.
 
 use crate::client::connect::SessionPool;
-use crate::client::engine::{DeadLetterCause, DeliveryRef, HandlerError};
+use crate::client::engine::{DeliveryRef, HandlerError};
 use crate::client::error::{CREATE_TABLES, Result};
 use crate::client::statements::{self, Failed, Statement};
-use crate::client::values::{Message, QueueName, Results};
+use crate::client::values::{DeadLetterCause, Message, QueueName, Results};
 use crate::client::work::Handler;
 
 /// A recovery handler for programs that need no late replies: it logs each and ends its conversation.

@@ -7,6 +7,7 @@ mod body;
 #[cfg(feature = "json")]
 mod change;
 mod conversation_state;
+mod dead_letter_cause;
 mod envelope;
 mod group_mark;
 mod handler_run;
@@ -36,6 +37,7 @@ pub(crate) use body::{Text, detect, redeclare_encoding};
 #[cfg(feature = "json")]
 pub use change::{Change, ChangeSource, Operation};
 pub use conversation_state::{ConversationFilter, ConversationState};
+pub use dead_letter_cause::DeadLetterCause;
 pub use envelope::Envelope;
 pub(crate) use group_mark::{GroupMark, LINES_GROUP_PREFIX, new_lines_group};
 pub use handler_run::HandlerRun;

@@ -9,14 +9,13 @@ use super::needed_tables::{as_in_catalog, verify_tables};
 use crate::client::connect::Session;
 use crate::client::connect::SessionPool;
 use crate::client::conversation;
-use crate::client::engine::DeadLetterCause;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::inspect::stored_names;
 use crate::client::receive::{Receive, Receiver};
 use crate::client::statements::{self, DialogSpec, Scope, Selection};
 use crate::client::values::{
-    Body, ContractName, ConversationGroup, ConversationHandle, MessageTypeName, OutgoingMessage, QueueName,
-    Row, ServiceName, SqlDateTime, SqlValue,
+    Body, ContractName, ConversationGroup, ConversationHandle, DeadLetterCause, MessageTypeName,
+    OutgoingMessage, QueueName, Row, ServiceName, SqlDateTime, SqlValue,
 };
 
 /// Rows removed in one statement.

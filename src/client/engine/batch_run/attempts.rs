@@ -4,14 +4,14 @@
 
 use std::time::Duration;
 
-use super::super::failure::{DeadLetterCause, FailedAttempt, FailureKind};
+use super::super::failure::{FailedAttempt, FailureKind};
 use super::BatchRun;
 use super::admit::is_from_queue;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::statements::{self, Selection};
-use crate::client::values::{Message, Results};
+use crate::client::values::{DeadLetterCause, Message, Results};
 
 /// How long another replica may take to count a rollback: at least this time, and at least this many round trips.
 const COUNTING_TIME: Duration = Duration::from_millis(100);

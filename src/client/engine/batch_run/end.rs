@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::super::consumer::EndRequest;
 use super::super::endings::WantedEnd;
-use super::super::failure::{DeadLetterCause, Disposal};
+use super::super::failure::Disposal;
 use super::super::rejection;
 use super::settle::Setback;
 use super::{BatchRun, NOT_NOW};
@@ -17,7 +17,7 @@ use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::{HashMap, Instant};
 use crate::client::statements::{self, Failed, Statement};
-use crate::client::values::ConversationHandle;
+use crate::client::values::{ConversationHandle, DeadLetterCause};
 
 /// The conversations to end, each with the position of the message that leaves the queue only if the conversation
 /// is ended with an error.

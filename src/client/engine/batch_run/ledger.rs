@@ -4,7 +4,7 @@
 //! taken back an attempt that does not count. The row then looks the same as after a crash. So a replica that finds an
 //! unfinished attempt holds the message for a moment, and reads the row again.
 
-use super::super::failure::{DeadLetterCause, shortened};
+use super::super::failure::shortened;
 use super::BatchRun;
 use super::admit::is_from_queue;
 use super::attempts::{Counted, LONGEST_COUNTING_TIME, counting_time};
@@ -13,7 +13,7 @@ use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::statements::{self, Statement};
-use crate::client::values::Message;
+use crate::client::values::{DeadLetterCause, Message};
 
 /// How the reason in a row begins while a repeated attempt runs. A first attempt has no reason.
 const UNFINISHED: &str = "the attempt did not finish";

@@ -6,13 +6,12 @@
 use std::ops::{Range, RangeInclusive};
 
 use super::super::endings::WantedEnd;
-use super::super::failure::DeadLetterCause;
 use super::BatchRun;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
 use crate::client::send::staged::{Sent, Staged, send_staged};
 use crate::client::statements::{self, Failed};
-use crate::client::values::Backoff;
+use crate::client::values::{Backoff, DeadLetterCause};
 
 /// The reason of the dead letter whose handler has committed.
 pub(in super::super) const COMMITTED_BY_HANDLER: &str = "a statement of the handler has committed the message's \

@@ -9,11 +9,11 @@ use std::time::Duration;
 use futures_util::FutureExt;
 
 use super::super::time_limit::TimeLimit;
-use super::decision::{DeadLetterCause, FailureKind};
+use super::decision::FailureKind;
 use super::handler_error::HandlerError;
 use crate::client::error::{Error, ErrorKind};
 use crate::client::runtime::Instant;
-use crate::client::values::{split_stack_trace, truncate_utf16};
+use crate::client::values::{DeadLetterCause, split_stack_trace, truncate_utf16};
 
 /// The UTF-16 units that the reason columns hold.
 const MAX_REASON: usize = 2_000;

@@ -4,10 +4,10 @@
 
 use std::collections::VecDeque;
 
-use super::decision::{DeadLetterCause, Decision, Facts, Place, Verdict};
+use super::decision::{Decision, Facts, Place, Verdict};
 use super::last_attempt::Wait;
 use crate::client::runtime::{HashMap, Instant};
-use crate::client::values::{ConversationHandle, MessageKey};
+use crate::client::values::{ConversationHandle, DeadLetterCause, MessageKey};
 
 /// The most messages remembered. The oldest is forgotten first: another process has most likely handled it.
 pub(crate) const MAX_REMEMBERED: usize = 10_000;

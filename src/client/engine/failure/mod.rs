@@ -23,7 +23,6 @@ mod lost_transactions;
 mod outage;
 mod policy;
 mod rollbacks;
-mod tables;
 mod young_failures;
 
 #[cfg(feature = "json")]
@@ -33,7 +32,6 @@ pub(crate) use attempt::Presumption;
 pub(crate) use attempt::{Excuse, FailedAttempt, call_handler};
 pub(super) use attempt::{is_transient, shortened};
 pub(crate) use circuit::{Admission, Circuit};
-pub use decision::DeadLetterCause;
 pub(crate) use decision::FailureKind;
 pub(super) use decision::{Decision, Disposal, Facts, Place, Verdict};
 pub(super) use deferrals::Deferrals;
@@ -48,5 +46,4 @@ pub(crate) use lost_transactions::RepeatedMessage;
 pub(super) use outage::{Outage, Probe, Subject, Ticket};
 pub use policy::{PoisonAction, PoisonPolicy, RetrySchedule};
 pub(super) use rollbacks::{Rollbacks, SAFE_ROLLBACKS};
-pub(super) use tables::read_noted;
 pub(super) use young_failures::YoungFailures;

@@ -43,8 +43,9 @@ impl RetrySchedule {
     }
 
     /// Dead-letters a message that would be older than `age` at its next attempt, with the cause
-    /// [`Expired`](super::DeadLetterCause::Expired). The age is the time since the message was enqueued. The enqueue
-    /// time comes from the server's clock and is compared with this machine's clock. By default there is no limit.
+    /// [`Expired`](crate::client::DeadLetterCause::Expired). The age is the time since the message was enqueued.
+    /// The enqueue time comes from the server's clock and is compared with this machine's clock. By default there is no
+    /// limit.
     #[must_use]
     pub fn with_max_age(mut self, age: Duration) -> Self {
         self.max_age = Some(age);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::super::batch_run::COMMITTED_BY_HANDLER;
 use super::super::effects::Effects;
 use super::super::endings::WantedEnd;
-use super::super::failure::{DeadLetterCause, FailedAttempt, FailureKind, PoisonAction};
+use super::super::failure::{FailedAttempt, FailureKind, PoisonAction};
 use super::super::rejection;
 use super::super::replies::Undelivered;
 use super::super::shared::Engine;
@@ -22,7 +22,7 @@ use crate::client::statements::consuming;
 use crate::client::statements::guard::keeps_rejected;
 use crate::client::statements::jobs::{Completion, JobSchema};
 use crate::client::statements::slots::committing;
-use crate::client::values::{END_OF_STREAM, Message, Row};
+use crate::client::values::{DeadLetterCause, END_OF_STREAM, Message, Row};
 
 /// The parts of a job that are committed in one request.
 pub(super) struct Commit<'a> {

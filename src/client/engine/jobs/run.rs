@@ -8,9 +8,7 @@ use tokio::sync::oneshot;
 use super::super::consumer::{Consumer, Failed, Outcome};
 use super::super::delivery::{DeliveryRef, MessageScope};
 use super::super::effects::Effects;
-use super::super::failure::{
-    DeadLetterCause, Decision, Excuse, FailedAttempt, FailureKind, HandlerError, Verdict,
-};
+use super::super::failure::{Decision, Excuse, FailedAttempt, FailureKind, HandlerError, Verdict};
 use super::super::reader::pooled_session;
 use super::super::settings::JOB_DELAYS;
 use super::super::shared::Engine;
@@ -27,6 +25,7 @@ use crate::client::receive::Transaction;
 use crate::client::runtime::{Instant, random_fraction};
 use crate::client::statements::jobs::{Change, DIALOG_IS_SHARED, LEASE_IS_LOST, Release, earlier_job};
 use crate::client::telemetry;
+use crate::client::values::DeadLetterCause;
 
 /// How an attempt has ended.
 enum End {

@@ -3,12 +3,11 @@
 
 use uuid::Uuid;
 
-use super::decision::DeadLetterCause;
+use super::batch::Batch;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::inspect::queue::find_in_catalog;
-use crate::client::receive::Batch;
 use crate::client::statements::{self, Failed};
-use crate::client::values::{ConversationHandle, Message, Results, Row};
+use crate::client::values::{ConversationHandle, DeadLetterCause, Message, Results, Row};
 
 impl Batch {
     /// Returns how often each message of a conversation has failed, by sequence number. Messages that have never failed
