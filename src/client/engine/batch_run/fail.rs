@@ -222,8 +222,7 @@ impl BatchRun<'_> {
             Duration::ZERO
         };
         let (transient, uncounted) = (tries.transient, tries.uncounted);
-        let is_first_in_new_process =
-            rule.outage_waits.is_some() && !tries.was_young_failure && !state.outage.has_ever_succeeded();
+        let is_first_in_process = rule.outage_waits.is_some() && !tries.was_young_failure;
 
         // Other messages would roll back during the wait.
         let wait_left = if rollbacks.is_some() {
@@ -246,7 +245,7 @@ impl BatchRun<'_> {
             uncounted,
             retries: if self.is_work_item() { rule.retries_among(attempts) } else { self.earlier.retries },
             age: message.known_age(),
-            is_first_in_new_process,
+            is_first_in_process,
             delay: rule.delay.after(attempts, random_fraction()),
             is_scheduled: rule.delay.is_scheduled(),
             delay_left,

@@ -71,8 +71,8 @@ pub(crate) struct Facts {
     pub(crate) age: Option<Duration>,
     /// Whether this process has handled nothing since it first failed the message. Only a launched worker tracks that.
     pub(crate) has_no_success_since: bool,
-    /// Whether a launched worker that has handled nothing yet fails the message for the first time.
-    pub(crate) is_first_in_new_process: bool,
+    /// Whether this process fails the message for the first time. Only a launched worker tracks that.
+    pub(crate) is_first_in_process: bool,
     /// How long it would wait before its next attempt, and whether that is a step of `http.retry_schedule`.
     pub(crate) delay: Duration,
     pub(crate) is_scheduled: bool,
@@ -222,12 +222,12 @@ impl RetryRule {
     /// How long the message waits for an outage to show, if its failure acts as `retry_after`. Waiting for as long as
     /// the message is old doubles the delays, in whichever process it fails.
     ///
-    /// A new process may have started long into an outage, so it lets an old message wait once. That wait is short, so
-    /// that even a process with a short life counts an attempt. The message has to be in the queue, because its wait
-    /// must keep the process alive.
+    /// An old message waits once in each process. Until then it has no attempt, so every process that shares its dialog
+    /// gets it as evidence of an outage. That wait is short, so that even a process with a short life counts an attempt.
+    /// The message has to be in the queue, because its wait must keep the process alive.
     pub(crate) fn outage_wait(&self, facts: &Facts) -> Option<Duration> {
         let (shortest, longest) = self.outage_waits?;
-        let waits_once = facts.is_first_in_new_process && facts.place == Place::Queue;
+        let waits_once = facts.is_first_in_process && facts.place == Place::Queue;
         let wait = match facts.age? {
             age if age < YOUNG => age.clamp(shortest, longest),
             _ if waits_once => shortest,
@@ -263,13 +263,13 @@ impl Facts {
     /// Whether this is the first failure of the message that suggests an outage. Its retries are not new evidence.
     ///
     /// Failures that only another process has seen and not counted do not matter, because each process needs evidence
-    /// of its own to pause. In a new launched process, the counted ones do not matter either.
+    /// of its own to pause.
     pub(crate) fn is_new_evidence(&self) -> bool {
         let has_only_asked =
             matches!(self.kind, FailureKind::RetryAfter(_)) && (self.attempts, self.retries) == (1, 1);
         // `suggests_outage` has ignored these earlier attempts.
         let attempts = if self.is_scheduled || has_only_asked { 0 } else { self.attempts };
-        self.is_first_in_new_process || (attempts, self.uncounted, self.transient) == (0, 0, 0)
+        (attempts, self.uncounted, self.transient) == (0, 0, 0)
     }
 
     /// Whether the message has to leave the queue before another rollback disables the queue.
@@ -460,8 +460,8 @@ mod tests {
         assert_eq!([0, 7, 119, 120].map(aged).map(wait), [Some(1), Some(7), Some(30), None]);
         assert_eq!(wait(Facts { kind: FailureKind::TimedOut, ..aged(7) }), Some(7));
         assert_eq!(wait(Facts { kind: ASKS_TO_WAIT, ..aged(7) }), Some(60));
-        let found_old = Facts { is_first_in_new_process: true, ..aged(120) };
-        assert_eq!((wait(found_old), found_old.is_new_evidence()), (Some(1), true));
+        let found_old = Facts { is_first_in_process: true, ..aged(120) };
+        assert_eq!((wait(found_old), found_old.is_new_evidence()), (Some(1), false));
 
         let counted = [
             Facts { age: None, ..found_old },

@@ -221,10 +221,6 @@ impl Outage {
         self.in_a_row.len() < FAILING_MESSAGES && self.resume()
     }
 
-    pub(crate) fn has_ever_succeeded(&self) -> bool {
-        self.latest.success_before > 0
-    }
-
     /// Whether a message has failed for the first time since the last success.
     pub(crate) fn has_evidence(&self) -> bool {
         !self.in_a_row.is_empty()
