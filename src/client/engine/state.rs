@@ -8,8 +8,8 @@ use uuid::Uuid;
 use super::absent_requesters::AbsentRequesters;
 use super::endings::Endings;
 use super::failure::{
-    Admission, Deferrals, FailedMessages, LastAttempts, LostTransactions, Outage, Probe, Rollbacks, Ticket,
-    YoungFailures,
+    Admission, CrashedBatches, Deferrals, FailedMessages, LastAttempts, LostTransactions, Outage, Probe,
+    Rollbacks, Ticket, YoungFailures,
 };
 use super::health::Connections;
 use super::jobs::Slowdown;
@@ -34,6 +34,7 @@ pub(super) struct State {
     pub(super) in_flight: HashSet<MessageKey>,
     pub(super) failed: FailedMessages,
     pub(super) lost_transactions: LostTransactions,
+    pub(super) crashed_batches: CrashedBatches,
     pub(super) outage: Outage,
     pub(super) young_failures: YoungFailures,
     pub(super) last_attempts: LastAttempts,

@@ -2,7 +2,8 @@
 //!
 //! After a full rollback, the next replica receives the message before the previous one has recorded its error, or has
 //! taken back an attempt that does not count. The row then looks the same as after a crash. So a replica that finds an
-//! unfinished attempt holds the message for a moment, and reads the row again.
+//! unfinished attempt holds the message for a moment, and reads the row again. If that wait runs out, the other
+//! messages of the same batch need none.
 
 use super::super::failure::shortened;
 use super::BatchRun;
@@ -13,7 +14,7 @@ use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::statements::{self, Statement};
-use crate::client::values::{DeadLetterCause, Message};
+use crate::client::values::{DeadLetterCause, Message, SqlDateTime};
 
 /// How the reason in a row begins while a repeated attempt runs. A first attempt has no reason.
 const UNFINISHED: &str = "the attempt did not finish";
@@ -22,13 +23,15 @@ const UNFINISHED: &str = "the attempt did not finish";
 struct Entry {
     attempts: u32,
     reason: Option<String>,
+    last_attempt: Option<SqlDateTime>,
 }
 
 impl Entry {
     async fn read(batch: &mut Batch, message: &Message) -> Result<Self> {
         let results = batch.run(statements::read_attempts(message)).await?;
         let reason = results.first_row().map_or(Ok(None), |row| row.get("last_reason"))?;
-        Ok(Self { attempts: Counted::read(&results)?.attempts, reason })
+        let last_attempt = results.first_row().map(|row| row.get("last_attempt")).transpose()?;
+        Ok(Self { attempts: Counted::read(&results)?.attempts, reason, last_attempt })
     }
 
     fn is_unfinished(&self) -> bool {
@@ -86,19 +89,29 @@ impl BatchRun<'_> {
 
     /// Reads the row of the first message, once another replica has had time to record how its attempt ended.
     ///
-    /// The attempts that this process has `known` before get that time only if they make a dead letter. Otherwise each
-    /// message of a crashed batch would wait.
+    /// The attempts that this process has `known` before, and the first attempts of a batch that it has waited for, get
+    /// that time only if they make a dead letter. Otherwise each message of a crashed batch would wait.
     async fn settled_entry(&mut self, batch: &mut Batch, known: u32) -> Result<Entry> {
+        let engine = self.engine;
         let first = &self.messages[0];
         let begun = Instant::now();
         let mut entry = Entry::read(batch, first).await?;
         let pause = counting_time(begun.elapsed());
 
-        let may_wait =
-            entry.attempts > known || entry.attempts >= self.engine.settings.retries.max_attempts();
-        while may_wait && entry.is_unfinished() && begun.elapsed() < LONGEST_COUNTING_TIME {
+        let is_from_crashed_batch = entry.attempts == 1
+            && entry.reason.is_none()
+            && entry.last_attempt.is_some_and(|at| engine.state().crashed_batches.contains(at));
+        let is_new = entry.attempts > known && !is_from_crashed_batch;
+        if !is_new && entry.attempts < engine.settings.retries.max_attempts() {
+            return Ok(entry);
+        }
+
+        while entry.is_unfinished() && begun.elapsed() < LONGEST_COUNTING_TIME {
             tokio::time::sleep(pause).await;
             entry = Entry::read(batch, first).await?;
+        }
+        if let Some(last_attempt) = entry.last_attempt.filter(|_| entry.is_unfinished()) {
+            engine.state().crashed_batches.add(last_attempt);
         }
         Ok(entry)
     }

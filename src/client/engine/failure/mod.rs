@@ -5,14 +5,15 @@
 //! `last_attempt.rs` lets the attempts outlast a short outage, and `rollbacks.rs` keeps them from disabling the queue.
 //! `young_failures.rs` gives an outage time to show, and `failed_kinds.rs` says when a system message disproves it.
 //! `circuit.rs` paces the probes during a pause. `failed_messages.rs` and `deferrals.rs` remember the result, and
-//! `advice.rs` describes a pause. `lost_transactions.rs` notices a message that keeps losing its connection. None of
-//! these does I/O; `batch_run` carries out the decision.
+//! `advice.rs` describes a pause. `lost_transactions.rs` notices a message that keeps losing its connection, and
+//! `crashed_batches.rs` remembers the crashes of other processes. None of these does I/O; `batch_run` carries out the decision.
 
 mod advice;
 #[cfg(feature = "anyhow")]
 mod anyhow_errors;
 mod attempt;
 mod circuit;
+mod crashed_batches;
 mod decision;
 mod deferrals;
 mod failed_kinds;
@@ -32,6 +33,7 @@ pub(crate) use attempt::Presumption;
 pub(crate) use attempt::{Excuse, FailedAttempt, call_handler};
 pub(super) use attempt::{is_transient, shortened};
 pub(crate) use circuit::{Admission, Circuit};
+pub(super) use crashed_batches::CrashedBatches;
 pub(crate) use decision::FailureKind;
 pub(super) use decision::{Decision, Disposal, Facts, Place, Verdict};
 pub(super) use deferrals::Deferrals;
