@@ -105,7 +105,7 @@ async fn a_process_that_starts_late_in_an_outage_pauses_before_it_counts_an_atte
         store(&delivery).await
     };
 
-    // All messages look old, so the first process leaves four of them only their last attempt before it pauses.
+    // All messages look old, so each waits only once in each process.
     let _first = launch(&shop, 1, handler, with_launch_defaults).await;
     sleep(10 * SECOND).await;
     let _late = launch(&shop, 1, handler, with_launch_defaults).await;
@@ -218,15 +218,24 @@ async fn it_does_not_start_without_the_dead_letter_table() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn counting_crashes_costs_two_more_requests_for_a_message() {
+async fn counting_crashes_costs_one_more_request_for_a_message() {
     let shop = virtual_shop(DEAD_LETTERS).await;
-    let worker = || shop.broker.worker(shop.queue(), obey).drain_then_exit(SECOND);
-    for (worker, expected) in [(worker(), 2), (with_launch_defaults(worker()), 4)] {
+    for (defers, is_launched, expected) in
+        [(false, false, 2), (false, true, 3), (true, false, 1), (true, true, 2)]
+    {
+        let handler = move |delivery: Delivery| async move {
+            let insert = "INSERT INTO dbo.Stored (text) VALUES (N'deferred')";
+            if defers { delivery.execute_deferred(insert, &[]).await } else { store(&delivery).await }
+        };
+        let worker = shop.broker.worker(shop.queue(), handler).drain_then_exit(SECOND);
+        let worker = if is_launched { with_launch_defaults(worker) } else { worker };
+
         shop.backlog(50).await;
         let before = shop.broker.requests_sent();
         worker.run_forever().await.unwrap();
         assert_eq!((shop.broker.requests_sent() - before) / 50, expected);
     }
+    assert_eq!((shop.stored().await.len(), shop.rows("attempts").await), (200, 0));
 }
 
 /// Sends 20 messages a second on 16 shared dialogs, of which 1 % are bad. Returns the sorted delays of the good ones.

@@ -1,5 +1,5 @@
 //! Runs the statements that the handlers of a batch have deferred. Where nothing else is left to do, they travel in the
-//! request that commits.
+//! request that commits. So does the DELETE of the attempts that `ledger.rs` has counted in advance.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,30 +11,46 @@ use crate::client::connect::Response;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::{Batch, NextBatch};
 use crate::client::runtime::Instant;
-use crate::client::statements::Statement;
+use crate::client::statements::{self, Statement};
+use crate::client::values::Results;
 
 impl BatchRun<'_> {
-    /// Whether deferred statements are all that settling would send, so that they can wait for the commit.
+    /// Whether deferred statements and the ledger's DELETE are all that settling would send, so that they can wait for
+    /// the commit.
     pub(super) fn has_only_statements_left(&self) -> bool {
-        // A message that has failed before runs its statements alone, so that even a lost response counts as an attempt.
-        let is_suspect = || self.engine.state().failed.get(self.messages[0].key()).is_some();
-        self.effects.has_waiting_statements(self.handled)
+        let can_wait = if self.effects.has_waiting_statements(self.handled) {
+            // A message that has failed before runs its statements alone, so that even a lost response counts as an
+            // attempt.
+            self.engine.state().failed.get(self.messages[0].key()).is_none()
+        } else {
+            self.deletes_ledger_rows()
+        };
+        can_wait
             && self.handled == self.held
-            && self.in_ledger == 0
-            && !is_suspect()
+            && self.in_ledger <= self.held
             && !self.effects.has_waiting_replies()
             && self.effects.forwarded(|it| it.first(self.handled)).is_ok_and(|messages| messages.is_empty())
             && self.wanted_ends().is_empty()
     }
 
     /// Runs the waiting statements together with the commit. If one fails, the batch is settled without its message.
+    ///
+    /// # Errors
+    /// The ledger's DELETE has failed, for which no message is to blame.
     pub(super) async fn commit_with_statements(
         &mut self,
         batch: &mut Batch,
         next: NextBatch,
     ) -> Result<Commit> {
-        let commit = batch.commit_statement(&next);
+        let mut commit = batch.commit_statement(&next);
+        if self.deletes_ledger_rows() {
+            commit = statements::close_ledger_and_commit(&self.messages[..self.held], commit);
+        }
+
         let error = match self.send_statements(batch, Some(commit)).await {
+            Ok(Response { results, error: Some(error), .. }) if has_failed_before_commit(&results) => {
+                return Err(error);
+            }
             Ok(response) => return Ok(Commit::Sent(next, response)),
             Err(error) => error,
         };
@@ -68,13 +84,16 @@ impl BatchRun<'_> {
     ) -> Result<Response> {
         let effects = Arc::clone(&self.effects);
         let count = self.handled;
+        let has_statements = effects.has_waiting_statements(count);
         let begun = Instant::now();
         let response = batch
             .on_session(move |session| {
                 Box::pin(async move { effects.run_statements(session, count, commit.as_ref()).await })
             })
             .await;
-        self.statement_time += begun.elapsed();
+        if has_statements {
+            self.statement_time += begun.elapsed();
+        }
         response
     }
 
@@ -114,4 +133,8 @@ impl BatchRun<'_> {
             failed.entry(message.key());
         }
     }
+}
+
+fn has_failed_before_commit(results: &Results) -> bool {
+    results.sets().iter().any(|set| set.columns() == [statements::NOT_COMMITTED])
 }

@@ -116,6 +116,11 @@ impl BatchRun<'_> {
         Ok(entry)
     }
 
+    /// Whether the commit has to delete rows that were counted in advance.
+    pub(super) fn deletes_ledger_rows(&self) -> bool {
+        self.in_ledger > 0 && self.engine.counts_in_table()
+    }
+
     /// Whether the attempt of a failure was counted in advance, and its row stays to hold the reason.
     pub(super) fn stays_in_ledger(&self, failure: &Failure) -> bool {
         failure.position < self.in_ledger
@@ -130,9 +135,10 @@ impl BatchRun<'_> {
             return Vec::new();
         }
         let mut statements: Vec<_> = if self.in_ledger > 0 {
-            let runs =
-                self.messages[..self.held].chunk_by(|left, right| left.conversation == right.conversation);
-            runs.map(|run| statements::forget_attempts_between(&run[0], &run[run.len() - 1])).collect()
+            (self.held > 0)
+                .then(|| statements::close_ledger(&self.messages[..self.held]))
+                .into_iter()
+                .collect()
         } else {
             let failed = &self.engine.state().failed;
             let known = self.messages[..self.held].iter().filter(|it| failed.get(it.key()).is_some());

@@ -20,6 +20,9 @@ static FORGET_IF_COUNTED: &Template = template!("sql/forget_if_counted.sql");
 /// The batch sizes for which [`open_ledger`] has a statement text. It uses the smallest size that fits the messages.
 pub(crate) const LEDGER_SIZES: [usize; 4] = [1, 8, 40, 200];
 
+/// The column with which [`close_ledger_and_commit`] says that it has failed before its commit.
+pub(crate) const NOT_COMMITTED: &str = "ssb_not_committed";
+
 /// A message that moves to one of the library's tables, with the failure details to store.
 #[derive(Clone, Debug)]
 pub(crate) struct Failed {
@@ -197,14 +200,25 @@ pub(crate) fn forget_attempts(message: &Message) -> Statement<'static> {
     .bind_message(message)
 }
 
-/// Forgets the attempts of all messages of a conversation between two sequence numbers, both included.
-pub(crate) fn forget_attempts_between(first: &Message, last: &Message) -> Statement<'static> {
-    Statement::new(
-        "DELETE FROM [ssbroker].[attempts] WHERE conversation_handle = @handle AND message_sequence_number \
-         BETWEEN @sequence AND @last;",
-    )
-    .bind_message(first)
-    .bind("@last", "bigint", Argument::Value(SqlValue::I64(last.sequence_number)))
+/// Deletes the attempt counts of a batch's messages.
+pub(crate) fn close_ledger(messages: &[Message]) -> Statement<'static> {
+    let runs = || messages.chunk_by(|left, right| left.conversation == right.conversation);
+    let ranges = runs().flat_map(|run| [run[0].sequence_number, run[run.len() - 1].sequence_number]);
+    Statement::new(template!("sql/close_ledger.sql").text())
+        .bind_length(runs().count())
+        .bind_handles(runs().map(|run| run[0].conversation))
+        .bind_binary("@ranges", ranges.flat_map(i64::to_be_bytes).collect())
+}
+
+/// Runs [`close_ledger`], and then `commit` if that has succeeded.
+pub(crate) fn close_ledger_and_commit(
+    messages: &[Message],
+    mut commit: Statement<'static>,
+) -> Statement<'static> {
+    let call = commit.call(&close_ledger(messages), "ledger");
+    let text = template!("sql/close_ledger_and_commit.sql")
+        .fill(&[("close_ledger", &call), ("commit", commit.text())]);
+    Statement { text: text.into(), ..commit }
 }
 
 /// Deletes a bounded number of old rows. Such rows are left when a consumer handles a message without knowing of its
