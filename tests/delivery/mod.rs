@@ -9,7 +9,8 @@
 //! scenarios for the third, that the users of a shared dialog cannot harm each other. `jobs` and `leases` have those for
 //! the fourth and fifth, that a job takes effect once and that a healthy job starts once. `procedures` checks that a user's
 //! own SQL never costs other work. `peers` accounts for the errors, late replies and timers of hand-written targets, and
-//! combines each cause of an Error message with the readers of a sender's queue.
+//! combines each cause of an Error message with the readers of a sender's queue. `launched` takes several launched
+//! workers through outages, bad messages and crashes.
 //!
 //! Seeds from one million on put the target service on another server, behind a link that delays and loses messages and
 //! acknowledgements.
@@ -23,6 +24,7 @@
 //! | `SSBROKER_SIM_SEED` | Run only this seed and print the product's log |
 //! | `SSBROKER_SIM_FIRST_SEED` | Start at this seed |
 //! | `SSBROKER_SIM_MINUTES` | Run further seeds for this long and print progress (default: a fixed number of seeds) |
+//! | `SSBROKER_SIM_RECORD` | Record each run on virtual time in this folder, for `.ci/replay` |
 //!
 //! To add a way to send or receive, add a variant to `ProducerKind` or `ConsumerKind`, offer it in
 //! `scenario/generate.rs`, and implement it in `producers` or `consumers`.
@@ -37,12 +39,14 @@ mod flushing;
 mod isolation;
 mod job_control;
 mod jobs;
+mod launched;
 mod leases;
 mod ledger;
 mod logins;
 mod peers;
 mod procedures;
 mod producers;
+mod replay;
 mod run;
 mod runtime;
 mod scenario;

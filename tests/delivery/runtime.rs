@@ -10,6 +10,7 @@ use tokio::runtime::Builder;
 use tracing::Dispatch;
 use uuid::Uuid;
 
+use super::replay::recorded;
 use super::run::{Outcome, play};
 use super::scenario::{Mode, Scenario};
 use super::seeds::Selection;
@@ -51,7 +52,7 @@ pub(super) fn seeded<T>(seed: u64, play: impl AsyncFnOnce(EmulatorBuilder) -> T)
         let clock = Clock::tokio(Timestamp::from_unix_ticks(0).plus(START));
         let emulator = builder().clock(clock).ids(SeededIds(Rng::with_seed(!seed))).password("simulation");
         let _client = Simulation::enter(UNIX_EPOCH + START, move || random.u128(..));
-        play(emulator).await
+        recorded(seed, play(emulator)).await
     })
 }
 

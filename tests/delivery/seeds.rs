@@ -126,7 +126,8 @@ pub(super) fn run(mode: Mode, selection: Selection, play: fn(Scenario) -> Outcom
     };
     std::thread::scope(|scope| {
         for _ in 0..threads(mode) {
-            scope.spawn(work);
+            // A recording is named after its thread.
+            std::thread::Builder::new().name(test.clone()).spawn_scoped(scope, work).unwrap();
         }
     });
     summary.into_inner().unwrap()

@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use ssbroker::client::test_hooks::{Connector, Transport};
@@ -18,9 +18,11 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::is_paused;
+use super::{is_paused, recording};
 
 const BUFFER: usize = 64 << 10;
+/// The type of the packet with a login (MS-TDS 2.2.3.1.1). Only an unencrypted connection shows it.
+const LOGIN: u8 = 0x10;
 
 /// A link to one emulator. Clones control the same link.
 #[derive(Clone)]
@@ -232,7 +234,8 @@ impl Network {
         if state.is_down {
             return Err(io::ErrorKind::ConnectionRefused.into());
         }
-        let connection = Connection { network: Arc::clone(self), id: state.connections };
+        let connection =
+            Connection { network: Arc::clone(self), id: state.connections, in_recording: OnceLock::new() };
         state.connections += 1;
         tokio::spawn(connection.run(client, state.open.clone()));
         Ok(())
@@ -242,6 +245,8 @@ impl Network {
 struct Connection {
     network: Arc<Network>,
     id: u64,
+    /// Set at its login, to its number in the thread's recording if there is one.
+    in_recording: OnceLock<Option<usize>>,
 }
 
 impl Connection {
@@ -313,6 +318,11 @@ impl Connection {
             bytes.hash(&mut hasher);
             let (at, hash) = (start.elapsed(), hasher.finish());
             transfers.push(Transfer { at, connection: self.id, is_request, length, hash });
+        }
+        if let Some(Some(number)) = self.in_recording.get() {
+            recording::note_transfer(*number, is_request, bytes);
+        } else if is_request && bytes.first() == Some(&LOGIN) {
+            self.in_recording.get_or_init(recording::add_connection);
         }
         if bytes.is_empty() { Err(io::ErrorKind::UnexpectedEof.into()) } else { to.write_all(bytes).await }
     }

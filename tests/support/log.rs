@@ -53,6 +53,7 @@ impl std::io::Write for LogWriter {
         if self.prints {
             print!("{}", String::from_utf8_lossy(line));
         }
+        super::recording::note_log(line);
         self.text.lock().unwrap().write(line)
     }
 

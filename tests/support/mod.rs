@@ -12,6 +12,7 @@ mod log;
 mod named_server;
 #[cfg(feature = "cli")]
 mod program;
+pub(crate) mod recording;
 pub(crate) mod rerun;
 mod result_types;
 mod servers;

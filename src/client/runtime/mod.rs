@@ -15,6 +15,6 @@ pub(crate) use caller::AsCaller;
 pub(crate) use clock::{Instant, system_time};
 pub(crate) use continuation::{Continuation, continue_in_task};
 pub(crate) use hashing::{HashMap, HashSet};
-pub(crate) use random::{random_below, random_fraction, random_uuid};
+pub(crate) use random::{process_id, random_below, random_fraction, random_uuid};
 pub(crate) use shared_tasks::SharedTasks;
 pub use simulation::Simulation;

@@ -1,4 +1,4 @@
-//! Random identifiers and jitter.
+//! Random identifiers, jitter, and the id of the process.
 
 use uuid::Uuid;
 
@@ -23,4 +23,9 @@ pub(crate) fn random_fraction() -> f64 {
 pub(crate) fn random_below(limit: usize) -> usize {
     // The version and variant bits are in the middle of the identifier.
     (random_uuid().as_u128() as u32) as usize % limit.max(1)
+}
+
+/// The id of this process. It is fixed in a simulation, so that two processes send the same requests.
+pub(crate) fn process_id() -> u32 {
+    if simulation::is_active() { 1 } else { std::process::id() }
 }

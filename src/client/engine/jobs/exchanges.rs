@@ -20,7 +20,7 @@ use super::requesters;
 use crate::client::connect::JobSessions;
 use crate::client::error::{Error, Result, server_codes};
 use crate::client::receive::ReceiverConnection;
-use crate::client::runtime::{Instant, random_fraction, random_uuid};
+use crate::client::runtime::{Instant, process_id, random_fraction, random_uuid};
 use crate::client::statements::jobs::{self, Change, Claim, ItemOrder, JobSchema, Rows, Take};
 use crate::client::telemetry;
 
@@ -217,7 +217,7 @@ impl Exchanges {
                 Claim::InOrder(order)
             };
             let horizon = if has_rows { HORIZON } else { Duration::ZERO };
-            take = Some(Take { lease: random_uuid(), count, claim, horizon, process: std::process::id() });
+            take = Some(Take { lease: random_uuid(), count, claim, horizon, process: process_id() });
         }
         let statement = jobs::exchange(queue, (terms.span, rows), &request.changes, take.as_ref());
         let lease = take.map(|take| take.lease);
