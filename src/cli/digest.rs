@@ -11,6 +11,9 @@ pub(super) const REPLY: &str = "//ssbroker/digest/Reply";
 /// Type of the message that asks the target to end the dialog.
 pub(super) const END_OF_STREAM: &str = crate::client::END_OF_STREAM;
 
+/// The id of the request that a handler answers with an Error message.
+pub(super) const REQUEST_TO_REJECT: u64 = u64::MAX;
+
 const ID_BYTES: usize = 8;
 
 /// A reply, sent as JSON.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use super::digest::{END_OF_STREAM, REPLY, REQUEST, Reply, read_request, sha256};
+use super::digest::{END_OF_STREAM, REPLY, REQUEST, REQUEST_TO_REJECT, Reply, read_request, sha256};
 use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
 use super::stop::StopSignals;
@@ -19,8 +19,10 @@ use crate::client::{
 
 /// How long the queue must stay empty before the handler exits.
 const IDLE: Duration = Duration::from_secs(2);
-/// How many messages one transaction takes.
+/// How many messages one transaction takes. With `--work` it takes one, so that no reply waits for the work of others.
 const BATCH: u32 = 50;
+/// The code of the Error message that answers [`REQUEST_TO_REJECT`].
+const REJECTED: i32 = 422;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -46,7 +48,8 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
     let broker = Broker::with_options(options).await?;
     let queue = QueueName::in_schema(arguments.schema.as_str(), arguments.queue.as_str())?;
     let stop = stop_on_signal()?;
-    let mut receiver = broker.receive(queue).target_warning(None).max_messages(BATCH).open().await?;
+    let batch_size = if arguments.work.is_zero() { BATCH } else { 1 };
+    let mut receiver = broker.receive(queue).target_warning(None).max_messages(batch_size).open().await?;
     let mut next = None;
     loop {
         let batch = match next.take() {
@@ -79,6 +82,7 @@ async fn answer(mut batch: Batch, work: Duration, stop: &CancellationToken) -> R
     for message in batch.take_messages() {
         let answer = answers.entry(message.conversation).or_default();
         match &message.kind {
+            MessageKind::User if asks_for_rejection(&message) => answer.is_rejected = true,
             MessageKind::User if message.message_type == REQUEST => {
                 if !work.is_zero() {
                     stop.run_until_cancelled(tokio::time::sleep(work)).await;
@@ -112,11 +116,18 @@ struct Responses {
     replies: Vec<(ConversationHandle, OutgoingMessage)>,
     /// The batch holds the conversation's end-of-stream message.
     is_last: bool,
+    /// The batch holds the request that the demo wants rejected.
+    is_rejected: bool,
 }
 
 impl Responses {
     /// Sends the replies, and ends the conversation if that deletes no message.
     async fn send(self, batch: &mut Batch, conversation: ConversationHandle) -> Result<(), Error> {
+        if self.is_rejected {
+            #[allow(clippy::disallowed_methods, reason = "that request is the only message of its dialog")]
+            return batch.end_with_error(conversation, REJECTED, "the handler rejects this request").await;
+        }
+
         let count = self.replies.len();
         let is_active = match batch.send_all(self.replies).await {
             Ok(()) => count > 0,
@@ -142,6 +153,11 @@ impl Responses {
         }
         Ok(())
     }
+}
+
+fn asks_for_rejection(message: &Message) -> bool {
+    message.message_type == REQUEST
+        && matches!(read_request(message.body.as_bytes()), Some((REQUEST_TO_REJECT, _)))
 }
 
 /// Returns the reply. An invalid request is reported and consumed, because a retry would not fix it.

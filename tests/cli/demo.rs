@@ -12,7 +12,7 @@ use std::sync::mpsc::TryRecvError;
 use std::time::Instant;
 
 use serde_json::Value;
-use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 
 #[cfg(unix)]
 use crate::support::signals::{self, Signal};
@@ -83,9 +83,28 @@ fn a_tree_of_1200_files_is_verified_file_by_file() {
 fn it_says_on_stderr_what_it_does_and_what_to_try_next() {
     let ended = crate::support::Ended::from(blocking_command(&["demo", "--messages", "1"]).output().unwrap());
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    for text in ["This demo sends", "To try next"] {
-        assert!(ended.err.contains(text) && !ended.out.contains(text), "{ended:?}");
+    for text in [
+        "This demo sends",
+        "The dialog pool sends 1 message",
+        "The activator has launched handler",
+        "max = 4",
+        "receives messages",
+        "The staged Error message reaches the sender",
+        "To try next",
+    ] {
+        assert!(ended.err.contains(text) && !ended.out.contains(text), "{text}: {ended:?}");
     }
+
+    // The staged request is in no count, and its dialog is closed.
+    assert!(ended.out.starts_with("1 messages (1.00 KiB) sent, 1 replies verified\n0 lost,"), "{ended:?}");
+    assert!(ended.out.ends_with(" 0 conversations left open\neverything verified\n"), "{ended:?}");
+}
+
+#[test]
+fn with_json_it_prints_no_steps() {
+    let demo = demo(&["--messages", "1"]);
+    demo.assert_well();
+    assert!(!demo.said.lines().any(|line| line.starts_with("- ")), "{}", demo.said);
 }
 
 #[test]
@@ -115,6 +134,7 @@ async fn a_demo_that_keeps_running_has_jobs_in_every_state_and_prints_the_addres
         );
     }
     assert!(is_explained);
+    assert!(first_page(&printed["console"]).await.contains("its problems are staged"));
     let (server, password) = (printed["server"].replace(':', ","), &printed["password"]);
     let connection =
         format!("Server={server};Database=ssbroker_demo;User ID=sa;Password={password};Encrypt=false");
@@ -140,6 +160,23 @@ async fn a_demo_that_keeps_running_has_jobs_in_every_state_and_prints_the_addres
     signals::send(demo.id().unwrap(), Signal::SIGTERM);
     while within(lines.next_line()).await.unwrap().is_some() {}
     assert_eq!(within(demo.wait()).await.unwrap().code(), Some(0));
+}
+
+/// Signs in with the token in the console's address, and returns the response for the first page.
+async fn first_page(url: &str) -> String {
+    let (host, query) = url.strip_prefix("http://").unwrap().split_once('/').unwrap();
+    let get = async |query: &str, headers: &str| {
+        let mut stream = tokio::net::TcpStream::connect(host).await.unwrap();
+        let request = format!("GET /{query} HTTP/1.1\r\nHost: {host}\r\n{headers}Connection: close\r\n\r\n");
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let mut response = String::new();
+        within(stream.read_to_string(&mut response)).await.unwrap();
+        response
+    };
+
+    let signed_in = get(query, "").await;
+    let cookie = signed_in.split("set-cookie: ").nth(1).unwrap().split(';').next().unwrap();
+    get("", &format!("Cookie: {cookie}\r\n")).await
 }
 
 #[test]

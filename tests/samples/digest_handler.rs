@@ -1,7 +1,7 @@
 //! The demo's handler deletes no request and no reply of a dialog that has failed.
 
 use super::database::Database;
-use crate::support::{Backend, without_server};
+use crate::support::{Backend, within, without_server};
 
 /// Sends 120 requests, which are more than two batches. `@target` is the handler's side of the dialog.
 const REQUESTS: &str = "DECLARE @h uniqueidentifier, @target uniqueidentifier, @n int = 0;
@@ -26,6 +26,26 @@ async fn handle(scenario: &str) -> (Database, u32) {
     assert!(output.status.success(), "{log}");
     let counts = log.lines().filter_map(|line| line.split_once(" replies were not sent"));
     (database, counts.map(|(count, _)| count.parse::<u32>().unwrap()).sum())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_work_the_first_reply_is_committed_before_the_work_on_the_later_requests() {
+    let database = Database::with_script("sql/02-objects.sql").await;
+    database.run(REQUESTS).await;
+    let mut handler =
+        without_server(&["digest-handler", "server", database.server.name, "dbo", "DigestQueue"]);
+    handler.args(["--work", "500ms"]).env("SSBROKER_CONNECTION", database.server.connection_string());
+    let _handler = handler.spawn().unwrap();
+
+    let first_replies = async {
+        loop {
+            match database.count("dbo.DigestReplyQueue").await {
+                0 => tokio::time::sleep(std::time::Duration::from_millis(20)).await,
+                replies => break replies,
+            }
+        }
+    };
+    assert!(within(first_replies).await < 50, "a whole batch has committed at once");
 }
 
 #[tokio::test(flavor = "multi_thread")]

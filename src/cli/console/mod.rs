@@ -82,6 +82,7 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
         state_dir: state_dir.map_err(|error| CliError::usage("cannot use --config").because(error))?,
         token,
         hosts: arguments.host,
+        is_demo: false,
     };
     let mut signals = StopSignals::listen()?;
     let serve = async {
@@ -122,13 +123,22 @@ pub(super) struct Settings {
     /// `None` generates a random token.
     token: Option<String>,
     hosts: Vec<String>,
+    /// Whether the first page says that its problems are staged.
+    is_demo: bool,
 }
 
 impl Settings {
-    /// A console on a free loopback port, which also shows the activator with this state folder.
-    pub(super) fn local(state_dir: PathBuf) -> Self {
+    /// The console of `demo --keep`, on a free loopback port. It also shows the activator with this state folder.
+    pub(super) fn demo(state_dir: PathBuf) -> Self {
         let listen = SocketAddr::from(([127, 0, 0, 1], 0));
-        Self { listen, is_read_only: false, state_dir: Some(state_dir), token: None, hosts: Vec::new() }
+        Self {
+            listen,
+            is_read_only: false,
+            state_dir: Some(state_dir),
+            token: None,
+            hosts: Vec::new(),
+            is_demo: true,
+        }
     }
 }
 
@@ -138,6 +148,7 @@ struct Console {
     state_dir: Option<PathBuf>,
     databases: Databases,
     tasks: Tasks,
+    is_demo: bool,
 }
 
 /// A console that has bound its port and taken its first snapshot.
@@ -149,7 +160,7 @@ pub(super) struct Server {
 
 impl Server {
     pub(super) async fn bind(broker: Broker, settings: Settings) -> Result<Self, CliError> {
-        let Settings { listen, is_read_only, state_dir, token, hosts } = settings;
+        let Settings { listen, is_read_only, state_dir, token, hosts, is_demo } = settings;
         let failed =
             |error| CliError::usage(format!("cannot listen on {listen}")).because(error).or_refused();
         let listener = TcpListener::bind(listen).await.map_err(failed)?;
@@ -164,7 +175,7 @@ impl Server {
         };
         let access = Access { token, address, hosts, is_read_only };
         let databases = Databases::start(broker, state_dir.clone()).await?;
-        let console = Arc::new(Console { access, state_dir, databases, tasks: Tasks::default() });
+        let console = Arc::new(Console { access, state_dir, databases, tasks: Tasks::default(), is_demo });
         Ok(Self { listener, console, url })
     }
 

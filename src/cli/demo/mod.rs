@@ -3,7 +3,8 @@
 //! Requests are sent over a dialog pool. Event notifications wake the activator, which launches handler processes, and
 //! each reply is verified. The scenario follows the sample activated application on Microsoft's team blog, with SHA-256
 //! in place of MD5. `stage` sets everything up, `source` chooses the data to send, `traffic` sends and collects,
-//! `ledger` verifies, and `report` prints the result. `shop` and its `jobs` keep running afterwards with `--keep`.
+//! `ledger` verifies, and `staged_error` shows an Error message. `steps` names what happens, and `report` prints the
+//! result. `shop` and its `jobs` keep running afterwards with `--keep`.
 
 #[cfg(feature = "console")]
 mod jobs;
@@ -13,6 +14,8 @@ mod report;
 mod shop;
 mod source;
 mod stage;
+mod staged_error;
+mod steps;
 mod traffic;
 
 use std::path::{Path, PathBuf};
@@ -25,8 +28,9 @@ use super::terminal;
 use report::Report;
 use source::Source;
 use stage::Stage;
+use steps::Steps;
 
-/// How long to wait for the next reply before the remaining ones count as missing.
+/// How long to wait for the next reply, besides `--work`, before the remaining ones count as missing.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum number and size of synthetic messages. Every message is tracked in memory, and some bodies are held
 /// there.
@@ -38,11 +42,12 @@ const GENERATED: u64 = 200;
 const LONGEST_WORK: Duration = Duration::from_secs(24 * 60 * 60);
 
 const INTRODUCTION: &str = "This demo sends messages with the client library to an emulator of SQL Server.\n\
-    The activator launches handlers as the messages arrive, and the demo verifies each reply.";
+    The activator launches handler processes as the messages arrive, and the demo verifies each reply.";
 
 const NEXT_STEPS: &str = "To try next:
-  ssbroker demo --messages 48 --work 1s    # the activator adds handlers while messages wait
-  ssbroker --help                          # how to launch your own program";
+  ssbroker demo --messages 96 --work 1s --min 2 --max 6    # the activator adds handlers while messages wait
+  ssbroker demo --keep                                     # a small shop in the web console, until Ctrl-C
+  ssbroker --help                                          # how to launch your own program";
 
 /// The module that logs each failed job. The shop's jobs fail on purpose and the console shows their errors, whereas the
 /// log would push the console's address off the screen.
@@ -70,7 +75,7 @@ pub(super) struct Arguments {
     /// Maximum number of concurrent handlers
     #[arg(long, default_value_t = 4)]
     max: u32,
-    /// Print one JSON object as the last line
+    /// Print one JSON object as the last line, without the steps and the staged Error message
     #[arg(long)]
     json: bool,
     /// Keep the emulator running afterwards, with a small shop, its jobs and its console, and print how to connect
@@ -102,7 +107,7 @@ pub(super) async fn run(arguments: Arguments) -> Result<ExitStatus, CliError> {
         terminal::remark(INTRODUCTION);
     }
 
-    let stage = Stage::set(&arguments).await?;
+    let stage = Stage::set(&arguments, Steps::new(&arguments, source.items.len() as u64)).await?;
     let mut shown = tokio::select! {
         shown = show(&stage, &source, &arguments) => shown,
         () = signals.next() => Ok(interrupted()),
@@ -157,7 +162,7 @@ async fn source(arguments: &Arguments) -> Result<Source, CliError> {
 
 /// Sends everything and reports the result.
 async fn show(stage: &Stage, source: &Source, arguments: &Arguments) -> Result<ExitStatus, CliError> {
-    let report = perform(stage, source, arguments.json).await?;
+    let report = perform(stage, source, arguments).await?;
     if arguments.json {
         terminal::say(report.to_json());
     } else {
@@ -169,10 +174,17 @@ async fn show(stage: &Stage, source: &Source, arguments: &Arguments) -> Result<E
     Ok(if report.is_well() { ExitStatus::Done } else { ExitStatus::NotWell })
 }
 
-async fn perform(stage: &Stage, source: &Source, quiet: bool) -> Result<Report, CliError> {
-    let started = Instant::now();
-    let outcome = traffic::run(stage, source, quiet).await?;
+async fn perform(stage: &Stage, source: &Source, arguments: &Arguments) -> Result<Report, CliError> {
+    let (started, reply_timeout) = (Instant::now(), REPLY_TIMEOUT + arguments.work);
+    let outcome = traffic::run(stage, source, reply_timeout).await?;
     let seconds = started.elapsed().as_secs_f64();
+
+    // A staged error must not distract from a real one.
+    let is_answered = outcome.counts.sent > 0 && outcome.lost == 0 && outcome.counts.faults.is_empty();
+    if is_answered && !arguments.json {
+        staged_error::run(stage, reply_timeout).await?;
+    }
+
     let handlers = stage.stop_activator().await;
     let leaked_conversations = stage.open_conversations().await?;
     Ok(Report::new(outcome, handlers, leaked_conversations, seconds))

@@ -67,7 +67,7 @@ pub(super) async fn run(stage: &Stage) -> Result<(), CliError> {
     add_watch(&own_program()?, &stage.connection_string()).await?;
     stage.start_activator(Some(&application(&own_program()?)))?;
 
-    let console = Server::bind(broker.clone(), Settings::local(stage.state_dir().to_owned())).await?;
+    let console = Server::bind(broker.clone(), Settings::demo(stage.state_dir().to_owned())).await?;
     terminal::remark(
         "the console's warnings are staged: some jobs and an order fail on purpose, so that you can try the fixes",
     );

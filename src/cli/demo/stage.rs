@@ -11,6 +11,7 @@ use tokio::task::JoinHandle;
 
 use super::Arguments;
 use super::report::{HandlerRun, Handlers};
+use super::steps::Steps;
 use crate::activator::config::{self, Resolver};
 use crate::activator::supervisor::Record;
 use crate::activator::{Activator, ActivatorError};
@@ -48,15 +49,15 @@ struct RunningActivator {
 
 impl Stage {
     /// Starts everything.
-    pub(super) async fn set(arguments: &Arguments) -> Result<Self, CliError> {
+    pub(super) async fn set(arguments: &Arguments, steps: Steps) -> Result<Self, CliError> {
         let emulator = Emulator::start()
             .await
             .map_err(|error| CliError::usage("cannot start the emulator").because(error))?;
         let broker = create_database(&emulator).await?;
         let folder = StateFolder::create("demo")?;
         let digest = digest_application(arguments, &own_program()?);
-        let stage =
-            Self { emulator, broker, activator: Mutex::default(), watched: Arc::default(), folder, digest };
+        let watched = Arc::new(Watched { handlers: Mutex::default(), steps });
+        let stage = Self { emulator, broker, activator: Mutex::default(), watched, folder, digest };
         stage.start_activator(None)?;
         Ok(stage)
     }
@@ -94,6 +95,10 @@ impl Stage {
             address.port(),
             self.emulator.password()
         )
+    }
+
+    pub(super) fn steps(&self) -> &Steps {
+        &self.watched.steps
     }
 
     pub(super) fn broker(&self) -> &Broker {
@@ -197,9 +202,9 @@ fn digest_application(arguments: &Arguments, program: &Path) -> String {
 }
 
 /// Watches the activator's records.
-#[derive(Default)]
 struct Watched {
     handlers: Mutex<Watch>,
+    steps: Steps,
 }
 
 #[derive(Default)]
@@ -207,7 +212,7 @@ struct Watch {
     handlers: Handlers,
     alive: u64,
     first_launch: Option<Instant>,
-    /// Runs are no longer collected after the report, because `--keep` launches handlers without end.
+    /// Runs are no longer collected or printed after the report, because `--keep` launches handlers without end.
     is_reported: bool,
 }
 
@@ -225,6 +230,10 @@ impl Watched {
 
     fn see(&self, record: &Record) {
         let mut watch = self.handlers();
+        if !watch.is_reported {
+            self.steps.print_record(record);
+        }
+
         match record {
             Record::Notified { .. } | Record::AtMax { .. } => watch.handlers.notifications += 1,
             Record::Launched { pid, .. } => {

@@ -5,15 +5,14 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::REPLY_TIMEOUT;
 use super::ledger::{Counts, Ledger};
 use super::source::{Item, Source};
 use super::stage::Stage;
+use super::steps::Steps;
 use crate::cli::digest::{END_OF_STREAM, REPLY, REQUEST, Reply, request_body, sha256};
 use crate::cli::exit::CliError;
 use crate::cli::terminal;
@@ -58,7 +57,7 @@ struct TrafficState {
     progress: watch::Sender<u64>,
     under_way: Arc<Semaphore>,
     sender: Sender,
-    bar: ProgressBar,
+    steps: Steps,
 }
 
 impl TrafficState {
@@ -69,7 +68,11 @@ impl TrafficState {
 }
 
 /// Sends everything, waits for the replies, and closes the dialogs.
-pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<Outcome, CliError> {
+pub(super) async fn run(
+    stage: &Stage,
+    source: &Source,
+    reply_timeout: Duration,
+) -> Result<Outcome, CliError> {
     let options = PoolOptions::default()
         .width(WIDTH)
         .max_sends(1000)
@@ -81,15 +84,20 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
         progress: watch::channel(0).0,
         under_way: Arc::new(Semaphore::new(MOST_UNDER_WAY as usize)),
         sender: sender.contract(ContractName::new(stage.contract())?),
-        bar: progress_bar(source.items.len() as u64, quiet),
+        steps: stage.steps().clone(),
     });
     let receiver = stage.broker().receive(stage.reply_queue()?).open().await?;
     // An interruption drops the set, which ends the collector before it could lose its server.
     let mut collector = JoinSet::new();
     collector.spawn(collect(Arc::clone(&shared), receiver));
     let work = async {
+        let messages = counted(source.items.len(), "message");
+        shared.steps.bar.reset();
+        shared
+            .steps
+            .print(format_args!("The dialog pool sends {messages}, on up to {WIDTH} dialogs at a time"));
         let skipped = send_all(&shared, source).await?;
-        wait_for_replies(&shared).await;
+        wait_for_replies(&shared, reply_timeout).await;
         pool.close().await?;
         // Dialogs that stay open are counted at the end.
         let _ = tokio::time::timeout(FAREWELL, pool.drained()).await;
@@ -101,7 +109,7 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
         never = tell_progress(&shared, stage) => match never {},
     };
     collector.shutdown().await;
-    shared.bar.finish_and_clear();
+    shared.steps.bar.finish_and_clear();
     let ledger = shared.ledger();
     let received = *shared.progress.borrow();
     let (counts, lost) = (ledger.counts().clone(), ledger.open());
@@ -110,16 +118,17 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
 
 /// Shows the number of handlers beside the progress bar. When no bar is drawn, it prints a progress line periodically.
 async fn tell_progress(shared: &TrafficState, stage: &Stage) -> Infallible {
-    let interval = if shared.bar.is_hidden() { PACE } else { REFRESH };
+    let bar = &shared.steps.bar;
+    let interval = if bar.is_hidden() { PACE } else { REFRESH };
     let mut pace = tokio::time::interval_at(Instant::now() + interval, interval);
     loop {
         pace.tick().await;
         let handlers = format!(", {} running", counted(stage.running_handlers(), "handler"));
-        if shared.bar.is_hidden() {
-            let (verified, length) = (shared.bar.position(), shared.bar.length().unwrap_or_default());
+        if bar.is_hidden() {
+            let (verified, length) = (bar.position(), bar.length().unwrap_or_default());
             terminal::remark(format_args!("{verified} of {length} verified{handlers}"));
         } else {
-            shared.bar.set_message(handlers);
+            bar.set_message(handlers);
         }
     }
 }
@@ -216,13 +225,13 @@ fn read_items(items: Vec<Item>) -> Read {
     read
 }
 
-/// Waits until every request has a reply, or until no reply has arrived for `REPLY_TIMEOUT`.
-async fn wait_for_replies(shared: &TrafficState) {
+/// Waits until every request has a reply, or until no reply has arrived for `timeout`.
+async fn wait_for_replies(shared: &TrafficState, timeout: Duration) {
     let mut progress = shared.progress.subscribe();
     while shared.ledger().open() > 0 {
-        if tokio::time::timeout(REPLY_TIMEOUT, progress.changed()).await.is_err() {
+        if tokio::time::timeout(timeout, progress.changed()).await.is_err() {
             terminal::remark(format_args!(
-                "no reply for {REPLY_TIMEOUT:?}; stopped waiting for {}",
+                "no reply for {timeout:?}; stopped waiting for {}",
                 shared.ledger().open()
             ));
             return;
@@ -283,22 +292,20 @@ fn check_reply(shared: &TrafficState, message: &Message) {
     let reply = serde_json::from_slice::<Reply>(message.body.as_bytes());
     match reply {
         Ok(reply) if message.message_type == REPLY => {
+            let is_first = !shared.ledger().counts().verified_by.contains_key(&reply.pid);
+            if is_first {
+                shared
+                    .steps
+                    .print(format_args!("Handler {} receives messages, and replies to each", reply.pid));
+            }
             shared.ledger().reply(&reply);
-            shared.bar.inc(1);
+            shared.steps.bar.inc(1);
         }
         Ok(_) => {
             shared.ledger().strange(format!("a message of type {} is not a reply", message.message_type))
         }
         Err(error) => shared.ledger().strange(format!("a reply is not readable: {error}")),
     }
-}
-
-/// A progress bar that is only drawn on a terminal.
-fn progress_bar(length: u64, quiet: bool) -> ProgressBar {
-    let target = if quiet { ProgressDrawTarget::hidden() } else { ProgressDrawTarget::stderr() };
-    let style = ProgressStyle::with_template("{bar:40} {pos} of {len} verified, {per_sec}, {eta} left{msg}");
-    let style = style.expect("the template is a constant");
-    ProgressBar::with_draw_target(Some(length), target).with_style(style)
 }
 
 #[cfg(test)]

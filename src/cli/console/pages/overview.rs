@@ -81,6 +81,12 @@ fn verdict(visit: &Visit, all: &[Problem]) -> Markup {
                     " This login " a href={ (visit.to("/findings")) "#hidden" } { "cannot read everything" } " that they need."
                 }
             }
+            @if visit.console.is_demo {
+                p {
+                    strong { "This is a demo, and its problems are staged." }
+                    " Some jobs and an order fail on purpose, so that you can try the fixes."
+                }
+            }
         }
     }
 }
