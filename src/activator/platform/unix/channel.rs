@@ -1,5 +1,6 @@
 //! The control channel on Unix: a socket in the state folder, for root and the daemon's user.
 
+use super::socket_path::SocketPath;
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
@@ -23,7 +24,8 @@ pub(crate) fn control_path(state_dir: &Path) -> PathBuf {
 
 /// Connects to the daemon that listens on `path`.
 pub(crate) async fn call(path: &Path) -> io::Result<UnixStream> {
-    UnixStream::connect(path).await
+    let path = SocketPath::new(path)?;
+    UnixStream::connect(path.as_path()).await
 }
 
 impl ControlChannel {
@@ -33,7 +35,7 @@ impl ControlChannel {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        let listener = UnixListener::bind(path)?;
+        let listener = UnixListener::bind(SocketPath::new(path)?.as_path())?;
         fs::set_permissions(path, Permissions::from_mode(0o600))?;
         Ok(Self { listener, path: path.to_owned() })
     }
