@@ -430,3 +430,89 @@ async fn a_command_without_a_kind_is_told_about_stdin_and_a_launched_one_follows
         assert_eq!(project.read("activator.toml").contains("scale = \"backlog\""), has_scale);
     }
 }
+
+#[tokio::test]
+async fn min_and_max_reach_the_file_unless_it_would_be_invalid() {
+    let project = Project::new().await;
+    for options in
+        ["--min 3 --max 2 -- sh", "--max 0 -- sh", "--max 70000 -- sh", "--min 2 --url http://127.0.0.1/"]
+    {
+        project.run(&format!("init orders {options}"), 2).await;
+        assert_eq!(fs::read_dir(&project.folder).unwrap().count(), 0, "{options}");
+    }
+
+    for (options, expected) in [
+        ("--jobs --max 2", "\njobs = true\nmax = 2 "),
+        ("--kind launch --min 9", "\nmin = 9\nmax = 9 "),
+        ("--kind launch --min 2 --max 8", "\nmin = 2\nmax = 8 "),
+    ] {
+        project.run(&format!("init orders --force {options} -- sh"), 0).await;
+        assert!(project.read("activator.toml").contains(expected), "{options}");
+        project.run("activator check", 0).await;
+    }
+
+    let again = |max: u32| format!("init orders --add --force --kind launch --max {max} -- sh");
+    project.run(&again(8), 0).await;
+    assert!(project.run(&again(7), 2).await.contains("has max = 8"));
+}
+
+#[tokio::test]
+async fn jobs_for_a_launched_worker_change_only_the_script() {
+    for options in ["--queue Orders", "--minimal", "--queue Orders --minimal"] {
+        let project = Project::new().await;
+        project.server.batch("CREATE QUEUE Orders").await;
+        let init = |more: &str| format!("init orders --kind launch --login ea {options} {more} -- sh");
+        project.run(&init(""), 0).await;
+        let without_jobs = project.read("activator.toml");
+
+        project.run(&init("--jobs --force"), 0).await;
+        assert_eq!(project.read("activator.toml"), without_jobs);
+        project.run(&init("--jobs --add --force"), 0).await;
+
+        project.run("setup run setup.sql", 0).await;
+        project.run_as("ea", "jobs list", 0).await;
+        assert_eq!(project.count("sys.service_queues WHERE name = N'pump_queue'").await, 0);
+    }
+}
+
+#[tokio::test]
+async fn the_next_commands_come_before_the_warning_and_a_skipped_script_is_named() {
+    let project = Project::new().await;
+    let printed = project.run("init orders --queue Orders --kind launch -- sh", 0).await;
+    let (commands, _) = printed.split_once("END CONVERSATION").unwrap();
+    assert!(commands.contains("ssbroker activator run") && !printed.contains("pump"), "{printed}");
+
+    let said = project.run("activator check --live", 1).await;
+    for id in ["[service-missing]", "[queue-missing]"] {
+        let fix = said.split_once(id).unwrap().1.lines().nth(1).unwrap();
+        assert!(fix.contains("`ssbroker setup run setup.sql`"), "{said}");
+    }
+    assert!(!said.contains("GRANT"), "{said}");
+}
+
+#[tokio::test]
+async fn the_printed_grants_let_the_sender_keep_the_dead_letters_of_its_own_queue_only() {
+    let project = Project::new().await;
+    project.init("").await;
+    let services = "--from //mail/client --from-queue mail_replies --to //mail/service --to-queue mail_queue";
+    project.run_printed(&format!("grants {services} --from-user shop --from-login shop")).await;
+
+    let insert = |queue: &str| {
+        format!(
+            "INSERT INTO ssbroker.dead_letters (parked, queue_name, service_name, service_contract_name, \
+                 message_type_name, conversation_handle, conversation_group_id, message_sequence_number, attempts, \
+                 cause, reason) \
+             VALUES (SYSUTCDATETIME(), N'[dbo].[{queue}]', N's', N'DEFAULT', N'DEFAULT', NEWID(), NEWID(), 0, 1, \
+                 N'refused', N'failed in {queue}')"
+        )
+    };
+    project.server.batch(&insert("mail_queue")).await;
+    project.write("own.sql", &insert("mail_replies"));
+    project.run_as("shop", "setup run own.sql", 0).await;
+
+    let listed = project.run_as("shop", "dlq list --json", 0).await.out;
+    assert!(
+        listed.contains("failed in mail_replies") && !listed.contains("failed in mail_queue"),
+        "{listed}"
+    );
+}

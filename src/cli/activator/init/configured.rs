@@ -9,6 +9,8 @@ use crate::activator::config::toml_string;
 
 /// The keys of `[app.http]` that an endpoint may require, but that may also be meant for one application only.
 const REQUEST_KEYS: [&str; 3] = ["headers", "ca", "format"];
+/// The value of `min` and `max` in a section without them.
+const DEFAULT_CONCURRENCY: i64 = 1;
 
 /// An `[[app]]` section of a valid configuration, with its references unresolved.
 pub(super) struct Configured(pub(super) Value);
@@ -61,8 +63,8 @@ impl Configured {
         })
     }
 
-    /// How it differs from the application that `plan` has for this watch. Settings that no option of `init` names, such
-    /// as `max`, may differ. The text quotes no URL and no argument, which can hold a secret.
+    /// How it differs from the application that `plan` has for this watch. Settings that the options do not name, such
+    /// as `timeout`, may differ. The text quotes no URL and no argument, which can hold a secret.
     pub(super) fn contradiction(
         &self,
         plan: &Plan<'_>,
@@ -91,10 +93,17 @@ impl Configured {
             return Some(format!("has kind = \"{kind}\"; check --kind and --url"));
         }
         let runs_jobs = self.get(&["jobs"]).and_then(Value::as_bool) == Some(true);
-        if runs_jobs != plan.runs_jobs {
+        if runs_jobs != plan.activator_runs_jobs() {
             let difference =
                 if runs_jobs { "runs jobs; add --jobs" } else { "runs no jobs; leave out --jobs" };
             return Some(difference.to_owned());
+        }
+
+        for (key, typed) in [("min", plan.min), ("max", plan.max)] {
+            let own = self.get(&[key]).and_then(Value::as_integer).unwrap_or(DEFAULT_CONCURRENCY);
+            if typed.is_some_and(|typed| i64::from(typed) != own) {
+                return Some(format!("has {key} = {own}; change that in the file, or leave out --{key}"));
+            }
         }
 
         self.other_handler(plan, typed_url).map(str::to_owned)

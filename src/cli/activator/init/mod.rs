@@ -44,7 +44,7 @@ const EXAMPLES: &str = "Examples:
   ssbroker init reports --jobs --dir reports -- python3 handler.py
   ssbroker init shipping-labels --watch Orders --url http://127.0.0.1:8080/labels --dir labels
   ssbroker init bills --add --language node --kind http --dir mail
-  ssbroker init shop --queue dbo.OrderQueue --kind launch --dir shop -- ./order-reader
+  ssbroker init shop --queue OrderQueue --kind launch --max 8 --dir shop -- ./order-reader
   ssbroker init --update-runtime --dir mail";
 
 #[derive(Debug, clap::Args)]
@@ -67,12 +67,20 @@ pub(in crate::cli) struct Arguments {
     /// Return each response of the endpoint, or the result of the handler of --language, as a reply
     #[arg(long, conflicts_with_all = ["command", "watch"])]
     reply: bool,
-    /// Handle the messages as jobs: side by side, in no order, and retried for a day
+    /// Handle the messages as jobs: side by side, in no order, and retried for a day; with --kind launch, only prepare
+    /// the database for a Rust worker that runs jobs
     #[arg(long, conflicts_with = "watch")]
     jobs: bool,
     /// Kind of handler [default: http with --url, otherwise feed]
     #[arg(long, value_enum)]
     kind: Option<Kind>,
+    /// Number of processes to launch when messages arrive [default: 1]
+    #[arg(long, value_name = "N", conflicts_with = "update_runtime")]
+    min: Option<u16>,
+    /// Maximum number of concurrent processes, requests or jobs [default: 4, or 16 for jobs that the activator runs; at
+    /// least --min]
+    #[arg(long, value_name = "N", conflicts_with = "update_runtime")]
+    max: Option<u16>,
     /// Deliver the changes of this watch (see `ssbroker watch add`) instead of creating a queue; repeat it for
     /// one application for each watch
     #[arg(long, value_name = "NAME")]
@@ -137,6 +145,9 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
         None => existing.is_some_and(|file| file.applications.iter().all(|app| app.database().is_some())),
     };
     let (handler, starter) = handler(name, arguments, environment)?;
+    if arguments.min.is_some() && matches!(handler, Handler::Http { .. }) {
+        return Err(CliError::usage("--min counts processes, and an HTTP endpoint has none; leave it out"));
+    }
     let mut plan = Plan {
         name,
         database: pinned_database(arguments, environment, is_pinned)?,
@@ -146,6 +157,8 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
         existing_queue: arguments.queue.as_ref(),
         login: arguments.login.as_deref(),
         runs_jobs: arguments.jobs,
+        min: arguments.min,
+        max: arguments.max,
         handler,
         starter,
         expects_204: false,
@@ -166,13 +179,13 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
             plan.starter.as_mut().is_some_and(|receiver| choose_responses(receiver, arguments));
     }
     write_files(&plan, arguments)?;
+    terminal::say(plan.next_steps(&arguments.dir, environment.get(CONNECTION).is_some()));
     if arguments.kind.is_none() && !arguments.command.is_empty() {
         terminal::remark(
             "messages will arrive on the program's stdin (--kind feed); a program that runs RECEIVE itself needs \
              --kind launch",
         );
     }
-    terminal::say(plan.next_steps(&arguments.dir, environment.get(CONNECTION).is_some()));
     Ok(ExitStatus::Done)
 }
 
@@ -330,15 +343,15 @@ fn objects(arguments: &Arguments, existing: Option<&Existing>) -> Objects {
         Objects::All
     } else if !is_minimal && arguments.queue.is_some() {
         match arguments.kind {
-            Some(Kind::Launch) => Objects::ForLaunches,
+            Some(Kind::Launch) if !arguments.jobs => Objects::ForLaunches,
             _ => Objects::ForReceiving { runs_jobs: arguments.jobs },
         }
     } else if !is_minimal {
         Objects::WithoutWatches
-    } else if arguments.kind == Some(Kind::Launch) {
-        Objects::None
     } else if arguments.jobs {
         Objects::JobTables
+    } else if arguments.kind == Some(Kind::Launch) {
+        Objects::None
     } else {
         Objects::OrderedTables
     }
@@ -350,11 +363,6 @@ fn handler<'a>(
     environment: &Environment,
 ) -> Result<(Handler<'a>, Option<Starter>), CliError> {
     let Arguments { language, kind, reply, .. } = arguments;
-    if arguments.jobs && *kind == Some(Kind::Launch) {
-        return Err(CliError::usage(
-            "--jobs cannot be used with --kind launch, whose handlers receive their own messages",
-        ));
-    }
     let local = (language.is_some() && *kind == Some(Kind::Http)).then_some(LOCAL_URL);
     match (kind, arguments.url.as_deref().or(local), language) {
         // The package does not reply.

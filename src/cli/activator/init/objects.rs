@@ -20,9 +20,9 @@ pub(super) enum Objects {
     JobTables,
     /// `--minimal` for messages that the activator receives in order.
     OrderedTables,
-    /// `--minimal` for a handler that receives by itself.
+    /// `--minimal` for a handler that receives by itself, and runs no jobs.
     None,
-    /// `--queue` for a handler that receives by itself: the dead-letter table, which launching itself does not need.
+    /// `--queue` for such a handler: the dead-letter table, which launching itself does not need.
     ForLaunches,
     /// `--queue` for the other handlers: no pump, but the table that keeps undeliverable replies.
     ForReceiving {
@@ -78,15 +78,7 @@ impl Objects {
         ))
     }
 
-    /// The warning for a program that receives by itself. The pump alone is not enough, because some senders also share
-    /// a dialog to an unknown target.
-    pub(super) fn warning(self) -> Option<String> {
-        matches!(self, Self::None | Self::ForLaunches).then(|| {
-            "Warning: if your program runs END CONVERSATION after each message, it can lose messages that ssbroker sends.\n\
-             Without the pump, ssbroker's senders put many messages on one dialog, and ending it deletes the unread ones.\n\
-             Before you send to such a program with ssbroker, add the rest of the objects, and run this for each service of the queue:\n\
-             EXEC ssbroker.set_target @service = N'SERVICE', @dialogs = N'separate';"
-                .to_owned()
-        })
+    pub(super) fn has_pump(self) -> bool {
+        matches!(self, Self::All | Self::WithoutWatches)
     }
 }

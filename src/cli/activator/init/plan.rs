@@ -13,7 +13,7 @@ use crate::cli::exit::CliError;
 use crate::cli::server::CONNECTION;
 use crate::cli::setup::{check_name, render};
 use crate::client::statements::setup_tables::{REQUIRE_OWNER, SKIP_UNLESS_OWNER};
-use crate::client::{JobNames, QueueName, WATCH_SCHEMA, quote};
+use crate::client::{CREATE_TABLES, JobNames, QueueName, WATCH_SCHEMA, quote};
 use crate::printable::{shell_command, shell_option, shell_word};
 
 pub(super) const CONFIGURATION: &str = "activator.toml";
@@ -37,6 +37,10 @@ const REENABLE: &str = "reenable = { after = \"30s\", at_most = 3 } # enables th
                         has disabled it\n";
 const SCALE: &str = "scale = \"backlog\" # a burst gets a process for each conversation group, up to max\n";
 
+/// The values of `max` without `--max`.
+const DEFAULT_MAX: u16 = 4;
+const DEFAULT_MAX_JOBS: u16 = 16;
+
 /// The message type of the replies that `--reply` sets up.
 pub(super) const REPLY_TYPE: &str = "DEFAULT";
 
@@ -54,7 +58,11 @@ pub(super) struct Plan<'a> {
     /// The queue of `--queue`.
     pub(super) existing_queue: Option<&'a QueueName>,
     pub(super) login: Option<&'a str>,
+    /// Whether the messages are jobs, which either the activator or a launched worker runs.
     pub(super) runs_jobs: bool,
+    /// The values of `--min` and `--max`.
+    pub(super) min: Option<u16>,
+    pub(super) max: Option<u16>,
     pub(super) handler: Handler<'a>,
     /// The starter program that `--language` generates.
     pub(super) starter: Option<Starter>,
@@ -143,15 +151,11 @@ impl Plan<'_> {
             Some(database) => format!("database = {}, ", toml_string(database)),
             None => String::new(),
         };
-        let concurrency = |what: &str| match self.runs_jobs {
-            true => "jobs = true\nmax = 16 # jobs at once".to_owned(),
-            false => format!("max = 4 # concurrent {what}"),
-        };
-        let timeout = if self.runs_jobs { JOB_TIMEOUT } else { "" };
+        let timeout = if self.activator_runs_jobs() { JOB_TIMEOUT } else { "" };
         let handler = match &self.handler {
             Handler::Http { url, replies } => format!(
                 "kind = \"http\"\n{}\n\n[app.http]\nurl = {}\n{}{timeout}{}{}",
-                concurrency("requests"),
+                self.concurrency("requests"),
                 toml_string(url),
                 self.secret_line(),
                 self.success_line(*replies),
@@ -172,7 +176,7 @@ impl Plan<'_> {
                     arguments_line(words),
                     if *replies { " # the last one is the message type of the replies" } else { "" },
                     toml_string(&work_dir.to_string_lossy()),
-                    concurrency("processes"),
+                    self.concurrency("processes"),
                     if *replies { format!("\n[app.feed]\n{NOTIFY_SENDER}") } else { String::new() }
                 )
             }
@@ -180,6 +184,22 @@ impl Plan<'_> {
         format!(
             "\n[[app]]\nname = {name}\non = {{ {database}schema = {schema}, queue = {queue} }}\n{handler}"
         )
+    }
+
+    /// A launched worker runs its jobs by itself. For it, `timeout` would limit the whole process.
+    pub(super) fn activator_runs_jobs(&self) -> bool {
+        self.runs_jobs && !self.handler.is_launched_reader()
+    }
+
+    /// The lines for `jobs`, `min` and `max`. `what` names the things that `max` counts, unless they are jobs.
+    fn concurrency(&self, what: &str) -> String {
+        let (jobs, default, comment) = match self.activator_runs_jobs() {
+            true => ("jobs = true\n", DEFAULT_MAX_JOBS, "jobs at once".to_owned()),
+            false => ("", DEFAULT_MAX, format!("concurrent {what}")),
+        };
+        let min = self.min.map(|min| format!("min = {min}\n")).unwrap_or_default();
+        let max = self.max.unwrap_or_else(|| default.max(self.min.unwrap_or_default()));
+        format!("{jobs}{min}max = {max} # {comment}")
     }
 
     fn secret_line(&self) -> String {
@@ -281,24 +301,9 @@ impl Plan<'_> {
         let word = |path: &Path| path_word(dir, path);
         let file = |name: &str| word(Path::new(name));
         let mut lines = vec![String::new()];
-        let has_choice = self.watches.is_empty() && !self.handler.is_launched_reader();
-        if has_choice && !self.runs_jobs {
-            lines.push(
-                "Messages are handled in order. For independent work, such as mail, run init with --jobs."
-                    .to_owned(),
-            );
-        }
-        lines.extend(self.objects.missing());
-        lines.extend(self.objects.warning());
         if !has_connection {
             let database = self.database.as_deref().unwrap_or("NAME");
             lines.push(format!("Set {CONNECTION} to a connection string with Database={database}."));
-        }
-        if !self.enables_broker {
-            lines.push(
-                "The script does not enable Service Broker; that of `ssbroker setup print enable` does."
-                    .to_owned(),
-            );
         }
         lines.extend(self.starter.as_ref().and_then(|starter| starter.before_build(word)));
         if let Some(command) = self.starter.as_ref().and_then(|starter| starter.build_command(word)) {
@@ -316,7 +321,6 @@ impl Plan<'_> {
                 None => format!("Requests are signed with the secret in {secret}; give it to the endpoint."),
             });
         }
-        lines.extend(self.same_endpoint.iter().flat_map(|other| self.notes_on_sharing(other)));
         lines.push("Create the database objects, as a member of db_owner:".to_owned());
         lines.push(format!("  ssbroker setup run {}", file(&self.script_file())));
         lines.push(match (self.existing, self.login) {
@@ -328,7 +332,40 @@ impl Plan<'_> {
         });
         lines.push(format!("  ssbroker activator run --config {}", file(CONFIGURATION)));
         lines.push(self.last_step());
+        lines.extend(self.notes().iter().map(|note| format!("\n{note}")));
         lines.join("\n")
+    }
+
+    /// The paragraphs that follow the next steps.
+    fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        // The pump alone is not enough, because some senders also share a dialog to an unknown target.
+        if self.handler.is_launched_reader() && !self.objects.has_pump() {
+            notes.push(format!(
+                "Warning: if your program runs END CONVERSATION after each message, it can lose messages that ssbroker sends.\n\
+                 ssbroker puts many messages on one conversation, and ending it deletes the unread ones.\n\
+                 So before you send to such a program with ssbroker, install all of ssbroker's objects with\n\
+                 {CREATE_TABLES}, and run this for each service of the queue:\n\
+                 EXEC ssbroker.set_target @service = N'SERVICE', @dialogs = N'separate';"
+            ));
+        }
+        notes.extend(self.same_endpoint.iter().flat_map(|other| self.notes_on_sharing(other)));
+        if !self.enables_broker {
+            notes.push(
+                "The script does not enable Service Broker; that of `ssbroker setup print enable` does."
+                    .to_owned(),
+            );
+        }
+
+        let has_choice = self.watches.is_empty() && !self.handler.is_launched_reader();
+        if has_choice && !self.runs_jobs {
+            notes.push(
+                "Messages are handled in order. For independent work, such as mail, run init with --jobs."
+                    .to_owned(),
+            );
+        }
+        notes.extend(self.objects.missing());
+        notes
     }
 
     /// What the user must know about an endpoint that another application already has.
