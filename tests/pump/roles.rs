@@ -80,7 +80,6 @@ async fn a_sender_sends_only_from_its_own_service() {
         (&delayed("orders", "orders"), "needs RECEIVE"),
         (&delayed("web", "//ssbroker/watch/Salaries"), "internal"),
         ("UPDATE ssbroker.delayed_messages SET message_body = 0x", "permission"),
-        ("SELECT * FROM ssbroker.dead_letters", "permission"),
     ];
     assert_denied(&sender, &forbidden).await;
     assert_cannot_escalate(&sender).await;

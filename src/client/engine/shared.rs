@@ -259,7 +259,8 @@ impl Engine {
             "they are kept in ssbroker.unsent"
         } else {
             &format!(
-                "they are dropped; run sql/07-sending.sql or {CREATE_TABLES} to keep such replies in ssbroker.unsent"
+                "they are dropped; run sql/07-sending.sql or {CREATE_TABLES} to keep such replies in ssbroker.unsent; \
+                 if that table exists, add the login's user to the role ssbroker_consumer"
             )
         };
         tracing::warn!(
@@ -305,7 +306,7 @@ impl Engine {
                 queue = &*self.queue, %conversation,
                 "a conversation stays open because messages that were sent on it may not have been delivered; \
                  run sql/07-sending.sql or {CREATE_TABLES} to keep such messages in ssbroker.unsent, \
-                 or see `ssbroker doctor`"
+                 or see `ssbroker doctor`; if that table exists, add the login's user to the role ssbroker_consumer"
             );
         }
         let ends_first = self.settings.end_first != EndFirst::Never;

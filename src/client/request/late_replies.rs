@@ -59,8 +59,8 @@ fn log_kept(reply: &Message, results: &Results) -> Result<()> {
         _ => log(
             reply,
             &format!(
-                "a reply that nobody waits for is discarded; run sql/05-dead-letters.sql or {CREATE_TABLES} to \
-                 keep such replies"
+                "a reply that nobody waits for is discarded; to keep such replies, run sql/05-dead-letters.sql or \
+                 {CREATE_TABLES}; if the dead-letter table exists, add the login's user to the role ssbroker_consumer"
             ),
         ),
     }

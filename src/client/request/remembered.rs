@@ -66,7 +66,7 @@ pub(super) async fn verify(sessions: &SessionPool) -> Result<()> {
         if results.first_row().is_none_or(|row| !matches!(row.get::<Option<i32>>(table), Ok(Some(_)))) {
             let text = format!(
                 "the table ssbroker.{table} is missing: run sql/09-waiters.sql or {CREATE_TABLES}, or do not \
-                 remember requests; if it exists, this login has no permission on it"
+                 remember requests; if it exists, add the login's user to the role ssbroker_sender"
             );
             return Err(Error::new(ErrorKind::ObjectMissing, text));
         }

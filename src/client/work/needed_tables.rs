@@ -48,7 +48,7 @@ pub(super) fn missing_table(table: &str) -> Error {
     };
     let text = format!(
         "the table ssbroker.{table} is missing: call broker.ensure_tables(&[Table::{wanted:?}]), or run \
-         sql/{script} or {CREATE_TABLES}; if it exists, this login has no permission on it"
+         sql/{script} or {CREATE_TABLES}; if it exists, add the login's user to the role ssbroker_consumer"
     );
     Error::new(ErrorKind::ObjectMissing, text)
 }

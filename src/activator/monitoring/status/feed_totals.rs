@@ -383,7 +383,8 @@ impl FeedTotals {
             text: format!("the feed of {app} has stopped at a message that it cannot dead-letter: {reason}"),
             cure: format!(
                 "create the dead-letter table in the queue's database with {CREATE_TABLES} or \
-                 sql/05-dead-letters.sql; the message stays in the queue until then"
+                 sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer; the message \
+                 stays in the queue until then"
             ),
         });
         let stalled = held.or(paused).or_else(|| self.failure_warning(application, audience));

@@ -13,13 +13,15 @@
 {{ require_owner|sql }}
 {{ roles|sql }}
 {{ skip_unless_owner|sql }}
--- Begins conversations, sends, and reads the replies.
+-- Begins conversations, sends, and reads the replies. The role ssbroker_consumer keeps a failing or late reply as a dead letter,
+-- and shows only the rows of the queues that the user may receive from.
 {{ user(from.user, from.login) }}
 GO
 {{ owner(from.service, from.user) }}
 GRANT RECEIVE ON {{ from.queue|queue }} TO {{ from.user|name }};
 GRANT REFERENCES ON CONTRACT::{{ (contract or "DEFAULT")|name }} TO {{ from.user|name }};
 ALTER ROLE [ssbroker_sender] ADD MEMBER {{ from.user|name }};
+ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ from.user|name }};
 GO
 {% endif %}
 {% if receiver and at_to %}

@@ -316,7 +316,10 @@ impl BatchRun<'_> {
                 telemetry::put_aside(queue, PutAside::ConversationEnded, 1);
                 let advice = match engine.settings.retries.action {
                     PoisonAction::Park => {
-                        format!("; to keep such messages, create the dead-letter table with {CREATE_TABLES}")
+                        format!(
+                            "; to keep such messages, create the dead-letter table with {CREATE_TABLES}; if it exists, \
+                             add the login's user to the role ssbroker_consumer"
+                        )
                     }
                     PoisonAction::EndConversation => String::new(),
                 };
@@ -334,7 +337,7 @@ fn blocked(message: &Message, queue: &str, reason: &str) -> Error {
         "message {} of conversation {} (type {}) cannot be handled: {reason}. It stays on queue {queue}, because \
          its conversation carries other messages and there is no dead-letter table that this login can write. \
          Create the table with {CREATE_TABLES}, sql/05-dead-letters.sql or \
-         broker.ensure_tables(&[Table::DeadLetters])",
+         broker.ensure_tables(&[Table::DeadLetters]); if it exists, add the login's user to the role ssbroker_consumer",
         message.sequence_number, message.conversation, message.message_type
     );
     Error::new(ErrorKind::Handler, text).on_conversation(message.conversation)

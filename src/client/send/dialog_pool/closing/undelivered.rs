@@ -72,7 +72,8 @@ impl Undelivered {
                 stuck,
                 format!(
                     "{stuck} messages of failed dialogs stay in the transmission queue; create ssbroker.unsent \
-                     with sql/07-sending.sql or {CREATE_TABLES} to keep them"
+                     with sql/07-sending.sql or {CREATE_TABLES} to keep them; if that table exists, add the login's user \
+                     to the role ssbroker_sender"
                 ),
             ),
         ];
