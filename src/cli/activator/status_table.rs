@@ -1,5 +1,6 @@
 //! The status and the history of a daemon as text for people. Pure.
 
+use super::super::recipe::{Recipe, recipe};
 use super::super::table::table;
 use crate::activator::Run;
 use crate::activator::status::{AppStatus, ListenerStatus, PairRole, PairStatus, Status, Warning};
@@ -133,16 +134,74 @@ fn listener_row(listener: &ListenerStatus) -> [String; 5] {
 }
 
 fn warnings(text: &mut String, of: &str, warnings: &[Warning]) {
+    let mut listed = Vec::new();
     for Warning { id, since, text: what, cure } in warnings {
-        write!(text, "\n{of}: {what} [{id}, since {since}]\n    {cure}\n")
+        let fix = lines_of_fix(cure, &mut listed).join("\n    ");
+        write!(text, "\n{of}: {what} [{id}, since {since}]\n    {fix}\n")
             .expect("writing to a string does not fail");
     }
 }
 
+/// Sets the numbered steps of a fix as a list. `listed` has the recipes of the application's earlier warnings, which are
+/// not repeated.
+fn lines_of_fix<'a>(cure: &'a str, listed: &mut Vec<Recipe<'a>>) -> Vec<String> {
+    let commented = cure.strip_prefix("/* ").and_then(|rest| rest.split_once(" */ "));
+    let (prose, statements) = commented.map_or((cure, None), |(prose, statements)| (prose, Some(statements)));
+    let Some(recipe) = recipe(prose) else { return vec![cure.to_owned()] };
+
+    // The later steps can differ in how they quote the queue.
+    let is_listed =
+        |other: &Recipe<'_>| other.steps.first() == recipe.steps.first() && other.after == recipe.after;
+    let mut lines = Vec::new();
+    if listed.iter().any(is_listed) {
+        // The last sentence before the steps only introduces them.
+        lines.extend(recipe.before.rsplit_once(". ").map(|(own_advice, _)| format!("{own_advice}.")));
+        lines.push("See also the numbered steps above.".to_owned());
+    } else {
+        lines.push(recipe.before.to_owned());
+        lines.extend(recipe.steps.iter().zip(1..).map(|(step, number)| format!("  {number}. {step}")));
+        lines.extend(recipe.after.map(str::to_owned));
+        listed.push(recipe);
+    }
+
+    lines.extend(statements.map(str::to_owned));
+    lines
+}
+
 #[cfg(test)]
 mod tests {
-    use super::status;
-    use crate::activator::status::Status;
+    use super::{status, warnings};
+    use crate::activator::status::{Status, Warning};
+    use crate::diagnosis::recipes::poison_message;
+
+    #[test]
+    fn a_recipe_is_listed_once_and_each_warning_keeps_its_own_advice() {
+        let in_comment = format!("/* {} */ ALTER QUEUE q WITH STATUS = ON;", poison_message("dbo.q"));
+        let in_prose = format!("find the cause. {}", poison_message("'[dbo].[q]'"));
+        let warning = |cure: &String| Warning {
+            id: "id".to_owned(),
+            since: "noon".to_owned(),
+            text: "it fails".to_owned(),
+            cure: cure.clone(),
+        };
+
+        for cures in [[&in_comment, &in_prose], [&in_prose, &in_comment]] {
+            let mut text = String::new();
+            warnings(&mut text, "orders", &cures.map(warning));
+
+            for once in [
+                "\n      1. If",
+                "\n      7. Resume",
+                "Pause every",
+                "find the cause.",
+                "\n    ALTER QUEUE",
+                "above",
+            ] {
+                assert_eq!(text.matches(once).count(), 1, "{once}\n{text}");
+            }
+            assert!(text.lines().all(|line| line.len() < 140), "{text}");
+        }
+    }
 
     #[test]
     fn the_status_shows_what_is_known_and_every_warning_with_its_cure() {

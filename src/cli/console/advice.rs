@@ -29,35 +29,6 @@ pub(super) fn split(cure: &str) -> Advice<'_> {
     Advice { before: sentence(before), code: Some(code.trim_end()), after: sentence(after) }
 }
 
-/// A text with numbered steps.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Recipe<'a> {
-    pub(super) before: &'a str,
-    pub(super) steps: Vec<&'a str>,
-    pub(super) after: Option<&'a str>,
-}
-
-/// Finds the steps in a text such as "Do this: 1. First. 2. Second. A remark." The last step is one sentence.
-pub(super) fn recipe(text: &str) -> Option<Recipe<'_>> {
-    let (before, mut rest) = split_prose(text, ": 1. ")?;
-    let mut steps = Vec::new();
-    while let Some((step, later)) = split_prose(rest, &format!(". {}. ", steps.len() + 2)) {
-        steps.push(step);
-        rest = later;
-    }
-
-    let (last, after) = split_prose(rest, ". ").unzip();
-    steps.push(last.unwrap_or(rest));
-    Some(Recipe { before, steps, after })
-}
-
-/// Splits at the first separator outside backticks. The first part keeps the separator's punctuation mark.
-fn split_prose<'a>(text: &'a str, separator: &str) -> Option<(&'a str, &'a str)> {
-    let is_prose = |at: usize| text[..at].matches('`').count().is_multiple_of(2);
-    let (at, _) = text.match_indices(separator).find(|(at, _)| is_prose(*at))?;
-    Some((&text[..=at], &text[at + separator.len()..]))
-}
-
 /// Puts an application's name in place of `APP`, unless the name could end a comment or a command's backticks, or
 /// looks like an option.
 pub(super) fn for_application(cure: &str, app: &str) -> String {
@@ -103,7 +74,8 @@ fn sentence(text: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{for_application, recipe, split};
+    use super::{for_application, split};
+    use crate::cli::recipe::recipe;
     use crate::diagnosis::recipes::poison_message;
 
     #[test]

@@ -8,6 +8,7 @@ use crate::cli::console::advice;
 use crate::cli::console::problems::{Health, Page, Problem, Remedy};
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
+use crate::cli::recipe::recipe;
 use crate::printable;
 
 pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
@@ -42,7 +43,7 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
 
 /// Numbered steps are set as a list.
 fn prose(text: Option<&str>) -> Markup {
-    let Some(recipe) = text.and_then(advice::recipe) else { return sentence(text) };
+    let Some(recipe) = text.and_then(recipe) else { return sentence(text) };
     html! {
         (sentence(Some(recipe.before)))
         ol { @for step in recipe.steps { li { (with_code(step)) } } }
