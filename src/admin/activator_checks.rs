@@ -117,6 +117,11 @@ impl Admin<'_> {
         Ok((row.get("database_name")?, row.get("user_name")?))
     }
 
+    /// Whether the login sees every object of the connection's database.
+    pub(crate) async fn sees_definitions(self) -> Result<bool> {
+        is_set(&self.only_row(&Statement::look(texts::DATABASE_USER)).await?, "sees_definitions")
+    }
+
     /// Whether the login may end the conversations of a queue in the connection's database.
     pub(crate) async fn ownership(self, queue: &QueueName) -> Result<Ownership> {
         let user = self.only_row(&Statement::look(texts::DATABASE_USER)).await?;

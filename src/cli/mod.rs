@@ -28,6 +28,7 @@ mod outage;
 mod preview;
 mod progress;
 mod purge;
+mod recipe;
 mod reroute;
 mod routes;
 #[cfg(feature = "scaler")]

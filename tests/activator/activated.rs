@@ -129,7 +129,9 @@ async fn the_day_of_moving_goes_as_its_page_says_and_back() {
     place.run(&setting[2]);
     place.run(setting[3].lines().next().unwrap());
     let day: Vec<_> = blocks("docs/activator/migration.md", "sh").collect();
-    let [look, convert, ask, start, see, stop] = &day[..] else { panic!("the page has other blocks") };
+    let [look, convert, ask, start, see, stop, _, _, _] = &day[..] else {
+        panic!("the page has other blocks")
+    };
     assert!(place.run(look).0.contains("valid"));
     place.run(convert);
     place.run(ask);

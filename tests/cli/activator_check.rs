@@ -133,6 +133,28 @@ fn a_program_that_cannot_be_started_here_is_named_with_what_to_do() {
     assert!(!String::from_utf8_lossy(&output.stderr).contains("application orders"), "{output:?}");
 }
 
+#[cfg(unix)]
+#[test]
+fn windows_line_ends_in_a_script_are_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    for (name, content, app, is_warned) in [
+        ("reader", "#!/bin/sh\r\nexit\r\n", "command = './reader'", true),
+        ("reader", "#!/bin/sh -e\r\n", "command = './reader'", true),
+        ("reader", "#!/bin/sh\necho '\r\n'", "command = './reader'", false),
+        ("reader.sh", "exit\r\n", "command = 'sh'\nargs = ['./reader.sh']\nwork_dir = '.'", true),
+        ("reader.py", "pass\r\n", "command = 'python3'\nargs = ['reader.py']\nwork_dir = '.'", false),
+    ] {
+        std::fs::write(folder.path().join(name), content).unwrap();
+        let output = check(&written(folder.path(), CONNECTION, app));
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(
+            (output.status.code(), said.contains("Windows line end")),
+            (Some(0), is_warned),
+            "{app}: {said}"
+        );
+    }
+}
+
 #[test]
 fn a_secret_file_is_taken_from_the_folder_of_the_configuration() {
     let folder = tempfile::tempdir().unwrap();

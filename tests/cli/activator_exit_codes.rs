@@ -87,7 +87,7 @@ async fn a_state_folder_that_the_system_refuses_exits_4() {
     command.args(["activator", "run", "--config", file.to_str().unwrap()]);
     let (code, said) = ended(command).await;
     assert!(code == Some(4) && said.contains("the activator cannot run"), "{code:?}\n{said}");
-    assert!(said.contains("`state.dir`"), "{said}");
+    assert!(said.contains("--state") && said.contains("`state.dir`"), "{said}");
 }
 
 /// Exit code 5: a signal arrives while the command waits for an answer.

@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStderr};
 
 use crate::support::signals::{self, Signal, heed};
-use crate::support::{Backend, DEADLINE, Embedded, without_server};
+use crate::support::{Backend, DEADLINE, Embedded, Ended, without_server};
 
 struct Daemon {
     process: Child,
@@ -20,8 +20,12 @@ struct Daemon {
 
 impl Daemon {
     fn start(config: &Path, variables: &[(&str, &str)]) -> Self {
+        Self::start_with(config, &[], variables)
+    }
+
+    fn start_with(config: &Path, options: &[&str], variables: &[(&str, &str)]) -> Self {
         let mut command = without_server(&["activator", "run", "--config"]);
-        command.arg(config).envs(variables.iter().copied());
+        command.arg(config).args(options).envs(variables.iter().copied());
         heed(command.as_std_mut(), Signal::SIGHUP);
         let mut process = command.stderr(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
         let log = BufReader::new(process.stderr.take().unwrap()).lines();
@@ -102,6 +106,87 @@ async fn notification_services_come_and_go_with_the_file_and_sighup_has_it_read_
     daemon.says("configuration: notification service //a is removed").await;
     daemon.signal(Signal::SIGHUP);
     daemon.says("the configuration was reloaded and is unchanged").await;
+    daemon.stop().await;
+}
+
+/// Returns the answer to `activator reload`.
+async fn reload(state: &Path) -> String {
+    let output = without_server(&["activator", "reload", "--state"]).arg(state).output().await.unwrap();
+    let ended = Ended::from(output);
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    ended.out
+}
+
+#[tokio::test]
+async fn a_chosen_state_folder_of_any_length_overrides_the_file_and_reload_names_what_waits_for_a_restart() {
+    let embedded = Embedded::start().await;
+    let connection = embedded.connection_string();
+    create(&Broker::connect(&connection).await.unwrap(), "a").await;
+    let folder = tempfile::tempdir().unwrap();
+    let (file, state) = (folder.path().join("activator.toml"), folder.path().join("o".repeat(120)));
+    let save = |in_file: &str, more: &str| {
+        let draft = folder.path().join("draft");
+        std::fs::write(&draft, text(&folder.path().join(in_file), &connection, &["a"]) + more).unwrap();
+        std::fs::rename(draft, &file).unwrap();
+    };
+
+    save("first", "");
+    let mut daemon = Daemon::start_with(&file, &["--state", state.to_str().unwrap()], &[]);
+    daemon.says("listening on //a, queue").await;
+    crate::support::until("the socket exists", || state.join("activator.sock").exists()).await;
+    save("second", "max = 2\n");
+    daemon.says("max 2 instead of").await;
+    assert_eq!(reload(&state).await, "the configuration is already in effect\n");
+
+    // The activator notices the file before it is asked.
+    save("second", "max = 2\n[log]\nlevel = 'debug'\n[metrics]\nlisten = '127.0.0.1:9464'\n");
+    daemon.says("[metrics] has changed").await;
+    let answer = reload(&state).await;
+    assert!(answer.starts_with("the changes to [log], [metrics] wait for a restart"), "{answer}");
+    daemon.signal(Signal::SIGHUP);
+    daemon.says(answer.trim_end()).await;
+
+    save("second", "max = 3\n");
+    assert!(!reload(&state).await.contains("restart"));
+    let log = daemon.stop().await;
+    assert!(!log.contains("[state]") && !folder.path().join("first").exists(), "{log}");
+}
+
+#[tokio::test]
+async fn an_inherited_ignored_sigchld_hides_no_exit_code() {
+    let embedded = Embedded::start().await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("activator.toml");
+    let app = crate::activator::daemon::shell("orders", "exit 3", "kind = 'resident'");
+    std::fs::write(&file, text(folder.path(), &embedded.connection_string(), &["a"]) + &app).unwrap();
+
+    let mut command = without_server(&["activator", "run", "--config"]);
+    signals::ignore(command.arg(&file).as_std_mut(), Signal::SIGCHLD);
+    let mut process = command.stderr(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
+    let log = BufReader::new(process.stderr.take().unwrap()).lines();
+    let mut daemon = Daemon { process, log, said: Vec::new() };
+    daemon.says("ended with exit code 3").await;
+    daemon.stop().await;
+}
+
+#[tokio::test]
+async fn the_services_of_the_system_take_no_state_folder() {
+    let output = without_server(&["activator", "service", "install", "--help"]).output().await.unwrap();
+    let help = Ended::from(output).out;
+    assert!(help.contains("--config") && !help.contains("--state"), "{help}");
+}
+
+#[tokio::test]
+async fn a_missing_notification_service_leads_to_the_script_of_init() {
+    let embedded = Embedded::start().await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("activator.toml");
+    std::fs::write(&file, text(folder.path(), &embedded.connection_string(), &["a"])).unwrap();
+
+    let mut daemon = Daemon::start(&file, &[]);
+    daemon.says("there is no service //a in database").await;
+    let line = daemon.said.last().unwrap();
+    assert!(line.contains("`ssbroker setup run setup.sql`") && !line.contains("VIEW DEFINITION"), "{line}");
     daemon.stop().await;
 }
 

@@ -28,7 +28,17 @@ impl Unprivileged {
 
     /// Returns a command that runs as `nobody` if the tests run as root, and as the current user otherwise.
     pub(crate) fn command(&self) -> Command {
-        let mut command = Command::new(self.folder.path().join("ssbroker"));
+        self.as_user(Command::new(self.folder.path().join("ssbroker")))
+    }
+
+    /// Returns `sh` for the same user, with the program on its `PATH`.
+    pub(crate) fn shell(&self) -> Command {
+        let mut shell = Command::new("sh");
+        shell.env("PATH", format!("{}:{}", self.folder.path().display(), std::env::var("PATH").unwrap()));
+        self.as_user(shell)
+    }
+
+    fn as_user(&self, mut command: Command) -> Command {
         command.current_dir(self.folder.path());
         if self.folder.path().metadata().unwrap().uid() == 0 {
             command.uid(NOBODY).gid(NOBODY);

@@ -17,6 +17,8 @@ pub struct ConfigFile {
     path: PathBuf,
     reading: Reading,
     resolver: Arc<dyn Resolver + Send + Sync>,
+    /// The state folder that overrides the one in the file.
+    state_dir: Option<PathBuf>,
     /// The secret files that the last load read or tried to read.
     secret_files: Arc<Mutex<BTreeSet<PathBuf>>>,
 }
@@ -28,7 +30,19 @@ impl ConfigFile {
         reading: Reading,
         resolver: impl Resolver + Send + Sync + 'static,
     ) -> Self {
-        Self { path: path.into(), reading, resolver: Arc::new(resolver), secret_files: Arc::default() }
+        Self {
+            path: path.into(),
+            reading,
+            resolver: Arc::new(resolver),
+            state_dir: None,
+            secret_files: Arc::default(),
+        }
+    }
+
+    /// Overrides `state.dir` on every load, if a folder is given.
+    #[cfg(all(feature = "cli", feature = "emulator"))]
+    pub(crate) fn with_state_dir(self, state_dir: Option<PathBuf>) -> Self {
+        Self { state_dir, ..self }
     }
 
     /// Its path as it was given.
@@ -45,7 +59,12 @@ impl ConfigFile {
         let resolver = Recording { resolver: self.resolver.as_ref(), files: RefCell::default() };
         let loaded = load_with(&self.path, self.reading, &resolver);
         *self.secret_files.lock().unwrap_or_else(PoisonError::into_inner) = resolver.files.into_inner();
-        loaded
+
+        let mut loaded = loaded?;
+        if let Some(dir) = &self.state_dir {
+            loaded.config.state.dir.clone_from(dir);
+        }
+        Ok(loaded)
     }
 
     /// The secret files that the last [`load`](Self::load) read or tried to read.

@@ -5,11 +5,11 @@
 //! is planned and decided in `config::diff` and the [`supervisor`](crate::activator::supervisor).
 
 use super::startable::startable;
-use crate::activator::config::diff::lost_secrets;
+use crate::activator::config::diff::{lost_secrets, needing_restart};
 use crate::activator::config::watch::FileWatch;
 use crate::activator::config::{Config, ConfigFile, LoadError, Loaded};
 use crate::activator::inbox::{EventSender, Until};
-use crate::activator::monitoring::control::{ReloadRequest, Reloaded};
+use crate::activator::monitoring::control::{ReloadReport, ReloadRequest, Reloaded};
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::monitoring::status::{Board, WarningId};
 use crate::activator::supervisor::Event;
@@ -42,6 +42,8 @@ type ReadRequest = oneshot::Sender<Result<Loaded, Vec<String>>>;
 pub(crate) struct Reloader {
     file: ConfigFile,
     reader: mpsc::UnboundedSender<ReadRequest>,
+    /// The configuration with which the activator has started.
+    first: Arc<Config>,
     /// The last accepted configuration.
     current: Arc<Config>,
     events: EventSender,
@@ -52,7 +54,8 @@ pub(crate) struct Reloader {
 
 impl Reloader {
     pub(crate) fn new(file: ConfigFile, current: Arc<Config>, events: EventSender, board: Board) -> Self {
-        Self { reader: spawn_reader(file.clone()), file, current, events, board, reported: Vec::new() }
+        let first = Arc::clone(&current);
+        Self { reader: spawn_reader(file.clone()), file, first, current, events, board, reported: Vec::new() }
     }
 
     /// Watches the file and answers requests until dropped.
@@ -70,8 +73,9 @@ impl Reloader {
             tokio::select! {
                 Some(reply) = requests.recv() => {
                     let outcome = self.reload(Cause::Asked).await;
+                    let waiting = needing_restart(&self.first, &self.current);
                     // The caller may have stopped waiting.
-                    let _ = reply.send(outcome);
+                    let _ = reply.send(ReloadReport { outcome, waiting });
                 }
                 () = changed(watch.as_mut()) => {
                     self.reload(Cause::Changed).await;

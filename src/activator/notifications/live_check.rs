@@ -163,7 +163,11 @@ impl Check<'_> {
         let name = ServiceName::new(&*service.name)?;
         match broker.inspect_service(&name).await? {
             Some(state) => self.notification_queue(&broker, service, &here, &state).await?,
-            None => self.add(Severity::Fault, &service.name, missing_service(&service.name, &here)),
+            None => {
+                let sees_definitions = broker.admin().sees_definitions().await?;
+                let found = findings::missing_service(&service.name, &here, sees_definitions);
+                self.add(Severity::Fault, &service.name, found);
+            }
         }
         if self.config.history.table.as_ref() == Some(&service.name) {
             let place = TableScope { subject: &service.name, database: &here.database, login: &here.login };
@@ -427,8 +431,9 @@ impl Check<'_> {
         (severity, lost): (Severity, &str),
     ) -> client::Result<()> {
         let tables = broker.verify_tables(&[wanted]).await?;
+        let role = if id == WarningId::FeedTables { " without the role ssbroker_consumer" } else { "" };
         for found in tables.missing() {
-            let text = format!("{found} in database {database}, or login {login} cannot see it{lost}");
+            let text = format!("{found} in database {database}, or login {login} cannot see it{role}{lost}");
             self.add(severity, subject, Found { id, text, cure: found.statement.clone() });
         }
         for found in tables.different() {
@@ -517,20 +522,4 @@ fn location(app: &Application) -> client::Result<QueueLocation> {
 /// The severity of a finding from the inspection of a queue.
 fn severity(id: WarningId) -> Severity {
     if id.is(Property::Minor) { Severity::Warning } else { Severity::Fault }
-}
-
-fn missing_service(service: &str, here: &DatabaseState) -> Found {
-    let (name, login) = (bracketed(service), bracketed(&here.login));
-    Found {
-        id: WarningId::ServiceMissing,
-        text: format!(
-            "there is no service {service} in database {}, or login {} cannot see it",
-            here.database, here.login
-        ),
-        cure: format!(
-            "GRANT VIEW DEFINITION ON SERVICE::{name} TO {login}; -- or, if it is missing: CREATE QUEUE \
-             [dbo].[NotificationQueue]; CREATE SERVICE {name} ON QUEUE [dbo].[NotificationQueue] ([{}]);",
-            findings::CONTRACT
-        ),
-    }
 }

@@ -40,6 +40,29 @@ pub(crate) fn obstacle(app: &Application) -> Option<String> {
     program.or_else(|| app.work_dir.as_deref().filter(|path| is_here(path)).and_then(folder))
 }
 
+/// Returns a warning if the first line of the handler's script has a Windows line end. That is no obstacle, because some
+/// such scripts run, as with `#!/usr/bin/perl -w`.
+#[cfg(all(feature = "cli", feature = "emulator"))]
+pub(crate) fn windows_line_end(app: &Application) -> Option<String> {
+    if platform::HAS_DRIVES || app.kind.http().is_some() {
+        return None;
+    }
+
+    let program = if is_path(&app.command) { app.command.clone() } else { on_path(app, &app.command)? };
+    // Of the interpreters that get their script as an argument, only the shells keep the carriage return.
+    let script = match first_line(&program)?.starts_with(b"#!") {
+        true => program,
+        false => script_argument(app).filter(|script| script.extension().is_some_and(|kind| kind == "sh"))?,
+    };
+    first_line(&script)?.ends_with(b"\r").then(|| {
+        format!(
+            "the first line of script {} has a Windows line end (CRLF), so it may not start; save it with Unix line \
+             ends (LF)",
+            script.display()
+        )
+    })
+}
+
 /// The error text for a program that has no path and is not found.
 pub(crate) fn not_on_path(app: &Application) -> String {
     format!("there is no program {} on PATH", app.command.display())
@@ -47,7 +70,7 @@ pub(crate) fn not_on_path(app: &Application) -> String {
 
 fn program(app: &Application) -> Option<String> {
     let command = &app.command;
-    if command.components().count() > 1 || command.is_absolute() {
+    if is_path(command) {
         return file(command).or_else(|| interpreter(app, command)).or_else(|| script(app));
     }
     let Some(found) = on_path(app, command) else {
@@ -62,12 +85,27 @@ fn program(app: &Application) -> Option<String> {
     file(&found).or_else(library).or_else(|| interpreter(app, &found)).or_else(|| script(app))
 }
 
+/// Whether a command names a file, and is not looked up on `PATH`.
+fn is_path(command: &Path) -> bool {
+    command.components().count() > 1 || command.is_absolute()
+}
+
+/// The first line of a regular file, without its line feed.
+fn first_line(path: &Path) -> Option<Vec<u8>> {
+    // Opening a named pipe would block.
+    if !path.is_file() {
+        return None;
+    }
+
+    let mut start = Vec::new();
+    File::open(path).ok()?.take(LONGEST_FIRST_LINE).read_to_end(&mut start).ok()?;
+    start.split(|byte| *byte == b'\n').next().map(<[u8]>::to_vec)
+}
+
 /// Returns an error message if the interpreter in the program's `#!` line is missing.
 fn interpreter(app: &Application, program: &Path) -> Option<String> {
-    let mut start = Vec::new();
-    File::open(program).ok()?.take(LONGEST_FIRST_LINE).read_to_end(&mut start).ok()?;
-    let line = start.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;
-    let mut words = std::str::from_utf8(line).ok()?.split_whitespace();
+    let line = first_line(program)?;
+    let mut words = std::str::from_utf8(line.strip_prefix(b"#!")?).ok()?.split_whitespace();
     let first = Path::new(words.next()?);
     let is_name = |word: &&str| !word.starts_with('-') && !word.contains(['=', '/']);
     let (name, is_there) = match words.next().filter(is_name).map(Path::new) {
@@ -80,6 +118,11 @@ fn interpreter(app: &Application, program: &Path) -> Option<String> {
 
 /// Returns an error message if the script passed to a well-known interpreter is missing, as in `python3 handler.py`.
 fn script(app: &Application) -> Option<String> {
+    missing(&script_argument(app)?)
+}
+
+/// The script that a well-known interpreter gets as its argument, if there is no doubt about its path.
+fn script_argument(app: &Application) -> Option<PathBuf> {
     let name = app.command.file_stem()?.to_str()?.trim_end_matches(|c: char| c.is_ascii_digit());
     let (_, extensions) = SCRIPTS.iter().find(|(interpreter, _)| *interpreter == name)?;
     let arguments = app.arguments_for(MARKED_VALUES);
@@ -91,7 +134,7 @@ fn script(app: &Application) -> Option<String> {
     let is_certain = options.iter().all(is_harmless)
         && !rest[0].contains(MACRO_MARK)
         && (!name.ends_with("sh") || script.components().count() > 1);
-    (is_script && is_certain).then(|| missing(&in_work_dir(app, script))).flatten()
+    (is_script && is_certain).then(|| in_work_dir(app, script))
 }
 
 fn in_work_dir(app: &Application, path: &Path) -> PathBuf {

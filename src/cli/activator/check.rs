@@ -40,8 +40,8 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
     let applications = counted(loaded.config.applications.len(), "application");
     let summary = format!("valid, {services}, {applications}");
     for app in loaded.config.applications.iter().filter(|app| app.enabled) {
-        if let Some(obstacle) = programs::obstacle(app) {
-            terminal::remark(format_args!("warning: application {}: {obstacle}", app.name));
+        for problem in programs::obstacle(app).into_iter().chain(programs::windows_line_end(app)) {
+            terminal::remark(format_args!("warning: application {}: {problem}", app.name));
         }
     }
     for folder in source_folders(file, &loaded.config) {

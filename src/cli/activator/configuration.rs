@@ -45,7 +45,12 @@ pub(super) fn load(
     reading: Reading,
     environment: &Environment,
 ) -> Result<Option<Loaded>, CliError> {
-    match config::load_with(file, reading, environment) {
+    report(config::load_with(file, reading, environment))
+}
+
+/// Like [`load`], for a configuration that has just been read.
+pub(super) fn report(read: Result<Loaded, LoadError>) -> Result<Option<Loaded>, CliError> {
+    match read {
         Ok(loaded) => {
             loaded.warnings.iter().for_each(|warning| terminal::remark(format_args!("warning: {warning}")));
             Ok(Some(loaded))

@@ -26,7 +26,7 @@ pub(super) enum Command {
     Init(init::Arguments),
     /// Run the activator until SIGTERM or SIGINT; a second signal kills the running handlers
     #[command(after_help = "Example:\n  ssbroker activator run --config activator.toml")]
-    Run(run::Arguments),
+    Run(run::ForegroundArguments),
     /// Check a configuration, and with --live its servers and endpoints; exit with 0 if healthy, 1 on errors, 2 if the file
     /// is unreadable, 3 if a server is unreachable, 4 if access is denied
     #[command(after_help = "Example:\n  ssbroker activator check activator.toml")]
@@ -47,8 +47,8 @@ pub(super) enum Command {
     /// endpoint's Retry-After
     #[command(after_help = "Example:\n  ssbroker activator resume orders --config activator.toml")]
     Resume(daemon::OptionalAppArguments),
-    /// Replace the feed-mode handlers of one application or all, each after its message in flight, so that new handler
-    /// code takes effect; a handler that hangs is killed
+    /// Replace the processes of one application, or all feed-mode handlers, so that new code takes effect; a feed-mode
+    /// handler first finishes its message, and any other program is stopped as at a shutdown
     #[command(after_help = "Example:\n  ssbroker activator restart orders --config activator.toml")]
     Restart(daemon::OptionalAppArguments),
     /// Reload the configuration
@@ -66,7 +66,7 @@ pub(super) enum Command {
 pub(super) fn run(command: Command, environment: &Environment) -> Result<ExitStatus, CliError> {
     match command {
         Command::Init(arguments) => init::run(&arguments, environment),
-        Command::Run(arguments) => run::run(&arguments, environment),
+        Command::Run(arguments) => run::in_foreground(&arguments, environment),
         Command::Check(arguments) => check::run(&arguments, environment),
         Command::Status(arguments) => daemon::status(arguments),
         Command::Kick(arguments) => daemon::kick(arguments),

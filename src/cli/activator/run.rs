@@ -10,7 +10,23 @@ use crate::activator::journal::JournalError;
 use crate::activator::platform::{self, ReloadSignals};
 use crate::activator::{Activator, ActivatorError, ReloadHandle, Reloaded};
 use std::path::PathBuf;
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
 
+/// Signals within this time count as one. `timeout`, for example, signals both its child and that child's group.
+const SAME_STOP: Duration = Duration::from_millis(250);
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct ForegroundArguments {
+    #[command(flatten)]
+    common: Arguments,
+    /// Keep the journal, the handlers' output and the control socket in this folder; `status`, `pause` and the other
+    /// control commands then need --state too [default: `state.dir` of the configuration]
+    #[arg(long, value_name = "DIR")]
+    state: Option<PathBuf>,
+}
+
+/// The options that `activator service` has too.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "FILE", help = configuration::HELP)]
@@ -23,12 +39,36 @@ pub(in crate::cli) struct Arguments {
     pub(super) is_service: bool,
 }
 
-pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
+pub(super) fn in_foreground(
+    arguments: &ForegroundArguments,
+    environment: &Environment,
+) -> Result<ExitStatus, CliError> {
+    // Advice in the log and the paths that handlers get must work from any folder.
+    let state_dir = arguments.state.as_deref().map(std::path::absolute).transpose();
+    let state_dir = state_dir.map_err(|error| CliError::usage("cannot use --state").because(error))?;
+    run(&arguments.common, state_dir, environment)
+}
+
+/// `state_dir` overrides the state folder of the configuration.
+pub(super) fn run(
+    arguments: &Arguments,
+    state_dir: Option<PathBuf>,
+    environment: &Environment,
+) -> Result<ExitStatus, CliError> {
     let path = configuration::find(arguments.config.as_deref())?;
     let reading = Reading::default().lenient(arguments.lenient);
-    let Some(loaded) = configuration::load(path, reading, environment)? else {
+    let is_overridden = state_dir.is_some();
+    let file = ConfigFile::new(path, reading, environment.clone()).with_state_dir(state_dir);
+    let Some(loaded) = configuration::report(file.load())? else {
         return Ok(ExitStatus::NotWell);
     };
+    let other_folder = match (arguments.is_service, loaded.is_xml) {
+        (true, true) => "set `state.dir` in the activator.toml that `ssbroker activator convert` prints",
+        (true, false) => "set `state.dir` in the configuration",
+        (false, false) if !is_overridden => "name it with --state, or set `state.dir` in the configuration",
+        (false, _) => "name it with --state",
+    };
+
     let _log = crate::logging::start_in_background(&log_settings(&loaded.config, arguments.is_service)?)
         .map_err(|error| CliError::usage("cannot open the log file").because(error).or_refused())?;
     // `Activator::run` cannot do this: the observer would also get the errors in an embedding program's own SQL.
@@ -42,9 +82,11 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
                 if stop.send(()).await.is_err() {
                     return;
                 }
+
+                let repeated = Instant::now() + SAME_STOP;
+                while timeout_at(repeated, signals.next()).await.is_ok() {}
             }
         });
-        let file = ConfigFile::new(path, reading, environment.clone());
         let program = platform::own_program()
             .map_err(|error| CliError::usage("cannot find the path of this program").because(error))?;
         let activator = Activator::new(loaded.config).program(program).reload_from(file).reap_orphans();
@@ -52,21 +94,16 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
         reload_on_hangup(activator.reload_handle())?;
         // A spawned task runs on the worker threads, where the events originate. This future does not.
         let outcome = tokio::spawn(activator.run(stops)).await.expect("the activator does not panic");
-        outcome.map_err(|error| cannot_run(error, loaded.is_xml))?;
+        outcome.map_err(|error| cannot_run(error, other_folder))?;
         Ok(ExitStatus::Done)
     })
 }
 
-fn cannot_run(error: ActivatorError, is_xml: bool) -> CliError {
+/// `other_folder` says how to choose another state folder.
+fn cannot_run(error: ActivatorError, other_folder: &str) -> CliError {
     let text = match error {
         ActivatorError::Journal(JournalError::Io { .. }) | ActivatorError::Output { .. } => {
-            let file = match is_xml {
-                true => "the activator.toml that `ssbroker activator convert` prints",
-                false => "the configuration",
-            };
-            format!(
-                "the activator cannot run in its state folder (to use another, set `state.dir` in {file})"
-            )
+            format!("the activator cannot run in its state folder (to use another, {other_folder})")
         }
         _ => "the activator cannot run".to_owned(),
     };
@@ -95,10 +132,17 @@ fn reload_on_hangup(reload: ReloadHandle) -> Result<(), CliError> {
     tokio::spawn(async move {
         while hangup.next().await.is_some() {
             service_manager::reloading();
-            let outcome = reload.reload().await;
+            let report = reload.reload_with_report().await;
             service_manager::reloaded();
-            if outcome == Reloaded::Unchanged {
-                tracing::info!(target: "activator", "the configuration was reloaded and is unchanged");
+            // The activator itself logs a configuration that has changed or is invalid.
+            if report.outcome != Reloaded::Unchanged {
+                continue;
+            }
+            match report.restart_note() {
+                Some(note) => tracing::warn!(target: "activator", "{note}"),
+                None => {
+                    tracing::info!(target: "activator", "the configuration was reloaded and is unchanged")
+                }
             }
         }
     });

@@ -142,7 +142,7 @@ fn serve(arguments: RunArguments, environment: Environment) -> Result<ExitStatus
     run.is_service = true;
     let (tell, hear) = mpsc::channel();
     let work = move || {
-        let status = foreground::run(&run, &environment).unwrap_or_else(|error| {
+        let status = foreground::run(&run, None, &environment).unwrap_or_else(|error| {
             terminal::complain(&error);
             error.status()
         });

@@ -358,8 +358,8 @@ fn changed_keys(before: &Application, after: &Application) -> Vec<&'static str> 
     keys.into_iter().filter(|(_, differs)| *differs).map(|(key, _)| key).collect()
 }
 
-/// Settings that are read only at start keep their values.
-fn settings(old: &Config, new: &mut Config, changes: &mut Vec<Change>) {
+/// The sections that differ, among those that are read only at start.
+pub(crate) fn needing_restart(old: &Config, new: &Config) -> Vec<&'static str> {
     let keys = [
         ("[log]", old.log != new.log),
         ("[state]", old.state != new.state),
@@ -368,8 +368,12 @@ fn settings(old: &Config, new: &mut Config, changes: &mut Vec<Change>) {
         ("[alerts]", old.alerts != new.alerts),
         ("[pair]", old.pair != new.pair),
     ];
-    let different = keys.into_iter().filter(|(_, differs)| *differs);
-    changes.extend(different.map(|(key, _)| Change::NeedsRestart { key }));
+    keys.into_iter().filter(|(_, differs)| *differs).map(|(key, _)| key).collect()
+}
+
+/// Settings that are read only at start keep their values.
+fn settings(old: &Config, new: &mut Config, changes: &mut Vec<Change>) {
+    changes.extend(needing_restart(old, new).into_iter().map(|key| Change::NeedsRestart { key }));
     new.log.clone_from(&old.log);
     new.state.clone_from(&old.state);
     new.history.clone_from(&old.history);

@@ -13,8 +13,8 @@ mod server;
 pub(crate) use client::ask_last_known_status;
 pub use client::{ControlError, ask};
 pub use protocol::{Answer, Request};
-pub(crate) use reload_handle::ReloadRequest;
 pub use reload_handle::{ReloadHandle, Reloaded};
+pub(crate) use reload_handle::{ReloadReport, ReloadRequest};
 pub(crate) use server::ControlServer;
 
 use crate::activator::platform;

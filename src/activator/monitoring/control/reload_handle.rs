@@ -17,14 +17,35 @@ pub struct ReloadHandle {
 pub enum Reloaded {
     /// The configuration is equivalent to the current one.
     Unchanged,
-    /// The new configuration is in effect. The log lists the changes.
+    /// The new configuration is in effect, except for the sections that need a restart. The log lists the changes.
     Applied,
     /// The configuration was rejected for these reasons, and nothing has changed.
     Refused(Vec<String>),
 }
 
+/// The outcome of a reload, and what the activator cannot apply while it runs.
+#[derive(Debug)]
+pub(crate) struct ReloadReport {
+    pub(crate) outcome: Reloaded,
+    /// The sections of the last accepted configuration that wait for a restart, whenever they were changed.
+    pub(crate) waiting: Vec<&'static str>,
+}
+
+impl ReloadReport {
+    /// Names the sections that wait for a restart, if there are any.
+    pub(crate) fn restart_note(&self) -> Option<String> {
+        (!self.waiting.is_empty()).then(|| {
+            format!(
+                "the changes to {} wait for a restart, so stop the activator and start it again; the other settings are \
+                 in effect",
+                self.waiting.join(", ")
+            )
+        })
+    }
+}
+
 /// One request, with the channel for its outcome.
-pub(crate) type ReloadRequest = oneshot::Sender<Reloaded>;
+pub(crate) type ReloadRequest = oneshot::Sender<ReloadReport>;
 
 impl ReloadHandle {
     /// Creates a handle and the receiver of its requests.
@@ -35,8 +56,13 @@ impl ReloadHandle {
 
     /// Requests a reload and waits for the outcome. Dropping the future does not cancel the request.
     pub async fn reload(&self) -> Reloaded {
+        self.reload_with_report().await.outcome
+    }
+
+    pub(crate) async fn reload_with_report(&self) -> ReloadReport {
         let nobody = || {
-            Reloaded::Refused(vec!["the activator is not running, or has no configuration file".to_owned()])
+            let reason = "the activator is not running, or has no configuration file".to_owned();
+            ReloadReport { outcome: Reloaded::Refused(vec![reason]), waiting: Vec::new() }
         };
         let (reply, outcome) = oneshot::channel();
         if self.requests.send(reply).await.is_err() {

@@ -11,19 +11,46 @@ use crate::activator::monitoring::status::{Property, WarningId};
 use crate::activator::text::commands;
 use crate::client::counted;
 use crate::client::inspect::Snapshot;
-use crate::client::{QueueName, QueueState, ServiceState};
+use crate::client::{DatabaseState, QueueName, QueueState, ServiceState};
 use crate::diagnosis::watching::Watcher;
 
 /// The exact name of the contract of event notifications.
 pub(crate) const CONTRACT: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
 
+/// The first fix for a missing queue or notification service, whose usual cause is a skipped step.
+pub(crate) const RUN_SCRIPT: &str =
+    "if `init` wrote this configuration, run its script with `ssbroker setup run setup.sql`";
+
 /// A missing queue is reported only on a server that has its database.
 pub(crate) fn missing_queue(on: &QueueAddress, nearest: Option<&str>) -> Found {
-    let nearest = nearest.map(|name| format!("; did you mean {name}?")).unwrap_or_default();
+    let nearest = nearest.map(|name| format!(" (did you mean {name}?)")).unwrap_or_default();
     Found {
         id: WarningId::QueueMissing,
-        text: format!("there is no queue {}.{} in database {}{nearest}", on.schema, on.queue, on.database),
-        cure: "correct `on` in the configuration, or create the queue".to_owned(),
+        text: format!("there is no queue {}.{} in database {}", on.schema, on.queue, on.database),
+        cure: format!(
+            "{RUN_SCRIPT}, or NAME-setup.sql for an application that it added; otherwise correct `on` in the \
+             configuration{nearest}, or create the queue"
+        ),
+    }
+}
+
+/// To a login that does not see all definitions, a hidden notification service looks like a missing one.
+pub(crate) fn missing_service(service: &str, here: &DatabaseState, sees_definitions: bool) -> Found {
+    let (name, login) = (bracketed(service), bracketed(&here.login));
+    let mut text = format!("there is no service {service} in database {}", here.database);
+    let mut statements = format!(
+        "CREATE QUEUE [dbo].[NotificationQueue]; CREATE SERVICE {name} ON QUEUE [dbo].[NotificationQueue] ([{CONTRACT}]);"
+    );
+    if !sees_definitions {
+        text += &format!(", or login {} lacks VIEW DEFINITION on it", here.login);
+        statements = format!(
+            "GRANT VIEW DEFINITION ON SERVICE::{name} TO {login}; -- or, if it is missing: {statements}"
+        );
+    }
+    Found {
+        id: WarningId::ServiceMissing,
+        text,
+        cure: format!("/* {RUN_SCRIPT}; otherwise run this. */ {statements}"),
     }
 }
 

@@ -123,7 +123,9 @@ fn switch_user(surroundings: &Surroundings) -> Result<(), HandoverError> {
 fn hint(program: &OsStr, error: &io::Error) -> &'static str {
     let is_there = Path::new(program).is_absolute() && Path::new(program).exists();
     match error.kind() {
-        io::ErrorKind::NotFound if is_there => " (it exists; the interpreter named in it may not)",
+        io::ErrorKind::NotFound if is_there => {
+            " (it exists; the interpreter named in it may not, or it has Windows line ends)"
+        }
         _ => "",
     }
 }
