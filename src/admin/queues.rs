@@ -1,7 +1,9 @@
 //! Reads the arrivals, depths and ages of queues, without receiving a message.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
+
+use uuid::Uuid;
 
 use super::Admin;
 use super::statements::queues as texts;
@@ -11,9 +13,10 @@ use crate::client::statements::inspect::READY_SAMPLE;
 use crate::client::{Message, QueueLocation, Result};
 
 /// The conversation groups in a sample of a queue's ready messages, including groups that a reader has locked.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct ReadyGroups {
-    pub(crate) count: u32,
+    /// For each group, whether the first message of a dialog waits in it.
+    pub(crate) has_first_message: HashMap<Uuid, bool>,
     /// Whether the queue may hold further groups behind the sample.
     pub(crate) is_sample_full: bool,
 }
@@ -75,11 +78,13 @@ impl Admin<'_> {
 
     pub(crate) async fn ready_groups(self, location: &QueueLocation) -> Result<ReadyGroups> {
         let results = self.session().await?.execute(&texts::ready_groups(location)).await?;
-        let Some(row) = results.first_row() else { return Ok(ReadyGroups::default()) };
-        Ok(ReadyGroups {
-            count: row.get::<i32>("group_count")?.unsigned_abs(),
-            is_sample_full: row.get::<i32>("message_count")?.unsigned_abs() >= READY_SAMPLE,
-        })
+        let (mut has_first_message, mut messages) = (HashMap::new(), 0);
+        for row in results.into_rows() {
+            has_first_message
+                .insert(row.get("conversation_group_id")?, row.get::<i32>("first_messages")? > 0);
+            messages += row.get::<i32>("messages")?.unsigned_abs();
+        }
+        Ok(ReadyGroups { has_first_message, is_sample_full: messages >= READY_SAMPLE })
     }
 
     /// As [`QueueState::oldest`](crate::client::QueueState::oldest).

@@ -45,18 +45,18 @@ async fn notify_and_count(daemon: &Daemon) -> u32 {
 }
 
 fn the_count() -> Trigger {
-    Trigger::request().containing("AS group_count").always()
+    Trigger::request().containing("AS first_messages").always()
 }
 
 #[tokio::test]
-async fn each_group_gets_a_process_including_one_that_is_being_read() {
+async fn each_dialog_whose_first_message_waits_adds_a_process() {
     let (site, state) = (site_with(8, 3).await, TempDir::new().unwrap());
     let daemon = start(&site, &state).await;
     let reader = Session::open(&site.embedded.emulator.connection_string("Sales"), None, "").await;
     reader.run("BEGIN TRANSACTION; RECEIVE TOP (1) message_body FROM dbo.Orders", &[]).await;
 
-    assert_eq!(notify_and_count(&daemon).await, 8);
-    daemon.launched(8).await;
+    assert_eq!(notify_and_count(&daemon).await, 3 + 7);
+    daemon.launched(10).await;
 }
 
 #[tokio::test]
@@ -67,7 +67,7 @@ async fn a_dialog_that_fills_the_sample_doubles_the_processes() {
 
 #[tokio::test]
 async fn a_failed_count_adds_nothing_and_the_next_one_works() {
-    let (site, state, log) = (site_with(9, 1).await, TempDir::new().unwrap(), Log::capture());
+    let (site, state, log) = (site_with(6, 1).await, TempDir::new().unwrap(), Log::capture());
     let fault = site.embedded.emulator.faults().plan(the_count(), Fault::error(229));
     let daemon = start(&site, &state).await;
 
@@ -75,7 +75,7 @@ async fn a_failed_count_adds_nothing_and_the_next_one_works() {
     until("the warning", || !log.lines_with("cannot count the backlog").is_empty()).await;
 
     fault.end();
-    assert_eq!(notify_and_count(&daemon).await, 9);
+    assert_eq!(notify_and_count(&daemon).await, 4 + 6);
 }
 
 #[tokio::test]

@@ -23,9 +23,19 @@ pub(crate) struct CountRequest {
 }
 
 impl CountRequest {
-    /// How many processes should run in total. One long dialog can fill the sample, and hide all others.
-    pub(crate) fn wanted(&self, groups: ReadyGroups) -> u32 {
-        if groups.is_sample_full { groups.count.max(2 * self.running) } else { groups.count }
+    /// How many processes should run in total, given this count and the previous one.
+    ///
+    /// The count cannot show which processes are busy, and which are still starting or about to take their next message.
+    /// So each group gets a process in total, and only a new dialog gets one beyond those that run.
+    pub(crate) fn wanted(&self, groups: &ReadyGroups, previous: &ReadyGroups) -> u32 {
+        let as_count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
+        let all = &groups.has_first_message;
+        let new =
+            all.iter().filter(|(id, is_first)| **is_first && !previous.has_first_message.contains_key(id));
+        let wanted = as_count(all.len()).max(self.running.saturating_add(as_count(new.count())));
+
+        // One long dialog can fill the sample, and hide all others.
+        if groups.is_sample_full { wanted.max(2 * self.running) } else { wanted }
     }
 }
 

@@ -16,10 +16,16 @@ fn behind(keys: &str) -> Bench {
     bench
 }
 
+fn groups(ids: std::ops::Range<u32>, has_first_message: bool) -> ReadyGroups {
+    let all = ids.map(|id| (uuid::Uuid::from_u128(id.into()), has_first_message));
+    ReadyGroups { has_first_message: all.collect(), is_sample_full: false }
+}
+
 /// Answers the requested count, and returns the total of processes.
 fn answer(bench: &mut Bench, count: u32, is_sample_full: bool) -> u32 {
     let request = bench.supervisor.take_count_request().unwrap();
-    let wanted = request.wanted(ReadyGroups { count, is_sample_full });
+    let wanted =
+        request.wanted(&ReadyGroups { is_sample_full, ..groups(0..count, false) }, &ReadyGroups::default());
     let Source { listener, target } = request.source;
     bench.supervisor.handle_feed_event(FeedEvent::Backlog { listener, target, wanted }, bench.now);
     bench.supervisor.running(0)
@@ -35,6 +41,17 @@ fn the_total_rises_to_the_number_of_groups_and_a_full_sample_at_least_doubles_it
             assert_eq!(answer(&mut bench, groups, is_full), total, "{kind}, {groups} groups");
         }
     }
+}
+
+#[test]
+fn each_new_dialog_adds_a_process_to_those_that_run() {
+    let request = behind(&format!("{KEYS}\nmin = 8")).supervisor.take_count_request().unwrap();
+    let previous = groups(0..6, true);
+
+    assert_eq!(request.wanted(&groups(10..15, true), &previous), 8 + 5);
+    assert_eq!(request.wanted(&groups(3..8, true), &previous), 8 + 2, "three were counted before");
+    assert_eq!(request.wanted(&groups(10..15, false), &previous), 8, "these have had a reader");
+    assert_eq!(request.wanted(&groups(10..22, false), &previous), 12);
 }
 
 #[test]

@@ -9,11 +9,14 @@ use crate::client::statements::template::template;
 use crate::client::statements::{Argument, RECEIVE_COLUMNS, Statement, quoted_text};
 use crate::client::values::{ConversationHandle, QueueLocation, QueueName, SqlValue, quote};
 
-/// Counts the [`ready_sample`]. Returns one row: `message_count` and `group_count`.
+/// Counts the [`ready_sample`]. Returns a row for each `conversation_group_id`, with its `messages`, and the
+/// `first_messages` of dialogs among them.
 pub(crate) fn ready_groups(location: &QueueLocation) -> Statement<'static> {
     Statement::look(format!(
-        "SELECT COUNT(*) AS message_count, COUNT(DISTINCT f.conversation_group_id) AS group_count FROM {};",
-        ready_sample(location, "conversation_group_id")
+        "SELECT f.conversation_group_id, COUNT(*) AS messages, \
+         SUM(CASE WHEN f.message_sequence_number = 0 THEN 1 ELSE 0 END) AS first_messages \
+         FROM {} GROUP BY f.conversation_group_id;",
+        ready_sample(location, "conversation_group_id, message_sequence_number")
     ))
 }
 

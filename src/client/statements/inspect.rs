@@ -126,10 +126,10 @@ pub(crate) fn peek(
     }
 }
 
-/// The derived table `f`, with one column of the first [`READY_SAMPLE`] ready messages.
-pub(crate) fn ready_sample(location: &QueueLocation, column: &str) -> String {
+/// The derived table `f`, with these columns of the first [`READY_SAMPLE`] ready messages.
+pub(crate) fn ready_sample(location: &QueueLocation, columns: &str) -> String {
     format!(
-        "(SELECT TOP ({READY_SAMPLE}) {column} FROM {} WITH (READPAST, READCOMMITTEDLOCK) WHERE status = 1) AS f",
+        "(SELECT TOP ({READY_SAMPLE}) {columns} FROM {} WITH (READPAST, READCOMMITTEDLOCK) WHERE status = 1) AS f",
         location.quoted()
     )
 }

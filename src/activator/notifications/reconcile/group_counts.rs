@@ -14,9 +14,16 @@ use crate::client::{self, QueueLocation, QueueName};
 use std::collections::HashMap;
 use tokio::sync::mpsc::UnboundedReceiver;
 
+/// What is kept between the counts of one application.
+#[derive(Default)]
+struct Memory {
+    health: Health,
+    previous: ReadyGroups,
+}
+
 /// Answers requests until it is stopped.
 pub(super) async fn run(parts: Parts, mut requests: UnboundedReceiver<CountRequest>) {
-    let mut health: HashMap<String, Health> = HashMap::new();
+    let mut memories: HashMap<String, Memory> = HashMap::new();
     let mut waiting = Vec::new();
 
     while requests.recv_many(&mut waiting, usize::MAX).await > 0 {
@@ -25,22 +32,24 @@ pub(super) async fn run(parts: Parts, mut requests: UnboundedReceiver<CountReque
         let link = Link::new(parts.link.options().clone());
 
         for (app, request) in latest {
-            let health = health.entry(app).or_default();
-            parts.stop.run_until_cancelled(answer(&parts, &link, &request, health)).await;
+            let memory = memories.entry(app).or_default();
+            parts.stop.run_until_cancelled(answer(&parts, &link, &request, memory)).await;
         }
     }
 }
 
-async fn answer(parts: &Parts, link: &Link, request: &CountRequest, health: &mut Health) {
+async fn answer(parts: &Parts, link: &Link, request: &CountRequest, memory: &mut Memory) {
     let Source { listener, target } = request.source.clone();
     match count(link, &target).await {
         Ok(groups) => {
-            health.works();
-            let backlog = FeedEvent::Backlog { listener, target, wanted: request.wanted(groups) };
+            memory.health.works();
+            let wanted = request.wanted(&groups, &memory.previous);
+            memory.previous = groups;
+            let backlog = FeedEvent::Backlog { listener, target, wanted };
             parts.events.report(backlog, Receipt::none()).await;
         }
         Err(error) => {
-            if health.fails(&error) {
+            if memory.health.fails(&error) {
                 tracing::warn!(
                     target: "activator", app = request.app,
                     "cannot count the backlog of queue {target}, so a notification adds only one process: {}",
