@@ -7,6 +7,7 @@ use crate::activator::launch::{LaunchId, Process};
 use crate::activator::platform;
 use crate::activator::supervisor::KILL_TIMEOUT;
 use crate::activator::tasks::blocking::blocking;
+use futures_util::future::select_all;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use std::time::Duration;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 /// How long the processes that a handler leaves behind, when it exits unasked, get to exit before they are killed.
 const LEFTOVERS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -32,6 +34,8 @@ pub(super) struct Session {
     /// The program that sends the signal on Windows.
     helper: PathBuf,
     was_signalled: Arc<AtomicBool>,
+    /// The task that signals the processes one after another.
+    signalling: TaskTracker,
     killed: CancellationToken,
 }
 
@@ -43,6 +47,7 @@ impl Session {
             leader,
             helper,
             was_signalled: Arc::default(),
+            signalling: TaskTracker::new(),
             killed: CancellationToken::new(),
         }
     }
@@ -55,7 +60,27 @@ impl Session {
     /// Asks its processes to exit. It does so only once, because a second signal makes many programs abort.
     pub(super) fn ask_to_end(&self) {
         if !self.was_signalled.swap(true, Ordering::SeqCst) {
-            self.signal(|session| platform::ask_to_end(&session.leader, session.launch, &session.helper));
+            self.signalling.spawn(self.killed.clone().run_until_cancelled_owned(self.clone().ask_each()));
+        }
+    }
+
+    /// On Unix, a process gets the signal when its parent has exited. That is usually a process that has had it.
+    async fn ask_each(self) {
+        let mut asked = Vec::new();
+        loop {
+            let session = self.clone();
+            asked = blocking(move || {
+                let Self { leader, launch, helper, .. } = &session;
+                session.log_failure(platform::ask_to_end(leader, *launch, helper, &mut asked));
+                asked
+            })
+            .await;
+            if asked.is_empty() {
+                return;
+            }
+
+            let exits = asked.iter().map(|process| Box::pin(platform::ended(process)));
+            let _ = timeout(LONGEST_PAUSE, select_all(exits)).await;
         }
     }
 
@@ -63,18 +88,16 @@ impl Session {
     pub(super) fn kill(&self) {
         self.was_signalled.store(true, Ordering::SeqCst);
         self.killed.cancel();
-        self.signal(|session| platform::kill_tree(&session.leader, session.launch));
+        let session = self.clone();
+        spawn_blocking(move || session.log_failure(platform::kill_tree(&session.leader, session.launch)));
     }
 
-    fn signal(&self, send: fn(&Self) -> io::Result<()>) {
-        let session = self.clone();
-        spawn_blocking(move || {
-            let Err(error) = send(&session) else { return };
-            let (app, pid) = (&session.app, session.leader.pid);
-            tracing::error!(
-                target: "activator", app, launch = %session.launch, pid, "cannot signal {app} process {pid}: {error}"
-            );
-        });
+    fn log_failure(&self, signalled: io::Result<()>) {
+        let Err(error) = signalled else { return };
+        let (app, pid) = (&self.app, self.leader.pid);
+        tracing::error!(
+            target: "activator", app, launch = %self.launch, pid, "cannot signal {app} process {pid}: {error}"
+        );
     }
 
     /// The processes that still run after the leader has exited.
@@ -105,6 +128,9 @@ impl Session {
     /// Like [`emptied`](Self::emptied), but does not wait for processes that survive the kill.
     pub(super) async fn stopped(&self) {
         self.killed.run_until_cancelled(self.emptied()).await;
+        self.signalling.close();
+        self.signalling.wait().await;
+
         if self.killed.is_cancelled() && timeout(KILL_TIMEOUT, self.emptied()).await.is_err() {
             let (app, pids) = (&self.app, self.leftovers().await);
             tracing::error!(

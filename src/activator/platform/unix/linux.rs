@@ -1,20 +1,20 @@
 //! Process information on Linux, from `/proc`. Pidfds report the exit of processes that are not our children.
 
-use crate::activator::launch::Process;
-use crate::activator::platform::trampoline::SUBCOMMAND;
 use rustix::fs::Mode;
 use rustix::process::{Gid, PidfdFlags, Signal, Uid, kill_process, pidfd_open, pidfd_send_signal};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::io;
 use std::os::fd::OwnedFd;
+use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::Duration;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::processes::{is_running, raw, unless_gone};
+use super::processes::{raw, unless_gone};
 
 /// Makes the process that posix_spawn starts the leader of a new session. Known to glibc from 2.26 on and to
 /// musl, with this number in both; nix has no name for it.
@@ -61,10 +61,10 @@ pub(super) fn set_mask(mask: u32) {
 
 /// Waits until a process has ended. Returns `false` immediately if the kernel has no pidfds (before 5.3) or a sandbox
 /// forbids them.
-pub(super) async fn waited_for(process: &Process) -> bool {
-    let opened = raw(process.pid).and_then(|pid| Ok(pidfd_open(pid, PidfdFlags::empty())?));
+pub(super) async fn waited_for(pid: u32, is_running: impl Fn() -> bool) -> bool {
+    let opened = raw(pid).and_then(|pid| Ok(pidfd_open(pid, PidfdFlags::empty())?));
     // Check after opening the pidfd, so that reuse of the process id cannot go unnoticed.
-    if !is_running(process) {
+    if !is_running() {
         return true;
     }
     match opened.and_then(register) {
@@ -88,6 +88,7 @@ pub(super) struct Stat {
     pub(super) parent: u32,
     pub(super) group: u32,
     pub(super) session: u32,
+    threads: u32,
     pub(super) start_time: u64,
 }
 
@@ -100,14 +101,15 @@ impl Stat {
         let parent = fields.next()?.parse().ok()?;
         let group = fields.next()?.parse().ok()?;
         let session = fields.next()?.parse().ok()?;
-        // Field 22 of the whole line; the session was field 6.
-        let start_time = fields.nth(15)?.parse().ok()?;
-        Some(Self { state, parent, group, session, start_time })
+        // Fields 20 and 22 of the whole line; the session was field 6.
+        let threads = fields.nth(13)?.parse().ok()?;
+        let start_time = fields.nth(1)?.parse().ok()?;
+        Some(Self { state, parent, group, session, threads, start_time })
     }
 
-    /// Zombie or dead.
+    /// Zombie or dead. A process whose first thread has exited is shown as a zombie, although its other threads run.
     pub(super) fn has_ended(self) -> bool {
-        matches!(self.state, 'Z' | 'X' | 'x')
+        matches!(self.state, 'Z' | 'X' | 'x') && self.threads <= 1
     }
 }
 
@@ -135,18 +137,18 @@ pub(super) fn has_variable(pid: u32, variable: &[u8]) -> bool {
     environment.split(|byte| *byte == 0).any(|one| one == variable)
 }
 
-/// Kills a process if `is_it` confirms its identity. The pidfd is opened first, so the signal cannot reach another
+/// Signals a process if `is_it` confirms its identity. The pidfd is opened first, so the signal cannot reach another
 /// process that reuses the id after the check.
-pub(super) fn kill_if(pid: u32, is_it: impl Fn(u32) -> bool) -> io::Result<()> {
+pub(super) fn signal_if(pid: u32, signal: Signal, is_it: impl Fn(u32) -> bool) -> io::Result<()> {
     let descriptor = pidfd_open(raw(pid)?, PidfdFlags::empty()).ok();
-    if is_it(pid) { kill(pid, descriptor) } else { Ok(()) }
+    if is_it(pid) { send(signal, pid, descriptor) } else { Ok(()) }
 }
 
 /// Signals by process id if there is no pidfd, as before Linux 5.3 and in some sandboxes.
-fn kill(pid: u32, descriptor: Option<OwnedFd>) -> io::Result<()> {
+fn send(signal: Signal, pid: u32, descriptor: Option<OwnedFd>) -> io::Result<()> {
     unless_gone(match descriptor {
-        Some(descriptor) => pidfd_send_signal(&descriptor, Signal::KILL),
-        None => kill_process(raw(pid)?, Signal::KILL),
+        Some(descriptor) => pidfd_send_signal(&descriptor, signal),
+        None => kill_process(raw(pid)?, signal),
     })
 }
 
@@ -156,10 +158,10 @@ pub(super) fn pids() -> impl Iterator<Item = u32> {
     entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<u32>().ok())
 }
 
-/// Whether a process is still the trampoline, judging by its first argument.
-pub(super) fn is_trampoline(pid: u32) -> bool {
+/// The command line of a process, beginning with its program.
+pub(super) fn arguments(pid: u32) -> Vec<OsString> {
     let command_line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-    command_line.split(|byte| *byte == 0).nth(1) == Some(SUBCOMMAND.as_bytes())
+    command_line.split(|byte| *byte == 0).map(|word| OsStr::from_bytes(word).to_owned()).collect()
 }
 
 #[cfg(test)]
@@ -167,21 +169,29 @@ mod tests {
     use std::os::unix::process::ExitStatusExt;
     use std::process::Command;
 
-    use super::{Stat, kill};
+    use super::{Signal, Stat, send};
 
     #[test]
     fn a_process_is_killed_without_a_pidfd() {
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
-        kill(child.id(), None).unwrap();
+        send(Signal::KILL, child.id(), None).unwrap();
         assert_eq!(child.wait().unwrap().signal(), Some(9));
     }
 
     #[test]
     fn a_name_with_parentheses_and_spaces_does_not_shift_the_fields() {
         let line = "4242 (a) b (c) S 1 4242 4240 0 -1 4194560 5 0 0 0 1 2 3 4 20 0 1 0 987654 11 22 33\n";
-        let expected = Stat { state: 'S', parent: 1, group: 4242, session: 4240, start_time: 987_654 };
+        let expected =
+            Stat { state: 'S', parent: 1, group: 4242, session: 4240, threads: 1, start_time: 987_654 };
         assert_eq!(Stat::parse(line).unwrap(), expected);
         assert!(Stat::parse("4242 (a) S 1").is_none());
         assert!(Stat::parse("").is_none());
+    }
+
+    #[test]
+    fn a_zombie_with_further_threads_still_runs() {
+        let zombie =
+            |threads| format!("7 (a) Z 1 7 7 0 -1 0 5 0 0 0 1 2 3 4 20 0 {threads} 0 987654 11 22 33");
+        assert_eq!([1, 2].map(|threads| Stat::parse(&zombie(threads)).unwrap().has_ended()), [true, false]);
     }
 }

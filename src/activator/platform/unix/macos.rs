@@ -2,11 +2,10 @@
 //! parent, so SIGCHLD reports the exit of children and other processes are polled.
 
 use super::processes::{raw, unless_gone};
-use crate::activator::launch::Process;
-use crate::activator::platform::trampoline::SUBCOMMAND;
 use nix::unistd::{Gid, Uid, setgid, setuid};
 use rustix::fs::Mode;
 use rustix::process::{Signal, kill_process};
+use std::ffi::OsString;
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -38,7 +37,7 @@ pub(crate) fn inherits_orphans() -> bool {
 }
 
 /// The system does not report the exit of a process that is not our child.
-pub(super) async fn waited_for(_process: &Process) -> bool {
+pub(super) async fn waited_for(_pid: u32, _is_running: impl Fn() -> bool) -> bool {
     false
 }
 
@@ -119,18 +118,18 @@ pub(super) fn pids() -> impl Iterator<Item = u32> {
     system.processes().keys().map(|pid| pid.as_u32()).collect::<Vec<_>>().into_iter()
 }
 
-/// Whether a process is still the trampoline, judging by its first argument.
-pub(super) fn is_trampoline(pid: u32) -> bool {
+/// The command line of a process, beginning with its program.
+pub(super) fn arguments(pid: u32) -> Vec<OsString> {
     let pid = Pid::from_u32(pid);
     let kind = ProcessRefreshKind::nothing().with_cmd(UpdateKind::Always);
     let system = look(ProcessesToUpdate::Some(&[pid]), kind);
-    system.process(pid).is_some_and(|process| process.cmd().get(1).is_some_and(|first| first == SUBCOMMAND))
+    system.process(pid).map(|process| process.cmd().to_vec()).unwrap_or_default()
 }
 
-/// Kills a process if `is_it` confirms its identity. The check comes immediately before the signal, because macOS has
+/// Signals a process if `is_it` confirms its identity. The check comes immediately before the signal, because macOS has
 /// no pidfd to protect against reuse of the id.
-pub(super) fn kill_if(pid: u32, is_it: impl Fn(u32) -> bool) -> io::Result<()> {
-    if is_it(pid) { unless_gone(kill_process(raw(pid)?, Signal::KILL)) } else { Ok(()) }
+pub(super) fn signal_if(pid: u32, signal: Signal, is_it: impl Fn(u32) -> bool) -> io::Result<()> {
+    if is_it(pid) { unless_gone(kill_process(raw(pid)?, signal)) } else { Ok(()) }
 }
 
 fn look(which: ProcessesToUpdate<'_>, kind: ProcessRefreshKind) -> System {

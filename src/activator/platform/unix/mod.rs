@@ -20,7 +20,9 @@ mod pipe;
 mod processes;
 mod service_manager;
 mod signals;
+mod socket_path;
 mod spawn;
+mod stopping;
 mod streams;
 #[cfg(target_os = "linux")]
 mod systemd;
@@ -55,8 +57,8 @@ pub(crate) use named_pipes::{make_named_pipe, wait_for_lock, wait_until_readable
 pub(crate) use pipe::standard_input;
 pub(crate) use pipe::{output_pipe, unbuffered_output, unread_input};
 pub(crate) use processes::{
-    ask_to_end, end_child, ended, find_launched, identify, is_outlived, is_running, kill, kill_group,
-    kill_tree, leftovers, reap, reap_children, release_leftovers, wait_for_child,
+    child_ended, end_child, ended, find_launched, identify, identify_child, is_outlived, is_running, kill,
+    kill_group, kill_tree, leftovers, reap, reap_children, release_leftovers, wait_for_child,
 };
 pub(crate) use service_manager::{tell, watchdog};
 pub(crate) use services::{
@@ -64,6 +66,7 @@ pub(crate) use services::{
 };
 pub(crate) use signals::{ChildSignals, ReloadSignals, StopSignals, ignore_polite_signals};
 pub(crate) use spawn::{own_environment, spawn_guard};
+pub(crate) use stopping::ask_to_end;
 pub(crate) use streams::{HAS_HELPER, HelperReport, StreamEnd, helper_report, no_input};
 pub(crate) use system::{host_name, inherits_orphans, own_program, uptime};
 pub(crate) use trust::{doubtful_readers, unsafe_reason};

@@ -1,18 +1,17 @@
-//! Identifies processes, signals process groups, kills the process tree of a launch, and waits for exits.
+//! Identifies processes, kills the process tree of a launch, and waits for exits.
 //!
 //! Process ids are reused, so functions that take a `Process` also compare the start time. An identity that must
 //! survive a reboot includes the boot id too. `system` supplies the facts about processes.
 
-use super::system::{self, boot_id, has_variable, is_trampoline, kill_if, pids, stat};
+use super::system::{self, Stat, arguments, boot_id, has_variable, pids, signal_if, stat};
 use crate::activator::launch::{LaunchId, Outcome, Process};
+use crate::activator::platform::trampoline::SUBCOMMAND;
 use rustix::io::Errno;
 use rustix::process::{
     Pid, Signal, WaitId, WaitIdOptions, WaitOptions, kill_process, kill_process_group, test_kill_process,
     waitid, waitpid,
 };
-use std::collections::BTreeSet;
 use std::io;
-use std::path::Path;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -22,9 +21,22 @@ const POLL: Duration = Duration::from_secs(1);
 /// The maximum number of times a killed process tree is searched for survivors.
 const KILL_ROUNDS: u32 = 20;
 
+/// The start time of a child that `/proc` hides.
+const HIDDEN: u64 = 0;
+
 /// The identity of the process that has `pid` now.
 pub(crate) fn identify(pid: u32) -> io::Result<Process> {
     Ok(Process { pid, start_time: stat(pid)?.start_time, boot_id: boot_id()?.to_owned() })
+}
+
+/// The identity of a child that has not been reaped. With `hidepid`, `/proc` hides a program that its user cannot read.
+pub(crate) fn identify_child(pid: u32) -> io::Result<Process> {
+    match stat(pid) {
+        Err(error) if is_hidden_or_gone(&error) => {
+            Ok(Process { pid, start_time: HIDDEN, boot_id: boot_id()?.to_owned() })
+        }
+        stat => Ok(Process { pid, start_time: stat?.start_time, boot_id: boot_id()?.to_owned() }),
+    }
 }
 
 /// Whether this exact process is still running. A zombie does not count as running.
@@ -32,18 +44,37 @@ pub(crate) fn is_running(process: &Process) -> bool {
     if boot_id().is_ok_and(|boot_id| boot_id != process.boot_id) {
         return false;
     }
+
+    let Ok(pid) = raw(process.pid) else { return false };
     match stat(process.pid) {
-        Ok(stat) => stat.start_time == process.start_time && !stat.has_ended(),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => false,
+        Ok(stat) => is_same(stat, process) && !stat.has_ended(),
+        // A hidden process that this user may not signal belongs to someone else.
+        Err(error) if is_hidden_or_gone(&error) => {
+            test_kill_process(pid).is_ok() && !has_certainly_ended(pid)
+        }
         // Any other error, such as a lack of file descriptors, says nothing about the process.
-        Err(_) => raw(process.pid).is_ok_and(|pid| !has_certainly_ended(pid)),
+        Err(_) => !has_certainly_ended(pid),
     }
+}
+
+fn is_hidden_or_gone(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied)
+}
+
+fn is_same(stat: Stat, process: &Process) -> bool {
+    stat.start_time == process.start_time
+        || (process.start_time == HIDDEN && stat.parent == std::process::id())
 }
 
 /// Whether there is no such process, or it is a child that has exited. This needs no file descriptor, and reaps nothing.
 fn has_certainly_ended(pid: Pid) -> bool {
+    test_kill_process(pid) == Err(Errno::SRCH) || has_child_exited(pid) == Some(true)
+}
+
+/// `None` if this process has no such child.
+fn has_child_exited(pid: Pid) -> Option<bool> {
     let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
-    test_kill_process(pid) == Err(Errno::SRCH) || matches!(waitid(WaitId::Pid(pid), options), Ok(Some(_)))
+    waitid(WaitId::Pid(pid), options).ok().map(|status| status.is_some())
 }
 
 /// Finds the process that was launched with this id, by its environment. Its children inherit the id, so the match
@@ -54,26 +85,6 @@ pub(crate) fn find_launched(launch: LaunchId) -> Option<Process> {
     let is_it = |pid: &u32| is_leader(*pid) || is_trampoline(*pid);
     let launched = pids().filter(|pid| has_variable(*pid, mark.as_bytes())).filter(is_it);
     launched.filter_map(|pid| identify(pid).ok()).min_by_key(|process| process.start_time)
-}
-
-/// Asks a handler and its children to exit, by sending SIGTERM once to each process group of its session. A wrapper
-/// such as `timeout` gives its program a group of its own.
-pub(crate) fn ask_to_end(process: &Process, launch: LaunchId, _helper: &Path) -> io::Result<()> {
-    if is_reused(process) {
-        return Ok(());
-    }
-
-    // All groups are listed first, so that the signal does not reach what a handler starts in response to it.
-    let members = leftovers(process, launch).into_iter().filter_map(|pid| stat(pid).ok());
-    let mut groups = BTreeSet::from([process.pid]);
-    groups.extend(members.filter(|member| member.session == process.pid).map(|member| member.group));
-
-    // A group of another user must not keep the signal from the others.
-    let mut outcome = Ok(());
-    for group in groups {
-        outcome = outcome.and(unless_gone(kill_process_group(raw(group)?, Signal::TERM)));
-    }
-    outcome
 }
 
 /// Kills every process of a launch that can be found: its process group, other processes in its session, and any
@@ -89,7 +100,9 @@ pub(crate) fn kill_tree(process: &Process, launch: LaunchId) -> io::Result<()> {
             return Ok(());
         }
         for pid in strays {
-            kill_if(pid, |pid| is_member(pid, process) || has_variable(pid, mark.as_bytes()))?;
+            signal_if(pid, Signal::KILL, |pid| {
+                is_member(pid, process) || has_variable(pid, mark.as_bytes())
+            })?;
         }
     }
     Ok(())
@@ -121,7 +134,7 @@ pub(crate) fn kill_group(process: &Process) -> io::Result<()> {
 /// Kills only this process, not its group.
 pub(crate) fn kill(process: &Process) {
     // It has already exited, or belongs to another user.
-    let _ = kill_if(process.pid, |pid| identify(pid).is_ok_and(|found| found == *process));
+    let _ = signal_if(process.pid, Signal::KILL, |pid| identify(pid).is_ok_and(|found| found == *process));
 }
 
 /// Blocks the calling thread until a child exits.
@@ -161,11 +174,20 @@ pub(crate) fn reap_children(is_stranger: impl Fn(u32) -> bool) -> usize {
 /// Waits until a process that need not be our child has ended. Only its parent learns the exit status, through
 /// [`reap`].
 pub(crate) async fn ended(process: &Process) {
-    if system::waited_for(process).await {
+    wait_while(process.pid, || is_running(process)).await;
+}
+
+/// Waits until a child has exited, whatever `/proc` shows of it.
+pub(crate) async fn child_ended(child: &Process) {
+    wait_while(child.pid, || raw(child.pid).is_ok_and(|pid| has_child_exited(pid) == Some(false))).await;
+}
+
+async fn wait_while(pid: u32, is_running: impl Fn() -> bool) {
+    if system::waited_for(pid, &is_running).await {
         return;
     }
     let mut ended_children = signal(SignalKind::child()).ok();
-    while is_running(process) {
+    while is_running() {
         let child = async { ended_children.as_mut()?.recv().await };
         tokio::select! {
             Some(()) = child => {}
@@ -186,8 +208,13 @@ fn is_member(pid: u32, leader: &Process) -> bool {
 }
 
 /// Whether the id is known to belong to another process now.
-fn is_reused(process: &Process) -> bool {
-    stat(process.pid).is_ok_and(|stat| stat.start_time != process.start_time)
+pub(super) fn is_reused(process: &Process) -> bool {
+    stat(process.pid).is_ok_and(|stat| !is_same(stat, process))
+}
+
+/// Whether a process is still the trampoline, judging by its first argument.
+fn is_trampoline(pid: u32) -> bool {
+    arguments(pid).get(1).is_some_and(|first| first == SUBCOMMAND)
 }
 
 fn mark(launch: LaunchId) -> String {

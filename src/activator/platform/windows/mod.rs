@@ -37,6 +37,7 @@ pub(crate) use processes::{
     is_outlived, is_running, kill, kill_group, kill_tree, leftovers, own_environment, own_program, reap,
     reap_children, release_leftovers, spawn, spawn_guard, wait_for_child,
 };
+pub(crate) use processes::{ended as child_ended, identify as identify_child};
 pub(crate) use service::{install_service, remove_service, service_report, start_service, stop_service};
 pub(crate) use service_manager::{run_service, tell, watchdog};
 pub(crate) use signals::{ChildSignals, ReloadSignals, StopSignals, ignore_polite_signals};

@@ -167,8 +167,14 @@ pub(crate) fn find_launched(launch: LaunchId) -> Option<Process> {
 }
 
 /// Asks a handler and its children to exit, by sending Ctrl-Break. The sender must attach to their console, which the
-/// daemon cannot do. So it runs the hidden subcommand of `helper` in a separate process.
-pub(crate) fn ask_to_end(process: &Process, launch: LaunchId, helper: &Path) -> io::Result<()> {
+/// daemon cannot do. So it runs the hidden subcommand of `helper` in a separate process. All of them get
+/// the signal at once, so none is added to `_asked`.
+pub(crate) fn ask_to_end(
+    process: &Process,
+    launch: LaunchId,
+    helper: &Path,
+    _asked: &mut Vec<Process>,
+) -> io::Result<()> {
     let members = with_job(launch, Job::members).unwrap_or_default();
     if members.is_empty() {
         return Ok(());

@@ -70,7 +70,7 @@ impl Started {
     ///
     /// The process is then reaped, so its id may be reused. Cancel-safe: dropping the future loses nothing.
     pub(crate) async fn ended(&mut self) -> Outcome {
-        platform::ended(&self.process).await;
+        platform::child_ended(&self.process).await;
         let outcome = platform::reap(&self.process);
         self.reaper.forget(self.process.pid);
         outcome.unwrap_or(Outcome::Unknown)
