@@ -12,7 +12,8 @@ from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from functools import partial
 
 from .plan import Plan, Step
-from .system import kill, until, write
+from .reader import CRASH_EVERY
+from .system import kill, spawn, until, write
 from .tds import SQL_ERRORS, Connection
 from .verdicts import BROKEN, OVERSTEPPED
 from .world import World
@@ -30,6 +31,15 @@ RECEIVE = "WAITFOR (RECEIVE TOP (1) @b = message_body FROM dbo.Orders), TIMEOUT 
 AWAY = """ALTER DATABASE Shop SET SINGLE_USER WITH ROLLBACK IMMEDIATE; ALTER DATABASE Shop MODIFY NAME = Away;
     ALTER DATABASE Away SET MULTI_USER"""
 BACK = "ALTER DATABASE Away MODIFY NAME = Shop"
+# The trigger shows the id of the worker's process, which is its application name, until that has been killed.
+SLOW_DOWN = f"""CREATE TRIGGER dbo.slow ON dbo.Invoices AFTER INSERT AS
+    IF EXISTS (SELECT 1 FROM inserted WHERE number % {CRASH_EVERY} = 0)
+    BEGIN
+        INSERT dbo.Crashing VALUES (APP_NAME()); WAITFOR DELAY '00:00:02'; THROW 50001, 'it was not killed', 1;
+    END"""
+SLOW_INSERTS = """DECLARE @pids nvarchar(max);
+    SELECT @pids = STRING_AGG(process, N' ') FROM dbo.Crashing WITH (NOLOCK) WHERE process <> N'broken';
+    PRINT ISNULL(@pids, N'0')"""
 
 
 @contextmanager
@@ -74,6 +84,39 @@ def released(world: World, release: str) -> Iterator[None]:
     yield
     world.release("good")
     kill(world.living_readers() if world.plan.kind == "resident" else set())
+
+
+@contextmanager
+def failing_release(world: World) -> Iterator[None]:
+    """Its readers fail on every message and never exit, so only `activator restart` lets the repair run."""
+    world.release("fails")
+    kill(world.living_readers())
+    yield
+    world.release("good")
+    for one in world.activators:
+        assert until(partial(one.ask, "restart", "shop"), 70), "cannot restart"
+
+
+@contextmanager
+def crashing_messages(world: World) -> Iterator[None]:
+    """Every third message ends its reader. A worker cannot be made to do that, so it is killed during its INSERT."""
+    switch = world.folder / "crash"
+
+    def kill_workers() -> None:
+        while switch.exists():
+            with suppress(*SQL_ERRORS):
+                pids = " ".join(world.sql(SLOW_INSERTS, seconds=0)).split()
+                kill({int(pid) for pid in pids} & world.living_readers())
+            time.sleep(0.3)
+
+    if world.plan.worker:
+        world.sql(SLOW_DOWN, seconds=3)
+    switch.touch()
+    if world.plan.worker:
+        spawn(kill_workers)
+    yield
+    switch.unlink()
+    world.sql("DROP TRIGGER IF EXISTS dbo.slow")
 
 
 @contextmanager
@@ -164,8 +207,11 @@ DISTURBANCES: dict[str, dict[str, Disturbance]] = {
         "reload-smaller": partial(edited, old=r"min = \d+\nmax = \d+", new="min = 1\nmax = 1"),
         "pause": paused,
     },
-    "release": {f"release-{r}": partial(released, release=r) for r in ("crashes", "quits", "rolls-back", "missing")},
-    "poison": {"rollbacks": rollbacks},
+    "release": {
+        **{f"release-{r}": partial(released, release=r) for r in ("crashes", "quits", "rolls-back", "missing")},
+        "release-fails": failing_release,
+    },
+    "poison": {"rollbacks": rollbacks, "crashing-messages": crashing_messages},
     "network": {
         "cut": partial(unplugged, is_cut=True, is_all=False),
         "cut-all": partial(unplugged, is_cut=True, is_all=True),

@@ -32,6 +32,7 @@ CAUSES = {
     "reenable-untold": "queue-off|events-.*|notification-dropped|queue-dropped|broker-off",
     "crash-loop|given-up|exits-with-error|messages-left": "reader-failed|release-missing|runs-deleted",
     "exits-without-receive": "reader-never-received",
+    "consumer-failing": "release-fails|crashing-messages|schema-lock",
     "cannot-launch": "release-missing|runs-deleted",
     "handler-hangs": "schema-lock|hung-reader|stall-all",
     "message-held|receive-uncommitted|(reader|session)-blocked": HELD,

@@ -29,7 +29,7 @@ class Plan:
     steps: tuple[Step, ...]
     scale: str  # notifications or backlog
     wrapper: str | None  # script or timeout, if the reader runs behind a start script
-    worker: str | None = None  # the sample activated_worker, if that is the good release of the reader
+    worker: str | None = None  # the sample activated_worker, if that is the reader
 
     def __str__(self) -> str:
         flags = {

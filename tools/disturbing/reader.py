@@ -11,7 +11,8 @@ from contextlib import suppress
 
 from .tds import Connection
 
-RECEIVE = """SET NOCOUNT ON; BEGIN TRANSACTION; DECLARE @b varbinary(20);
+CRASH_EVERY = 3
+RECEIVE = """SET NOCOUNT ON; BEGIN TRANSACTION; SAVE TRANSACTION untouched; DECLARE @b varbinary(20);
     WAITFOR (RECEIVE TOP (1) @b = message_body FROM dbo.Orders), TIMEOUT {};
     PRINT ISNULL(CAST(@b AS varchar(20)), '0')"""
 
@@ -42,9 +43,11 @@ def takes_order(name: str) -> bool:
     return False
 
 
-def become_worker(program: str, most: int) -> None:
+def become_worker(program: str, most: int, release: str) -> None:
     """Replaces this process with the handler of the sample, which keeps the slot but notes no further steps."""
     note("started" if takes_slot(most) else "over")
+    name = "broken" if release == "fails" else os.getpid()
+    os.environ["SSBROKER_CONNECTION"] += f";Application Name={name}"
     os.execv(program, [program])
 
 
@@ -64,12 +67,19 @@ def main(release: str, most: int, port: int, user: str, wait: int, work: float, 
         note("received")
         if number and release == "rolls-back":
             sys.exit(1)
+        if number and release == "fails":
+            server.sql("ROLLBACK TRANSACTION untouched; COMMIT")
+            print(f"cannot handle {number}", file=sys.stderr)
+            time.sleep(work)
+            continue
+        if number and number % CRASH_EVERY == 0 and os.path.exists("crash"):
+            os.kill(os.getpid(), signal.SIGKILL)
         if number and takes_order("hang"):
             note("hung")
             time.sleep(600)
         if number and not takes_order("lose"):
             time.sleep(work)
-            server.sql(f"INSERT dbo.Invoices VALUES ({number}); COMMIT")
+            server.sql(f"INSERT dbo.Invoices (number) VALUES ({number}); COMMIT")
         else:
             server.sql("COMMIT")
         if not number and not stays:

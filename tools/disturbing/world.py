@@ -21,7 +21,8 @@ TOOLS = Path(__file__).resolve().parent.parent
 STALLED_AFTER = 20
 SHOP = f"""CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo.Replies;
     CREATE QUEUE dbo.Orders; CREATE SERVICE orders ON QUEUE dbo.Orders ([DEFAULT]);
-    CREATE TABLE dbo.Sent (id int); CREATE TABLE dbo.Invoices (number int);
+    CREATE TABLE dbo.Sent (id int); CREATE TABLE dbo.Crashing (process nvarchar(128));
+    CREATE TABLE dbo.Invoices (number int, process nvarchar(128) DEFAULT APP_NAME() CHECK (process <> N'broken'));
     CREATE LOGIN ea WITH PASSWORD = '{PASSWORD}';"""
 GRANTS = "GRANT INSERT ON dbo.Invoices TO ea; GRANT SELECT, INSERT, UPDATE ON ssbroker.leases TO ea"
 
@@ -179,7 +180,7 @@ class World:
         return [*batches(self.folder / "setup.sql"), GRANTS]
 
     def release(self, release: str) -> None:
-        """Deploys a version of the reader: good, crashes, quits, rolls-back or missing."""
+        """Deploys a version of the reader: good, fails, crashes, quits, rolls-back or missing."""
         plan = self.plan
         work = 0.5 * plan.least if plan.traffic == "burst" else 0.5
         arguments = (
@@ -192,7 +193,8 @@ class World:
             plan.is_polite,
             plan.kind == "resident",
         )
-        call = f"become_worker{plan.worker, plan.most}" if plan.worker and release == "good" else f"main{arguments}"
+        is_worker = plan.worker and release in ("good", "fails")
+        call = f"become_worker{plan.worker, plan.most, release}" if is_worker else f"main{arguments}"
         lines = [
             f"#!{sys.executable if release != 'missing' else self.folder / 'no-python'} -BS",
             f"import sys; sys.path.append({str(TOOLS)!r})",
