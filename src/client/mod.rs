@@ -29,6 +29,7 @@ mod launch;
 mod limits;
 mod on_demand;
 pub(crate) mod receive;
+pub(crate) mod report;
 mod request;
 pub(crate) mod runtime;
 pub(crate) mod send;

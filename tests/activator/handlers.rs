@@ -87,6 +87,8 @@ async fn the_environment_tells_what_the_handler_is_for() {
     let mut ours: Vec<&str> =
         seen.lines().filter(|line| line.starts_with("SSBROKER_") && !inherited(line)).collect();
     ours.sort_unstable();
+    let report =
+        format!("SSBROKER_REPORT={}", place.file("state/reports").join(launch.to_string()).display());
     let launch = format!("SSBROKER_LAUNCH_ID={launch}");
     let expected = [
         "SSBROKER_APP=orders",
@@ -94,6 +96,7 @@ async fn the_environment_tells_what_the_handler_is_for() {
         "SSBROKER_KIND=launch",
         &launch,
         "SSBROKER_QUEUE=orders",
+        &report,
         "SSBROKER_SCHEMA=dbo",
         "SSBROKER_SERVER=db1,14330",
         "SSBROKER_SERVER_NAME=DB1\\SALES",

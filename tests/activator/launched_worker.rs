@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ssbroker::activator::config;
@@ -19,11 +20,14 @@ const OWN_CONNECTION: &str = "LAUNCHED_CONNECTION";
 const PASS: &str = "pass_connection = true";
 const RESIDENT: &str = "pass_connection = true\nkind = \"resident\"";
 
+static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);
+
 async fn handle(_: Delivery) -> HandlerResult {
     let mut stop = signal(SignalKind::terminate())?;
     fs::write("begun", "yes")?;
     match std::env::var(WORK)?.as_str() {
         "hang" => std::future::pending().await,
+        "crash-after-a-success" if HAS_SUCCEEDED.swap(true, Ordering::SeqCst) => std::process::exit(3),
         "outlast-the-signal" => {
             stop.recv().await;
             tokio::time::sleep(Duration::from_millis(100)).await;
@@ -50,7 +54,7 @@ async fn program() {
     let too_slow = launch.worker(handle).stopped_within(Duration::ZERO).run_forever().await.unwrap_err();
     fs::write("budget", too_slow.to_string()).unwrap();
 
-    let reason = launch.worker(handle).run_forever().await.unwrap();
+    let reason = launch.worker(handle).max_messages(1).run_forever().await.unwrap();
     fs::write("reason", format!("{reason:?}")).unwrap();
 }
 
@@ -169,4 +173,20 @@ async fn a_feed_and_a_missing_connection_string_are_explained() {
     let daemon = stage.start_from_xml("");
     stage.expect("error", "Launch::connect_with").await;
     daemon.stop().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn crashes_between_successes_do_not_add_up() {
+    let stage = Stage::new().await;
+    stage.site.run("ALTER QUEUE dbo.orders WITH POISON_MESSAGE_HANDLING (STATUS = OFF);").await;
+    stage.site.send("orders", 3).await;
+    let keys = format!("{PASS}\nbackoff = {{ first = '50ms', give_up_after = 2 }}");
+    let daemon = stage.start("crash-after-a-success", "", &keys);
+
+    let crash = Outcome::Code(3);
+    assert_eq!(daemon.outcomes(4).await[..4], [crash, crash, crash, Outcome::Code(0)]);
+    assert_eq!(stage.site.waiting("orders").await, 0);
+    daemon.stop().await;
+    assert_eq!(fs::read_dir(stage.folder.path().join("state/reports")).unwrap().count(), 0);
 }

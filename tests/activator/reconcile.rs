@@ -315,7 +315,8 @@ async fn c067_a_queue_that_does_not_exist_is_named_with_the_nearest_one() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
     let _daemon = site.daemon(state.path(), &reader("Order", ""));
     let told = warning(state.path(), "Order", "queue-missing").await;
-    assert!(told.text.ends_with("did you mean dbo.Orders?"), "{told:?}");
+    let (_, after_script) = told.cure.split_once("`ssbroker setup run setup.sql`").unwrap();
+    assert!(after_script.contains("did you mean dbo.Orders?"), "{told:?}");
 }
 
 /// Grants the permissions one by one. Each makes more visible and clears the warning that names it.
@@ -390,4 +391,21 @@ async fn the_monitor_alone_is_enough_to_make_a_lost_notification_good() {
         Some(())
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dropped_notification_stays_a_warning_for_a_login_that_cannot_poll() {
+    let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
+    let _daemon = site.daemon_as(state.path(), &login(&site).await, &shell("Orders", "exit 0", ""));
+    site.send("Orders", 1).await;
+    until(state.path(), "Orders", |app| (app.notifications > 0).then_some(())).await;
+    site.run("RECEIVE conversation_handle FROM dbo.Orders;").await;
+
+    site.run("DROP EVENT NOTIFICATION OrdersActivation ON QUEUE dbo.Orders;").await;
+    let dropped = warning(state.path(), "Orders", "notification-missing").await;
+    assert!(dropped.text.contains("cannot be polled"), "{dropped:?}");
+
+    site.notify_of("Orders").await;
+    site.send("Orders", 1).await;
+    cured(state.path(), "Orders", "notification-missing").await;
 }

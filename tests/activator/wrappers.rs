@@ -1,8 +1,11 @@
 //! A program behind a start script, which dies of the signal at once, still gets one signal and its `stop_grace`.
+//! The tools that it runs get the signal only when it has exited.
 
 use super::daemon::{Daemon, config, is_running, number_in, outcomes, pids, shell, text};
-use crate::support::until;
+use super::site::order;
+use crate::support::{require, until};
 use ssbroker::activator::Record;
+use ssbroker::activator::control::{self, Answer, Request};
 use std::fs;
 use std::path::PathBuf;
 use tempfile::TempDir;
@@ -151,4 +154,62 @@ async fn a_timeout_waits_for_the_program() {
     let daemon = folder.daemon("", "timeout = '5s'");
     folder.launch(&daemon).await;
     folder.finish_after_signal(&daemon).await;
+}
+
+/// Catches the signal, and exits when its tool has finished or the file `leave` exists.
+const READER_WITH_TOOL: &str = "import os, signal, subprocess, time
+signal.signal(signal.SIGTERM, lambda *_: open('asked', 'a').write('1'))
+tool = subprocess.Popen(['sh', 'program'])
+while tool.poll() is None and not os.path.exists('leave'):
+    time.sleep(0.02)";
+
+#[tokio::test]
+async fn a_tool_gets_the_signal_only_when_its_program_has_exited() {
+    require!("python3");
+    // The last script outlives the signal, and then its program too.
+    for (before, after) in
+        [("exec", ""), ("", ""), ("trap true TERM;", "; while [ -e ready ]; do sleep 0.05; done")]
+    {
+        let folder = Folder::new();
+        fs::write(folder.at("reader.py"), READER_WITH_TOOL).unwrap();
+        let script = format!("cd {:?}; {before} python3 reader.py{after}; exit", folder.0.path());
+        let daemon = Daemon::start(config(&folder.at("state"), &shell("orders", &script, "")));
+        let tool = folder.launch(&daemon).await;
+
+        daemon.request_stop().await;
+        until("the program's signal", || folder.at("asked").exists()).await;
+        tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+        assert!(is_running(tool) && !folder.at("signals").exists(), "{script}");
+
+        fs::write(folder.at("leave"), "").unwrap();
+        until("the tool's signal", || folder.at("signals").exists()).await;
+        fs::remove_file(folder.at("ready")).unwrap();
+        assert!(!has_killed(&daemon.stopped().await), "{script}");
+        assert_eq!(
+            ["asked", "signals"].map(|name| fs::read_to_string(folder.at(name)).unwrap()),
+            ["1", "1\n"]
+        );
+    }
+}
+
+#[tokio::test]
+async fn only_a_restart_by_name_replaces_a_reader_and_it_waits_for_the_slot() {
+    for keys in ["", "kind = 'resident'"] {
+        let folder = Folder::new();
+        let (daemon, state) = (folder.daemon("", keys), folder.at("state"));
+        folder.launch(&daemon).await;
+        super::site::until(&state, "orders", |app| app.children.first().map(drop)).await;
+
+        let without_name = control::ask(&state, Request::Restart { app: None }).await.unwrap();
+        assert!(
+            matches!(&without_name, Answer::Error(text) if text.contains("skipped orders")),
+            "{without_name:?}"
+        );
+        assert!(!daemon.records().iter().any(|record| matches!(record, Record::Terminating { .. })));
+
+        let answer = order(&state, Request::Restart { app: Some("orders".to_owned()) }).await;
+        assert!(answer.contains("interrupts a program that does not catch the signal"), "{answer}");
+        folder.finish_after_signal(&daemon).await;
+        daemon.launched(2).await;
+    }
 }

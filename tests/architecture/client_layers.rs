@@ -9,7 +9,7 @@ use super::{is_test, relative, root, rust_files};
 const LAYERS: &[&[&str]] = &[
     &["runtime"],
     &["values", "error"],
-    &["telemetry"],
+    &["telemetry", "report"],
     &["statements"],
     &["connect"],
     &["conversation"],

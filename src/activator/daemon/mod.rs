@@ -194,6 +194,9 @@ impl Activator {
     /// adopts them. They remain children of this process, which must reap those that exit.
     pub async fn run(mut self, shutdown: mpsc::Receiver<()>) -> Result<(), ActivatorError> {
         reject_helper_process()?;
+        // If this process has inherited an ignored SIGCHLD, the kernel would discard the exit status of each handler.
+        // Should this fail, those exits count as failures.
+        let _child_signals = platform::ChildSignals::listen();
 
         let address = Address::new(&self.config.state.dir, self.file.as_ref().map(ConfigFile::path));
         let (reloading, milestones) = (self.take_reloading(), self.milestones.clone());
@@ -298,6 +301,7 @@ impl Activator {
         event_loop.supervisor.await_first_polls(Instant::now());
         event_loop.recover(replay).await;
         runs.prune().map_err(output)?;
+        runs.remove_old_reports();
         runs.fill_stock();
         Ok(event_loop)
     }

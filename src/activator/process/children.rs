@@ -1,6 +1,6 @@
 //! The processes of this daemon: one task for each, which waits for its start and its end and reports both.
 //!
-//! Meanwhile it follows the process's output, and runs the feed of a feed-mode handler. The event loop makes the
+//! Meanwhile it follows the process's output and report, and runs the feed of a feed-mode handler. The event loop makes the
 //! decisions and writes the journal when the report arrives.
 
 use crate::activator::config::Config;
@@ -13,6 +13,7 @@ use crate::activator::process::feeding::{FeedControl, Feeding};
 use crate::activator::process::helper::{HelperProgram, SET_PROGRAM};
 use crate::activator::process::launcher::{StartError, Started};
 use crate::activator::process::output::{Runs, Tail};
+use crate::activator::process::reporting::Reporting;
 use crate::activator::process::session::Session;
 use crate::activator::supervisor::{Event, LaunchOrder};
 use crate::activator::tasks::blocking::blocking;
@@ -253,7 +254,7 @@ impl Watcher {
         self.exited(exit).await;
     }
 
-    /// Follows the output until the process exits, or after a signal until its whole session has. It does not wait for
+    /// Follows the output and the report until the process exits, or after a signal until its whole session has. It does not wait for
     /// the end of the files, because a child of the process may keep them open.
     async fn follow_until(&self, ended: impl Future<Output = Outcome>, mut tail: Tail) -> Exit {
         if !tail.has_pipes() {
@@ -268,13 +269,24 @@ impl Watcher {
             outcome
         });
 
+        let mut reporting = Reporting {
+            reader: self.runs.reports.follow(self.session.launch),
+            session: &self.session,
+            board: &self.board,
+            events: &self.reports,
+            has_handled: false,
+        };
         let mut next_look = Instant::now();
         loop {
             tokio::select! {
                 biased;
-                outcome = &mut ended => return Exit { outcome, stderr: blocking(move || tail.finish()).await },
+                outcome = &mut ended => {
+                    reporting.pass_on().await;
+                    return Exit { outcome, stderr: blocking(move || tail.finish()).await };
+                }
                 () = sleep_until(next_look) => {}
             }
+            reporting.pass_on().await;
             if tail.take_dropped() {
                 self.board.wrote(&self.session.app, self.session.launch);
             }

@@ -11,4 +11,5 @@ pub(crate) mod launcher;
 pub(crate) mod output;
 pub(crate) mod programs;
 pub(crate) mod reaper;
+mod reporting;
 mod session;

@@ -140,6 +140,10 @@ pub(crate) enum AnyEvent {
     Outlived {
         launch: LaunchId,
     },
+    /// A launched worker has reported its first success.
+    Handled {
+        launch: LaunchId,
+    },
     /// The application's queue can be used again, after an outage or after it was disabled.
     Recovered {
         app: String,

@@ -172,6 +172,11 @@ impl ExitPolicy {
         self.early_end = None;
     }
 
+    /// Makes the next failure the first one, even during the longer pause after several others.
+    pub(crate) fn start_over(&mut self) {
+        (self.failures, self.pause_until) = (0, None);
+    }
+
     /// An operator allows an immediate restart.
     pub(crate) fn forgive(&mut self) {
         (self.failures, self.told_until) = (0, None);

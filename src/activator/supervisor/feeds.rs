@@ -22,7 +22,7 @@ pub(crate) enum FeedEvent {
     Due { listener: usize, target: Target },
     /// The settings of a job queue can keep at most this many feeds busy. `Some(0)` means that it is paused.
     JobLimit { app: String, limit: Option<u32> },
-    /// `activator restart`.
+    /// `activator restart`, which also applies to the other kinds of process.
     Restart { app: String },
     /// `activator restart` has found a handler that hangs, and so will not finish its message.
     RestartHanging { launch: LaunchId },
@@ -90,16 +90,6 @@ impl Supervisor {
             if self.launches[&id].app == index {
                 self.stop_feed(id, out);
             }
-        }
-    }
-
-    /// The failures of the old code say nothing about the new code, so they are forgotten.
-    fn restart(&mut self, app: &str, now: Instant, out: &mut Vec<Action>) {
-        let Some(index) = self.named(app) else { return };
-        self.apps[index].policy.forgive();
-        self.replace_feeds(index, out);
-        if self.apps[index].slots.occupied() == 0 {
-            self.act_on_pending(index, now, out);
         }
     }
 

@@ -1,7 +1,7 @@
 //! Scenarios with failures, limits and resident processes.
 
 use super::tests::{Bench, id, notice, orders, records, remembers};
-use super::{Action, Event, ProcessRecord, Record};
+use super::{Action, AnyEvent, Event, ProcessRecord, Record};
 use crate::activator::config::LogLevel;
 use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Target};
 use std::time::Duration;
@@ -261,4 +261,71 @@ fn a_launch_before_the_first_poll_logs_the_configured_max() {
     let mut actions = bench.notify("q0");
     actions.extend(bench.handle(Event::Launched { launch: orders(&actions)[0].launch, pid: 7 }));
     assert_eq!(records(&actions).concat().matches("1 of 4 running").count(), 2);
+}
+
+#[test]
+fn a_worker_that_has_handled_a_message_gets_the_first_pause_after_a_crash_or_a_timeout() {
+    for times_out in [false, true] {
+        let mut bench = Bench::new(&["timeout = '3s'\nbackoff = { give_up_after = 3 }"]);
+        let mut launch = bench.notify_and_run("q0")[0];
+        for _ in 0..5 {
+            bench.supervisor.handle_any(AnyEvent::Handled { launch }, bench.now);
+            if times_out {
+                bench.tick_when_due();
+                bench.exit(launch);
+            } else {
+                bench.fail(launch);
+            }
+
+            assert_eq!(bench.supervisor.wake_at(), Some(bench.now + SECOND));
+            let actions = bench.tick_when_due();
+            launch = bench.run(&actions)[0];
+        }
+
+        bench.fail(launch);
+        assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 2 * SECOND), "this one has handled nothing");
+    }
+}
+
+#[test]
+fn the_crash_of_a_worker_that_has_handled_a_message_shortens_the_pause_of_others() {
+    let mut bench = Bench::new(&["min = 2\nmax = 2"]);
+    let [worker, mut other] = bench.notify_and_run("q0")[..] else { panic!("two are launched") };
+    bench.supervisor.handle_any(AnyEvent::Handled { launch: worker }, bench.now);
+    for _ in 0..4 {
+        bench.fail(other);
+        let actions = bench.tick_when_due();
+        other = bench.run(&actions)[0];
+    }
+    bench.fail(other);
+    assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 16 * SECOND));
+
+    bench.fail(worker);
+    assert_eq!(bench.supervisor.wake_at(), Some(bench.now + SECOND));
+}
+
+#[test]
+fn an_unknown_exit_of_an_own_child_is_a_failure() {
+    let mut bench = Bench::new(&[""]);
+    let launch = bench.notify_and_run("q0")[0];
+    assert!(orders(&bench.handle(Event::Exited { launch, outcome: Outcome::Unknown })).is_empty());
+    assert_eq!(bench.supervisor.wake_at(), Some(bench.now + SECOND));
+}
+
+#[test]
+fn a_restart_stops_each_reader_and_replaces_it_after_its_exit_without_a_pause() {
+    let mut bench = Bench::new(&["min = 2\nmax = 2"]);
+    let starting = bench.notify("q0");
+    let [first, second] = [0, 1].map(|index| orders(&starting)[index].launch);
+    bench.handle(Event::Launched { launch: first, pid: 7 });
+
+    let restart = super::FeedEvent::Restart { app: "app0".to_owned() };
+    let actions = bench.supervisor.handle_feed_event(restart, bench.now);
+    assert!(actions.contains(&Action::Terminate { launch: first, pid: 7 }) && orders(&actions).is_empty());
+    let actions = bench.handle(Event::Launched { launch: second, pid: 8 });
+    assert!(actions.contains(&Action::Terminate { launch: second, pid: 8 }));
+
+    for launch in [first, second] {
+        assert_eq!(orders(&bench.handle(Event::Exited { launch, outcome: Outcome::Signal(15) })).len(), 1);
+    }
 }

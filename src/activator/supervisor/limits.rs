@@ -23,6 +23,9 @@ pub(super) struct Ended {
     /// Its failure starts no pause: either the next process gets another connection string, or the failure belongs to
     /// a message.
     pub(super) is_excused: bool,
+    /// Whether it has reported a success. The queue cannot show that: a reader without a transaction removes the messages
+    /// that it crashes on, and another machine may read too.
+    pub(super) has_handled: bool,
     /// Whether its queue was disabled when it was launched.
     pub(super) had_disabled_queue: bool,
     pub(super) needs_successor: bool,
@@ -80,7 +83,7 @@ impl Supervisor {
             outcome => outcome,
         };
 
-        let has_failed = has_failed(ended.ending, outcome, state.app.kind == Kind::Resident);
+        let has_failed = has_failed(ended, outcome, state.app.kind == Kind::Resident);
         if !has_failed && outcome == Outcome::Code(0) {
             state.policy.succeeded();
         }
@@ -104,6 +107,14 @@ impl Supervisor {
         }
     }
 
+    /// A worker has handled a message, so its program works.
+    pub(super) fn handled(&mut self, id: LaunchId) {
+        if let Some(launch) = self.launches.get_mut(&id) {
+            launch.has_handled = true;
+            self.apps[launch.app].policy.succeeded();
+        }
+    }
+
     /// Ends the pause of an application whose queue can be used again.
     pub(super) fn recovered(&mut self, app: &str, now: Instant, out: &mut Vec<Action>) {
         let Some(index) = self.named(app) else { return };
@@ -114,6 +125,9 @@ impl Supervisor {
 
     fn count_failure(&mut self, ended: &Ended, now: Instant, out: &mut Vec<Action>) {
         let state = &mut self.apps[ended.app];
+        if ended.has_handled {
+            state.policy.start_over();
+        }
         let consequence = state.policy.failed(ended.lasted, now, ended.launch.chance());
         let app = state.app.name.clone();
         match consequence {
@@ -230,12 +244,13 @@ impl Supervisor {
 
 /// Whether an exit counts as a failure. A process that was asked to exit has not failed, unless it had timed out or was
 /// unfit. A resident process is not expected to exit at all, so even exit code 0 is a failure. Otherwise a process that
-/// exits immediately would be restarted in a tight loop.
-fn has_failed(ending: Option<EndReason>, outcome: Outcome, is_resident: bool) -> bool {
-    match ending {
-        Some(EndReason::Asked) => false,
-        Some(EndReason::TimedOut | EndReason::Unfit) => true,
-        None if is_resident => outcome != Outcome::Unknown,
-        None => !matches!(outcome, Outcome::Code(0) | Outcome::Unknown),
+/// exits immediately would be restarted in a tight loop. For the same reason, only an adopted process may have an
+/// unknown outcome.
+fn has_failed(ended: &Ended, outcome: Outcome, is_resident: bool) -> bool {
+    match (ended.ending, outcome) {
+        (Some(EndReason::Asked), _) => false,
+        (Some(EndReason::TimedOut | EndReason::Unfit), _) => true,
+        (None, Outcome::Unknown) => ended.lasted.is_some(),
+        (None, outcome) => is_resident || outcome != Outcome::Code(0),
     }
 }

@@ -147,6 +147,7 @@ impl Supervisor {
                 self.restore_source(launch, &service, target);
             }
             AnyEvent::Outlived { launch } => self.outlived(launch, now, &mut actions),
+            AnyEvent::Handled { launch } => self.handled(launch),
             AnyEvent::Recovered { app } => self.recovered(&app, now, &mut actions),
             AnyEvent::QueueSeen { app, listener, is_enabled } => {
                 self.queue_seen(&app, listener, is_enabled, now, &mut actions);
@@ -287,6 +288,7 @@ impl Supervisor {
                 has_old_connection: false,
                 had_disabled_queue: state.queue.is_disabled(),
                 has_read_a_message: false,
+                has_handled: false,
                 needs_successor: false,
             };
             self.launches.insert(launch, started);
@@ -344,6 +346,8 @@ impl Supervisor {
             self.terminate(id, now, out);
         } else if self.is_retired(id) {
             self.end_retired(id, now, out);
+        } else if self.launches[&id].needs_successor && !self.launches[&id].is_fed {
+            self.replace_reader(id, now, out);
         } else if self.apps[index].is_held()
             || self.launches[&id].has_old_connection
             || self.launches[&id].needs_successor
@@ -408,13 +412,14 @@ impl Supervisor {
             running: state.slots.occupied(),
         }));
         if self.stage == Stage::Running {
-            let Launch { app, ending, needs_successor, had_disabled_queue, .. } = launch;
+            let Launch { app, ending, needs_successor, had_disabled_queue, has_handled, .. } = launch;
             let is_excused = launch.has_old_connection || launch.has_read_a_message;
             let ended = Ended {
                 launch: id,
                 app,
                 ending,
                 is_excused,
+                has_handled,
                 had_disabled_queue,
                 needs_successor,
                 lasted,

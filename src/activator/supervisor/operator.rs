@@ -1,4 +1,4 @@
-//! The operator's commands: launch another process now, or pause an application.
+//! The operator's commands: launch another process now, pause an application, or replace its processes.
 //!
 //! A paused application loses nothing, because its pending launches are remembered. Its feeds stop after the message
 //! in flight, and handlers that receive by themselves continue.
@@ -6,7 +6,8 @@
 use super::Supervisor;
 use super::event::Action;
 use super::record::Record;
-use crate::activator::launch::{Source, Target};
+use super::state::{EndReason, Phase};
+use crate::activator::launch::{LaunchId, Source, Target};
 use std::fmt;
 use std::time::Instant;
 
@@ -138,6 +139,39 @@ impl Supervisor {
         out.push(Action::Log(Record::Operator(OperatorRecord::Kicked { app, target, starting })));
         // The `Kicked` record above replaces the log lines of a notification.
         out.extend(launches.into_iter().filter(|action| !matches!(action, Action::Log(_))));
+    }
+
+    /// Replaces the processes of an application. The failures of the old code say nothing about the new code, so they
+    /// are forgotten.
+    pub(super) fn restart(&mut self, app: &str, now: Instant, out: &mut Vec<Action>) {
+        let Some(index) = self.named(app) else { return };
+        self.apps[index].policy.forgive();
+        self.replace_feeds(index, out);
+
+        // A restart of all feeds must not interrupt what a feed's application ran before a reload changed its kind.
+        if self.apps[index].app.kind.feed().is_none() {
+            for id in self.ids_of_launches() {
+                if self.launches[&id].app == index {
+                    self.replace_reader(id, now, out);
+                }
+            }
+        }
+
+        if self.apps[index].slots.occupied() == 0 {
+            self.act_on_pending(index, now, out);
+        }
+        self.keep_alive(index, now, out);
+    }
+
+    /// Stops a process that receives by itself, as a shutdown would. Another one starts when it has exited. One that is
+    /// still being started is stopped when its start is reported.
+    pub(super) fn replace_reader(&mut self, id: LaunchId, now: Instant, out: &mut Vec<Action>) {
+        let Some(launch) = self.launches.get_mut(&id).filter(|launch| !launch.is_fed) else { return };
+        launch.needs_successor = true;
+        if !matches!(launch.phase, Phase::Starting) {
+            launch.ending.get_or_insert(EndReason::Asked);
+            self.terminate(id, now, out);
+        }
     }
 
     pub(super) fn paused(&mut self, app: &str, out: &mut Vec<Action>) {

@@ -62,6 +62,8 @@ pub(super) struct Launch {
     pub(super) had_disabled_queue: bool,
     /// Whether its feed has reported that it has read a message.
     pub(super) has_read_a_message: bool,
+    /// Whether it is a worker that has reported a success.
+    pub(super) has_handled: bool,
     /// Whether another handler is to start when this one has exited, even if it has not failed.
     pub(super) needs_successor: bool,
 }

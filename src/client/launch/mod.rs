@@ -5,6 +5,7 @@
 mod stop_signal;
 mod variables;
 
+use std::path::Path;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
@@ -12,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::broker::Broker;
 use super::connect::BrokerOptions;
 use super::error::Result;
+use super::report::Report;
 use super::work::{Handler, Worker};
 use variables::{Assignment, Variables};
 
@@ -37,11 +39,15 @@ const IDLE: Duration = Duration::from_secs(2);
 ///
 /// Once it has connected, SIGTERM, or Ctrl-Break on Windows, stops its workers instead of ending the process. So return
 /// from `main` when the worker has stopped. It installs no logger, and never exits the process.
+///
+/// Its workers tell the activator about their successes, failures and slow handlers. So a crash after a success starts only
+/// the shortest backoff, and an outage raises the warning `consumer-failing`.
 #[derive(Debug)]
 pub struct Launch {
     broker: Broker,
     assignment: Assignment,
     stop_request: CancellationToken,
+    report: Option<&'static Report>,
 }
 
 impl Launch {
@@ -76,8 +82,9 @@ impl Launch {
 
     async fn open(assignment: Assignment, options: BrokerOptions) -> Result<Self> {
         let broker = Broker::with_options(options.with_database(&*assignment.database)).await?;
+        let report = assignment.report.as_deref().and_then(open_report);
         // Until here the signal ends the process at once, so that an unreachable server does not delay a shutdown.
-        Ok(Self { broker, assignment, stop_request: stop_signal::listen()? })
+        Ok(Self { broker, assignment, stop_request: stop_signal::listen()?, report })
     }
 
     /// The connection to the queue's database, for senders and your own SQL.
@@ -108,7 +115,21 @@ impl Launch {
             .worker(self.assignment.queue.clone(), handler)
             .with_launch_defaults()
             .shutdown_budget(self.assignment.shutdown_budget)
-            .stopped_by(self.stop_request.clone());
+            .stopped_by(self.stop_request.clone())
+            .reporting_to(self.report);
         if self.assignment.is_resident { worker } else { worker.drain_then_exit(IDLE) }
     }
+}
+
+/// A worker also runs without its report.
+fn open_report(path: &Path) -> Option<&'static Report> {
+    let warn = |error: &std::io::Error| {
+        tracing::warn!(
+            %error,
+            "cannot open {}, so the activator will not learn of this worker's successes and failures; let the worker's \
+             user enter the activator's state folder",
+            path.display()
+        );
+    };
+    Report::open(path).inspect_err(warn).ok().map(Report::install)
 }

@@ -1,9 +1,11 @@
 //! Reads the environment variables in which the activator says what a program was launched for.
 
 use std::ffi::OsString;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::client::error::{Error, Result};
+use crate::client::report::format::VARIABLE as REPORT;
 use crate::client::runtime::HashMap;
 use crate::client::values::QueueName;
 
@@ -26,6 +28,8 @@ pub(super) struct Assignment {
     pub(super) queue: QueueName,
     pub(super) is_resident: bool,
     pub(super) shutdown_budget: Duration,
+    /// The file for the report. Activators up to 0.10.0 name none.
+    pub(super) report: Option<PathBuf>,
 }
 
 /// It has no `Debug`, because the connection string is a secret.
@@ -33,7 +37,7 @@ pub(super) struct Variables(HashMap<&'static str, OsString>);
 
 impl Variables {
     pub(super) fn of_process() -> Self {
-        let names = [CONNECTION, DATABASE, SCHEMA, QUEUE, KIND, STOP_GRACE];
+        let names = [CONNECTION, DATABASE, SCHEMA, QUEUE, KIND, STOP_GRACE, REPORT];
         Self(names.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?))).collect())
     }
 
@@ -52,6 +56,7 @@ impl Variables {
             queue: QueueName::in_schema(schema, queue)?,
             is_resident: self.get(KIND)? == Some("resident"),
             shutdown_budget: grace - EXIT_TIME.min(grace / 2),
+            report: self.0.get(REPORT).filter(|path| !path.is_empty()).map(PathBuf::from),
         })
     }
 

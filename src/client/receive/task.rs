@@ -26,6 +26,7 @@ use super::receiver::Times;
 use super::unknown_target::TargetWarning;
 use crate::client::connect::{Arrival, CANCEL_TIMEOUT, RESET_AFTER_IDLE, Session};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
+use crate::client::report::pass_on_notice;
 use crate::client::statements::{self, ReceiveSpec, Selection};
 use crate::client::telemetry::{self, BatchOutcome};
 
@@ -427,11 +428,13 @@ async fn end_if_empty(session: &mut Session, received: Received) -> Result<Recei
 }
 
 fn warn_of_long_batch(queue: &str) {
-    tracing::warn!(
-        queue,
+    let notice = format!(
         "a batch has been in flight for {LONG_OUT:?}: its transaction is open and its conversation group is \
          locked; use a long worker for slow handlers"
     );
+    if !pass_on_notice(&notice) {
+        tracing::warn!(queue, "{notice}");
+    }
 }
 
 /// Why there are no messages.

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use crate::client::report::pass_on_notice;
 use crate::client::runtime::Instant;
 use crate::client::values::{Message, MessageKey};
 
@@ -44,10 +45,14 @@ impl RunningHandlers {
         };
         loop {
             match self.take_hanging(Instant::now()) {
-                Ok((conversation, sequence)) => tracing::warn!(
-                    queue, %conversation, sequence,
-                    "a handler has been running for ten minutes{advice}"
-                ),
+                Ok((conversation, sequence)) => {
+                    let notice = format!("a handler has been running for ten minutes{advice}");
+                    if !pass_on_notice(&format!(
+                        "{notice} (message {sequence} of conversation {conversation})"
+                    )) {
+                        tracing::warn!(queue, %conversation, sequence, "{notice}");
+                    }
+                }
                 Err(next_check) => tokio::time::sleep_until(next_check).await,
             }
         }

@@ -20,6 +20,7 @@ use super::tasks::{StopReason, Tasks, supervise};
 use crate::client::connect::SessionPool;
 use crate::client::engine::{JobReader, Reader};
 use crate::client::error::{Error, Result};
+use crate::client::report::Report;
 use crate::client::values::QueueName;
 
 /// Receives from a queue and calls a handler for each message. Start it with
@@ -50,6 +51,7 @@ pub struct Worker<H> {
     control: Arc<Control>,
     /// A request from outside the program, which stops the worker as its caller's shutdown does.
     stop_request: CancellationToken,
+    report: Option<&'static Report>,
     /// The type of the main handler, which `routes` holds.
     handler: PhantomData<H>,
 }
@@ -64,12 +66,17 @@ impl<H: Handler> Worker<H> {
             settings: Settings::default(),
             control,
             stop_request: CancellationToken::new(),
+            report: None,
             handler: PhantomData,
         }
     }
 
     pub(crate) fn stopped_by(self, stop_request: CancellationToken) -> Self {
         Self { stop_request, ..self }
+    }
+
+    pub(crate) fn reporting_to(self, report: Option<&'static Report>) -> Self {
+        Self { report, ..self }
     }
 
     /// Returns a handle to pause, resume or stop this worker while it runs, and to read its statistics.
@@ -110,8 +117,8 @@ impl<H: Handler> Worker<H> {
     /// # Ok(()) }
     /// ```
     pub async fn run_until<S: IntoFuture>(self, shutdown: S) -> Result<StopReason> {
-        let Self { sessions, queue, routes, settings, control, stop_request, .. } = self;
-        let tasks = spawn_tasks(sessions, queue, routes, settings, Arc::clone(&control))?;
+        let Self { sessions, queue, routes, settings, control, stop_request, report, .. } = self;
+        let tasks = spawn_tasks(sessions, queue, routes, settings, Arc::clone(&control), report)?;
         let shutdown = async { drop(stop_request.run_until_cancelled(shutdown.into_future()).await) };
         supervise(tasks, &control, settings.shutdown_budget, shutdown).await
     }
@@ -152,13 +159,14 @@ fn spawn_tasks(
     routes: Routes,
     settings: Settings,
     control: Arc<Control>,
+    report: Option<&'static Report>,
 ) -> Result<Tasks> {
     settings.check()?;
     if settings.runs_jobs && routes.has_pool() {
         return Err(Error::config("`repairs` needs an ordered worker, so it cannot be used with `jobs`"));
     }
     let (for_engine, needed_tables) = (settings.for_engine(queue?), settings.needed_tables());
-    let handlers = Arc::new(Handlers::new(routes, settings, Arc::clone(&control)));
+    let handlers = Arc::new(Handlers::new(routes, settings, Arc::clone(&control), report));
     let worker = Arc::new(Running { sessions, settings, control, for_engine, needed_tables });
     let mut tasks = Tasks::default();
     for _ in 0..settings.readers {

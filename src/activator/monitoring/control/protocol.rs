@@ -46,7 +46,8 @@ pub enum Request {
     },
     /// Read the configuration again.
     Reload,
-    /// Replace the feed-mode handlers of an application, or of all, each after its message in flight.
+    /// Replace the processes of an application. A feed-mode handler first finishes its message in flight, and any other
+    /// is stopped as at a shutdown.
     Restart {
         /// Name of the application; `None` means all of kind `feed`.
         app: Option<String>,

@@ -184,35 +184,63 @@ impl ControlServer {
         Ok(format!("{word}: {}", apps.join(", ")))
     }
 
+    /// Without a name it replaces only feeds, because a signal can interrupt any other program.
     async fn restart(&self, app: Option<String>) -> Result<Answer, String> {
         let feeds = self.board.feed_names();
-        let apps = match app {
-            Some(app) if feeds.contains(&app) => vec![app],
-            Some(app) => {
-                self.known(&app)?;
-                return Err(format!(
-                    "{app} does not have kind = \"feed\"; restart replaces only feed-mode handlers"
-                ));
-            }
-            None if feeds.is_empty() => {
-                return Err(
-                    "no application has kind = \"feed\"; restart replaces only feed-mode handlers".to_owned()
-                );
-            }
-            None => feeds,
+        let Some(app) = app else { return self.restart_all_feeds(feeds).await.map(Answer::Done) };
+
+        self.known(&app)?;
+        let line = if feeds.contains(&app) {
+            self.restart_feeds(app).await?
+        } else if self.board.is_http(&app) {
+            return Err(format!("{app} has kind = \"http\", so it has no process to replace"));
+        } else {
+            self.restart_readers(app).await?
         };
+        Ok(Answer::Done(line))
+    }
+
+    async fn restart_all_feeds(&self, feeds: Vec<String>) -> Result<String, String> {
+        let mut others = self.board.app_names();
+        others.retain(|app| !feeds.contains(app) && !self.board.is_http(app));
+        let skipped = (!others.is_empty()).then(|| {
+            format!(
+                "skipped {}: a restart can interrupt a program that receives by itself, so it needs the application's name",
+                others.join(", ")
+            )
+        });
+
+        if feeds.is_empty() {
+            let reason = "no application has kind = \"feed\"";
+            return Err(skipped.map_or_else(|| reason.to_owned(), |skipped| format!("{reason}; {skipped}")));
+        }
         let mut lines = Vec::new();
-        for app in apps {
+        for app in feeds {
             lines.push(self.restart_feeds(app).await?);
         }
-        Ok(Answer::Done(lines.join("\n")))
+        lines.extend(skipped);
+        Ok(lines.join("\n"))
+    }
+
+    /// Returns the line that describes the restart of an application whose processes receive by themselves.
+    async fn restart_readers(&self, app: String) -> Result<String, String> {
+        let line = match self.board.handlers(&app).running {
+            0 => nothing_to_replace(&app),
+            running => format!(
+                "{app}: stopping and replacing {}; this interrupts a program that does not catch the signal",
+                counted(running, "handler")
+            ),
+        };
+        tracing::info!(target: "activator", app, "restart of {line}");
+        self.act(FeedEvent::Restart { app }).await?;
+        Ok(line)
     }
 
     /// Returns the line that describes the restart.
     async fn restart_feeds(&self, app: String) -> Result<String, String> {
         let hanging = self.board.hanging_feeds(&app);
         let mut line = match self.board.handlers(&app).running {
-            0 => format!("{app}: no handler is running; the next one starts with the current program"),
+            0 => nothing_to_replace(&app),
             running => {
                 format!("{app}: replacing {} after any message in flight", counted(running, "handler"))
             }
@@ -229,11 +257,13 @@ impl ControlServer {
     }
 
     async fn reload(&self) -> Result<Answer, String> {
-        match self.reload.reload().await {
-            Reloaded::Unchanged => Ok(Answer::Done("the configuration is unchanged".to_owned())),
-            Reloaded::Applied => Ok(Answer::Done("the changed configuration is in effect".to_owned())),
-            Reloaded::Refused(faults) => Err(faults.join("; ")),
-        }
+        let report = self.reload.reload_with_report().await;
+        let text = match &report.outcome {
+            Reloaded::Unchanged => "the configuration is already in effect",
+            Reloaded::Applied => "the changed configuration is in effect",
+            Reloaded::Refused(faults) => return Err(faults.join("; ")),
+        };
+        Ok(Answer::Done(report.restart_note().unwrap_or_else(|| text.to_owned())))
     }
 
     /// Hands an event to the loop and waits until it is acted on.
@@ -250,4 +280,8 @@ impl ControlServer {
         let near = near.map(|name| format!("; did you mean {name}?")).unwrap_or_default();
         Err(format!("there is no application {app}{near}"))
     }
+}
+
+fn nothing_to_replace(app: &str) -> String {
+    format!("{app}: no handler is running; the next one starts with the current program")
 }

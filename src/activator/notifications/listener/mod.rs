@@ -16,11 +16,12 @@ pub(crate) use set::Listeners;
 use crate::activator::connections::{Health, Link};
 use crate::activator::inbox::{EventSender, Until};
 use crate::activator::monitoring::status::{Board, ListenerState};
+use crate::activator::notifications::reconcile::findings;
 use crate::activator::notifications::reenabling::Reenabling;
 use crate::activator::text::errors;
 use crate::client::{
-    self, Backoff, Batch, Connectivity, ConversationHandle, Ending, Error, ErrorKind, QueueName, Receiver,
-    ServiceName,
+    self, Backoff, Batch, Broker, Connectivity, ConversationHandle, Ending, Error, ErrorKind, QueueName,
+    Receiver, ServiceName,
 };
 use futures_util::future::try_join_all;
 use incoming::Incoming;
@@ -158,9 +159,26 @@ impl Listener {
 
     async fn open(&self) -> client::Result<(Receiver, QueueName)> {
         let broker = self.link.broker().await?;
-        let queue = broker.queue_of(&ServiceName::new(&*self.service)?).await?;
+        let queue = match broker.queue_of(&ServiceName::new(&*self.service)?).await {
+            Err(error) if error.kind() == ErrorKind::ObjectMissing => {
+                return Err(self.missing_service(broker).await?.unwrap_or(error));
+            }
+            queue => queue?,
+        };
         let receiver = broker.receive(queue.clone()).target_warning(None).max_messages(BATCH).open().await?;
         Ok((receiver, queue))
+    }
+
+    /// The error for a service that was not found, with its fix.
+    async fn missing_service(&self, broker: &Broker) -> client::Result<Option<Error>> {
+        let Some(here) = broker.inspect_database(None).await? else { return Ok(None) };
+        let found = findings::missing_service(&self.service, &here, broker.admin().sees_definitions().await?);
+        let text = format!(
+            "{}; {}; otherwise `ssbroker activator check --live` prints the fix",
+            found.text,
+            findings::RUN_SCRIPT
+        );
+        Ok(Some(Error::new(ErrorKind::ObjectMissing, text)))
     }
 
     /// Acts on every message and commits. Any failure before the commit returns the messages to the queue.
@@ -171,6 +189,7 @@ impl Listener {
     async fn deliver(&mut self, mut batch: Batch, queue: &QueueName) -> client::Result<Delivered> {
         let services = self.board.service_names();
         let (mut outcomes, mut ended, mut is_first) = (Vec::new(), Vec::new(), true);
+        let mut has_lost_notification = false;
         let mut messages = batch.take_messages();
         while !messages.is_empty() {
             if let Some(foreign) = messages.iter().find(|message| !incoming::is_own(message, &services)) {
@@ -190,6 +209,7 @@ impl Listener {
                     Incoming::Ended { conversation, why } => {
                         self.tell_ended(conversation, &why);
                         ended.push(conversation);
+                        has_lost_notification = true;
                     }
                 }
             }
@@ -205,6 +225,10 @@ impl Listener {
             messages = batch.receive_more().await?;
         }
         try_join_all(outcomes).await.map_err(not_handled)?;
+        // The notifications of this batch may be older than the loss, so they must not end its warning.
+        if has_lost_notification {
+            self.board.lose_notification(self.index);
+        }
         // If the commit fails, the notifications are redelivered. At worst that launches a handler that finds no work.
         batch.commit().await.map(|()| Delivered::All)
     }

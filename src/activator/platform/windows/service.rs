@@ -28,7 +28,7 @@ const UNKNOWN_TO_WINE: i32 = 124;
 /// The poll interval while a service starts or stops.
 const PACE: Duration = Duration::from_millis(100);
 /// The folders that the activator creates in its state folder. They do not inherit its permissions.
-const STATE_SUBFOLDERS: [&str; 3] = ["bodies", "pipes", "runs"];
+const STATE_SUBFOLDERS: [&str; 4] = ["bodies", "pipes", "reports", "runs"];
 
 /// Registers a service that starts at boot and its event source, and lets the service reach its files.
 pub(crate) fn install_service(wanted: &Service) -> io::Result<()> {

@@ -10,8 +10,8 @@ use crate::activator::platform;
 const RESERVED: u64 = 64;
 /// The connections of a notification service.
 const PER_SERVICE: u64 = 4;
-/// A pipe and two descriptors of the file for each output stream, and one descriptor for the process.
-const PER_HANDLER: u64 = 7;
+/// A pipe and two descriptors of the file for each output stream, and one descriptor each for the process and its report.
+const PER_HANDLER: u64 = 8;
 /// A feed also has connections of its own.
 const PER_FEED: u64 = 10;
 

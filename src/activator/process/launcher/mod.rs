@@ -188,7 +188,8 @@ impl Starter {
         let files = self.runs.create_with_pipes(launch, owner, plan.order.app.kind.feed().is_some());
         let files = files.map_err(failed("create the output files"))?;
         let surroundings = plan.surroundings(identity.as_ref(), files.err_path);
-        let environment = || plan.environment(identity.as_ref());
+        let report = self.create_report(&plan.order, owner);
+        let environment = || plan.environment(identity.as_ref(), report.as_deref());
         let (feed, input, output) = match plan.assignment(owner) {
             Some(assignment) => {
                 let (pipes, input, output) = pipes().map_err(failed("create the handler's pipes"))?;
@@ -225,6 +226,22 @@ impl Starter {
         self.started(launch, pid, status, feed)
     }
 
+    /// Creates the file to which a launched worker reports. A handler also runs without it.
+    fn create_report(&self, order: &LaunchOrder, owner: Option<(u32, u32)>) -> Option<PathBuf> {
+        if order.app.kind.feed().is_some() {
+            return None;
+        }
+
+        let app = &order.app.name;
+        let warn = |error: &io::Error| {
+            tracing::warn!(
+                target: "activator", app,
+                "cannot create a report, so only its exit will show how a process of {app} is doing: {error}"
+            );
+        };
+        self.runs.reports.create(order.launch, owner).inspect_err(warn).ok()
+    }
+
     /// Records the new process's identity, so that it can be found again later.
     fn started(
         &self,
@@ -233,7 +250,7 @@ impl Starter {
         status: Option<HelperReport>,
         feed: Option<Feed>,
     ) -> Result<Started, StartError> {
-        let process = platform::identify(pid).map_err(|error| {
+        let process = platform::identify_child(pid).map_err(|error| {
             // A process that cannot be identified later must not keep running.
             platform::end_child(pid);
             self.reaper.forget(pid);

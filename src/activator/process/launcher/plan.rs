@@ -12,6 +12,7 @@ use crate::activator::platform::{self, Environment, Program};
 use crate::activator::process::accounts::Identity;
 use crate::activator::supervisor::LaunchOrder;
 use crate::client::BrokerOptions;
+use crate::client::report::format::VARIABLE as REPORT;
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
@@ -121,8 +122,8 @@ impl Plan {
         }
     }
 
-    /// The handler's environment.
-    pub(super) fn environment(&self, identity: Option<&Identity>) -> Environment {
+    /// The handler's environment. `report` is the file to which a worker reports.
+    pub(super) fn environment(&self, identity: Option<&Identity>, report: Option<&Path>) -> Environment {
         let app = &self.order.app;
         // The inherited `HOME`, `USER` and `LOGNAME` would describe the daemon's user, not the handler's.
         let user = identity.and_then(|identity| identity.entry.as_ref()).into_iter();
@@ -134,7 +135,9 @@ impl Plan {
         // The connection string is of no use without the credentials that it takes from the environment.
         let credentials = app.pass_connection.then(|| self.endpoint.options.secret_variables());
         let defaults = user.chain(credentials.into_iter().flatten().map(owned));
-        self.inherited.with(defaults.chain(configured).chain(self.variables().map(owned)).chain(connection))
+        let report = report.map(|path| owned((REPORT, path)));
+        let own = self.variables().map(owned).into_iter().chain(connection).chain(report);
+        self.inherited.with(defaults.chain(configured).chain(own))
     }
 
     /// What has to be set up for the process, including its working directory.
@@ -201,7 +204,7 @@ fn look_up(name: &Path, environment: &Environment, is_there: impl Fn(&Path) -> b
 /// Whether only the daemon may use or set this variable. The daemon may have received its own connection string in
 /// `SSBROKER_CONNECTION`, which handlers must not inherit.
 fn is_reserved(name: &OsStr) -> bool {
-    name == CONNECTION || SERVICE_MANAGER.iter().any(|reserved| name == *reserved)
+    name == CONNECTION || name == REPORT || SERVICE_MANAGER.iter().any(|reserved| name == *reserved)
 }
 
 fn owned((name, value): (&str, impl Into<OsString>)) -> (OsString, OsString) {
@@ -256,7 +259,7 @@ mod tests {
     }
 
     fn environment(app: &str, own: &[(&str, &str)], identity: Option<&Identity>) -> Vec<String> {
-        let all = plan_in(app, own).environment(identity);
+        let all = plan_in(app, own).environment(identity, None);
         all.variables()
             .iter()
             .map(|(name, value)| format!("{}={}", name.display(), value.display()))
@@ -273,6 +276,7 @@ mod tests {
             ("PATH", "/bin"),
             ("SSBROKER_CONNECTION", "server=y"),
             ("SSBROKER_APP", "outer"),
+            (super::REPORT, "/outer"),
         ];
         let expected = [
             "LANG=C",

@@ -7,14 +7,18 @@
 //!
 //! Creating a file can take longer than starting a process, especially after many files were removed. So the files of
 //! the next few launches are created in advance, and those launches take their ids from the file names.
+//!
+//! A launched worker also writes a report for the activator ([`reports`]).
 
 mod drain;
 mod pipes;
+mod reports;
 mod tail;
 
 pub(crate) use pipes::SUBCOMMAND as KEEPER_SUBCOMMAND;
 #[cfg(feature = "cli")]
 pub(crate) use pipes::keep_output;
+pub(crate) use reports::ReportReader;
 pub(crate) use tail::Tail;
 #[cfg(feature = "cli")]
 pub(crate) use tail::last_lines_of;
@@ -23,6 +27,7 @@ use crate::activator::launch::LaunchId;
 use crate::activator::platform;
 use crate::activator::process::reaper::Reaper;
 use pipes::Pipes;
+use reports::Reports;
 use std::collections::{HashSet, VecDeque};
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
@@ -51,6 +56,7 @@ pub(crate) struct Runs {
     /// Future launches whose files already exist. The lock is held just as briefly.
     stock: Mutex<VecDeque<LaunchId>>,
     pipes: Option<Pipes>,
+    pub(crate) reports: Reports,
 }
 
 /// The two files of a launch, for its process.
@@ -67,7 +73,8 @@ impl Runs {
     pub(crate) fn open(state_dir: &Path) -> io::Result<Self> {
         let dir = state_dir.join(FOLDER);
         platform::make_private_folder(&dir)?;
-        Ok(Self { dir, live: Mutex::default(), stock: Mutex::default(), pipes: None })
+        let reports = Reports::new(state_dir)?;
+        Ok(Self { dir, live: Mutex::default(), stock: Mutex::default(), pipes: None, reports })
     }
 
     /// Like [`Runs::open`], but handlers write through pipes. `program` has the subcommand `keep-output`.
@@ -144,9 +151,19 @@ impl Runs {
         self.live().insert(launch);
     }
 
-    /// Marks the files of a launch as no longer written to. They stay until they are pruned.
+    /// Marks the files of a launch as no longer written to. Its output stays until it is pruned.
     pub(crate) fn release(&self, launch: LaunchId) {
         self.live().remove(&launch);
+        self.reports.remove(launch);
+    }
+
+    /// Removes the reports of the processes that have ended while no daemon ran.
+    pub(crate) fn remove_old_reports(&self) {
+        for launch in self.reports.launches() {
+            if !self.live().contains(&launch) {
+                self.reports.remove(launch);
+            }
+        }
     }
 
     /// Cleans up after a launch has ended: removes its empty files, and the oldest files beyond the retention limits.

@@ -195,7 +195,7 @@ impl Attempt<'_> {
     }
 
     /// Hands the end of the lease to the dispatcher, which calls `when_made` afterwards. Only a consumer that needs the
-    /// outcome waits for that, and learns whether the change was made.
+    /// outcome waits for that, and learns whether the change was made. For any other, it counts as made.
     async fn end_lease(&mut self, lease: Lease, change: Change, when_made: fn(&Engine)) -> bool {
         let engine = Arc::clone(self.engine);
         let id = self.row.key.0;
@@ -211,7 +211,10 @@ impl Attempt<'_> {
             let _ = answer.send(is_made);
         };
         lease.end(change, Box::new(notice));
-        match valid_until.filter(|_| self.consumer.needs_outcome()) {
+        if !self.consumer.needs_outcome() {
+            return true;
+        }
+        match valid_until {
             Some(until) => matches!(tokio::time::timeout_at(until, is_made).await, Ok(Ok(true))),
             None => false,
         }

@@ -154,6 +154,14 @@ impl Board {
         self.lock().listeners.get(index).map(|listener| listener.server.clone()).unwrap_or_default()
     }
 
+    /// Records that the server has dropped one of the event notifications that report to a listener.
+    pub(crate) fn lose_notification(&self, index: usize) {
+        for app in &mut self.lock().apps {
+            app.dropped_notifications.insert(index);
+            app.warn(SystemTime::now());
+        }
+    }
+
     /// Records that a listener has received a message.
     pub(crate) fn heard(&self, index: usize) {
         if let Some(listener) = self.lock().listeners.get_mut(index) {

@@ -13,9 +13,11 @@ mod polls;
 mod self_check;
 mod standby;
 mod standstill;
+mod workers;
 
 pub(crate) use activity::{Activity, Attempt};
 pub(crate) use app::{Handlers, Silence, Work};
+pub(crate) use workers::{ReportedFailure, WorkerNews};
 
 use super::feed_totals::FeedTotals;
 use super::progress::FeedProgress;
@@ -426,7 +428,12 @@ impl State {
             Record::Unmatched { .. } => self.unmatched += 1,
             Record::Unreadable { .. } => self.unreadable += 1,
             Record::Notified { app, .. } | Record::AtMax { app, .. } => {
-                self.with(app, |board| board.notifications += 1);
+                self.with(app, |board| {
+                    board.notifications += 1;
+                    if !std::mem::take(&mut board.dropped_notifications).is_empty() {
+                        board.warn(now);
+                    }
+                });
             }
             Record::Launched { launch, app, pid, .. } => self.with(app, |board| {
                 board.handlers.launches += 1;

@@ -32,7 +32,12 @@ impl Board {
         let changes = place.warnings.replace(found, SystemTime::now());
         let of_database = state.update_database_warning(app);
         state.follow_outage(app);
-        state.with(app, |board| board.exits.was_polled = true);
+        state.with(app, |board| {
+            board.exits.was_polled = true;
+            if board.dropped_notifications.contains(&listener) {
+                board.warn(SystemTime::now());
+            }
+        });
         drop(state);
         log_app_warnings(self.own_address(), app, of_database);
         log_app_warnings(self.own_address(), app, changes);

@@ -20,7 +20,7 @@ use crate::client::inspect::snapshot::Jobs;
 use crate::client::{counted, quote};
 use crate::diagnosis::recipes::REQUEUE_FOR_PLAIN_READERS;
 use crate::printable::{shell_option, shell_word};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -81,6 +81,10 @@ pub(super) struct AppBoard {
     pub(super) feeds: HashMap<LaunchId, Arc<FeedProgress>>,
     /// The totals of its feeds, including those that have ended.
     totals: Arc<Mutex<FeedTotals>>,
+    /// The time of the latest success that a launched worker has reported.
+    pub(super) worker_success: Option<u64>,
+    /// The listeners that have seen an event notification end since this application's last notification.
+    pub(super) dropped_notifications: HashSet<usize>,
 }
 
 /// What one listener's server shows of the queue.
@@ -199,6 +203,8 @@ impl AppBoard {
             without_pipes: Vec::new(),
             feeds: HashMap::new(),
             totals: Arc::default(),
+            worker_success: None,
+            dropped_notifications: HashSet::new(),
         }
     }
 

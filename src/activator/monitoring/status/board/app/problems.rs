@@ -17,16 +17,19 @@ use std::time::{Instant, SystemTime};
 
 impl AppBoard {
     /// Updates the warnings about its processes, and logs those that nothing else logs.
-    pub(super) fn warn(&mut self, now: SystemTime) {
+    pub(in super::super) fn warn(&mut self, now: SystemTime) {
         let found = self.problems_of_processes(Audience::Operator);
         let mut changes = self.own_warnings.replace(found, now);
 
         changes.came.retain(|warning| {
-            warning.id == WarningId::ConsumerFailing || warning.id == WarningId::ExitsWithError
+            [WarningId::ConsumerFailing, WarningId::ExitsWithError, WarningId::NotificationMissing]
+                .into_iter()
+                .any(|id| warning.id == id)
         });
         // A pause takes the place of `consumer-failing` without resolving it.
         changes.went.retain(|warning| {
             warning.id == WarningId::ExitsWithError
+                || warning.id == WarningId::NotificationMissing
                 || (warning.id == WarningId::ConsumerFailing && self.totals().failures.is_none())
         });
         log_app_warnings(&self.address, &self.app.name, changes);
@@ -46,6 +49,7 @@ impl AppBoard {
             found.push(self.crash_loop());
         }
         found.extend(self.exits_with_error());
+        found.extend(self.dropped_notification());
         found.extend(self.feed_warnings(audience));
         found
     }
@@ -121,6 +125,31 @@ impl AppBoard {
                 "find the cause with `{}`; if the program always exits with this code \
                  although it works, start it from a script that turns this code into 0{for_readers}",
                 history(name)
+            ),
+        })
+    }
+
+    /// The server does not say whose event notification it has dropped. Polling makes up for it, and a login that can
+    /// see the event notifications finds out by itself.
+    fn dropped_notification(&self) -> Option<Found> {
+        let prevents_polling =
+            |warning: &Warning| warning.id == WarningId::RightSelect || warning.id == WarningId::RightConnect;
+        let mut places = self.dropped_notifications.iter().filter_map(|listener| self.places.get(listener));
+        let is_blind = places.any(|place| {
+            place.queue.notification.is_none() && place.warnings.list().iter().any(prevents_polling)
+        });
+
+        let (name, on) = (&self.app.name, &self.app.on);
+        (is_blind && self.app.kind.http().is_none()).then(|| Found {
+            id: WarningId::NotificationMissing,
+            text: format!(
+                "an event notification was dropped, and it may be that of queue {on}, which cannot be polled; then \
+                 nothing launches {name}"
+            ),
+            cure: format!(
+                "run `ssbroker activator check --live` with a login in db_owner, which prints the fix, and then `{}`; \
+                 the next notification for {name} ends this warning",
+                kick(name)
             ),
         })
     }

@@ -1,0 +1,113 @@
+//! What launched workers have reported. Their failures raise `consumer-failing`, as those of feeds do.
+
+use super::Board;
+use super::app::AppBoard;
+use crate::client::MessageKey;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+/// What one worker has reported since it was last asked. Its times are microseconds since 1970.
+#[derive(Debug, Default)]
+pub(crate) struct WorkerNews {
+    /// The time of its latest success.
+    pub(crate) handled: Option<u64>,
+    /// The failures after that.
+    pub(crate) failures: Vec<ReportedFailure>,
+    /// Its notices about slow handlers, which are safe to print.
+    pub(crate) notices: Vec<String>,
+}
+
+/// One or more failed attempts, of which the last was at this message.
+#[derive(Debug)]
+pub(crate) struct ReportedFailure {
+    pub(crate) time: u64,
+    pub(crate) message: MessageKey,
+    pub(crate) attempts: u64,
+    pub(crate) reason: String,
+}
+
+impl Board {
+    /// Records the successes and failures of one of an application's workers.
+    pub(crate) fn hear_worker(&self, app: &str, news: &WorkerNews) {
+        self.lock().with(app, |board| board.hear_worker(news, SystemTime::now(), Instant::now()));
+    }
+}
+
+impl AppBoard {
+    /// `at` is the same moment as `now`.
+    fn hear_worker(&mut self, news: &WorkerNews, now: SystemTime, at: Instant) {
+        // A time in the future shows that the clock was set back, and would hide all failures until then.
+        self.worker_success.take_if(|time| Duration::from_micros(*time) > since_1970(now));
+        self.worker_success = self.worker_success.max(news.handled);
+
+        let mut totals = self.totals();
+        if news.handled.is_some() {
+            totals.failures = None;
+        }
+        // The reports of several processes are read in no order, so another one may have succeeded since.
+        for failure in news.failures.iter().filter(|failure| Some(failure.time) > self.worker_success) {
+            totals.add_failure(failure.message, &failure.reason, at);
+            if let Some(run) = &mut totals.failures {
+                run.count = run.count.saturating_add(failure.attempts - 1);
+            }
+        }
+    }
+}
+
+fn since_1970(now: SystemTime) -> Duration {
+    now.duration_since(UNIX_EPOCH).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::activator::supervisor::testing::config;
+    use crate::client::ConversationHandle;
+
+    /// A board whose only worker has failed six times with three messages, a minute ago.
+    fn after_failures(board: Board, time: u64) -> Board {
+        let failure = |sequence| ReportedFailure {
+            time,
+            message: (ConversationHandle::from_uuid(uuid::Uuid::nil()), sequence),
+            attempts: 2,
+            reason: "card 4111\u{1b}[2J".to_owned(),
+        };
+        let news = WorkerNews { failures: (0..3).map(failure).collect(), ..WorkerNews::default() };
+        let at = Instant::now() - Duration::from_secs(60);
+        board.lock().with("app0", |app| app.hear_worker(&news, SystemTime::now(), at));
+        board
+    }
+
+    fn after_success(board: Board, time: u64) -> Board {
+        board.hear_worker("app0", &WorkerNews { handled: Some(time), ..WorkerNews::default() });
+        board
+    }
+
+    fn board() -> Board {
+        Board::new(&config(&[""]), &["x".to_owned()], SystemTime::now())
+    }
+
+    #[test]
+    fn failures_raise_a_warning_whose_reason_only_an_operator_reads_and_a_success_ends_it() {
+        let board = after_failures(board(), 5);
+        let warning = board.status().apps[0].warnings[0].clone();
+        assert_eq!(warning.id, "consumer-failing");
+        assert!(
+            warning.text.ends_with(r"6 attempts have failed; the last error: card 4111\u{1b}[2J"),
+            "{warning:?}"
+        );
+
+        let public = board.public_status();
+        assert_eq!(public.apps[0].warnings[0].id, "consumer-failing");
+        assert!(!format!("{public:?}").contains("card 4111"));
+
+        assert_eq!(after_success(board, 6).status().apps[0].warnings, []);
+    }
+
+    #[test]
+    fn failures_before_the_success_of_another_process_do_not_count_unless_the_clock_was_set_back() {
+        for (success, warnings) in [(4, 1), (6, 0), (u64::MAX, 1)] {
+            let board = after_failures(after_success(board(), success), 5);
+            assert_eq!(board.status().apps[0].warnings.len(), warnings, "{success}");
+        }
+    }
+}

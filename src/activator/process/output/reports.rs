@@ -1,0 +1,170 @@
+//! The reports of launched workers: `reports/LAUNCH_ID` in the state folder. `client::report` writes them.
+//!
+//! Each launch of a program that receives by itself gets a file, because the activator cannot know whether the program
+//! is a worker. A reason can quote a message, so only the handler's user can open the file.
+
+use crate::activator::launch::LaunchId;
+use crate::activator::monitoring::status::board::{ReportedFailure, WorkerNews};
+use crate::activator::platform;
+use crate::activator::text::lines::readable;
+use crate::client::report::format::{CHECKSUM_LENGTH, Events, SIZE};
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Read, Seek, Write};
+use std::path::{Path, PathBuf};
+
+/// The reports' folder in the state folder.
+const FOLDER: &str = "reports";
+
+/// The folder of the reports. Other users may traverse it, since handlers may run as other users.
+#[derive(Debug)]
+pub(crate) struct Reports {
+    dir: PathBuf,
+}
+
+impl Reports {
+    pub(super) fn new(state_dir: &Path) -> io::Result<Self> {
+        // A handler can have another working directory.
+        Ok(Self { dir: std::path::absolute(state_dir.join(FOLDER))? })
+    }
+
+    /// Creates the report of a launch, and returns its path. `owner` is as for the output files.
+    pub(crate) fn create(&self, launch: LaunchId, owner: Option<(u32, u32)>) -> io::Result<PathBuf> {
+        let path = self.path(launch);
+        let create = || platform::for_own_user(OpenOptions::new().write(true).create_new(true)).open(&path);
+        let mut file = platform::create_in_subfolder(&path, platform::make_passable_folder, create)?;
+
+        // This reserves the space, in case the disk fills up later. If it is full already, the worker can still try.
+        let _ = file.write_all(&[0; SIZE]);
+        if let Some(owner) = owner {
+            platform::give_to(&file, owner)?;
+        }
+        Ok(path)
+    }
+
+    /// Opens the report of a launch for reading, if it has one.
+    pub(crate) fn follow(&self, launch: LaunchId) -> Option<ReportReader> {
+        let file = File::open(self.path(launch)).ok()?;
+        Some(ReportReader { file, checksum: vec![0; CHECKSUM_LENGTH], known: Events::default() })
+    }
+
+    pub(super) fn remove(&self, launch: LaunchId) {
+        // The next activator removes a report that is left.
+        let _ = fs::remove_file(self.path(launch));
+    }
+
+    /// The launches that have a report.
+    pub(super) fn launches(&self) -> Vec<LaunchId> {
+        let entries = fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+    }
+
+    fn path(&self, launch: LaunchId) -> PathBuf {
+        self.dir.join(launch.to_string())
+    }
+}
+
+/// Follows the report of one launch.
+#[derive(Debug)]
+pub(crate) struct ReportReader {
+    file: File,
+    /// The start of the file when it was last read.
+    checksum: Vec<u8>,
+    known: Events,
+}
+
+impl ReportReader {
+    /// Returns what the worker has reported since the last call. Unless there is news, it reads only a few bytes.
+    pub(crate) fn news(&mut self) -> Option<WorkerNews> {
+        if self.read(CHECKSUM_LENGTH)? == self.checksum {
+            return None;
+        }
+
+        let bytes = self.read(SIZE)?;
+        let events = Events::decode(&bytes)?;
+        self.checksum = bytes.get(..CHECKSUM_LENGTH)?.to_vec();
+        let known = std::mem::replace(&mut self.known, events);
+        Some(news_since(&known, &self.known))
+    }
+
+    fn read(&mut self, most: usize) -> Option<Vec<u8>> {
+        let mut bytes = Vec::with_capacity(most);
+        self.file.rewind().ok()?;
+        (&self.file).take(most as u64).read_to_end(&mut bytes).ok()?;
+        Some(bytes)
+    }
+}
+
+fn news_since(known: &Events, events: &Events) -> WorkerNews {
+    let is_new = |time: u64| time > known.latest();
+    let handled = events.handled.filter(|time| is_new(*time));
+
+    // A report names only the latest failures, so each of those also stands for the unnamed ones before it.
+    let mut counted = known.failures.last().filter(|_| handled.is_none()).map_or(0, |last| last.in_a_row);
+    let mut failures = Vec::new();
+    for failure in events.failures.iter().filter(|failure| is_new(failure.time)) {
+        let attempts = failure.in_a_row.saturating_sub(counted).max(1);
+        counted = failure.in_a_row;
+        let reason = failure.reason.clone();
+        failures.push(ReportedFailure { time: failure.time, message: failure.message, attempts, reason });
+    }
+
+    let notices = events.notices.iter().filter(|(time, _)| is_new(*time));
+    WorkerNews { handled, failures, notices: notices.map(|(_, text)| readable(text.as_bytes())).collect() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::activator::platform::testing::has_mode;
+    use crate::client::report::Report;
+    use crate::client::{ConversationHandle, MessageKey};
+
+    fn message(sequence: i64) -> MessageKey {
+        (ConversationHandle::from_uuid(uuid::Uuid::nil()), sequence)
+    }
+
+    fn attempts(news: &WorkerNews) -> Vec<(i64, u64)> {
+        news.failures.iter().map(|failure| (failure.message.1, failure.attempts)).collect()
+    }
+
+    #[test]
+    fn each_event_is_news_once_and_no_failure_is_left_uncounted() {
+        let (state, launch) = (tempfile::tempdir().unwrap(), LaunchId::from_u128(1));
+        let reports = Reports::new(state.path()).unwrap();
+        let path = reports.create(launch, None).unwrap();
+        assert!(has_mode(&path, 0o600));
+        let (worker, mut reader) = (Report::open(&path).unwrap(), reports.follow(launch).unwrap());
+        assert!(reader.news().is_none());
+
+        worker.handled();
+        (1..=5).for_each(|sequence| worker.failed(message(sequence), "down"));
+        worker.slow("it is slow");
+        let news = reader.news().unwrap();
+        assert_eq!((news.handled.is_some(), attempts(&news)), (true, vec![(3, 3), (4, 1), (5, 1)]));
+        assert_eq!(news.notices, ["it is slow"]);
+        assert!(reader.news().is_none());
+
+        (0..2).for_each(|_| worker.failed(message(4), "down"));
+        let news = reader.news().unwrap();
+        assert_eq!((news.handled, attempts(&news), news.notices.len()), (None, vec![(4, 2)], 0));
+
+        assert!(
+            reports.follow(launch).unwrap().news().unwrap().handled.is_some(),
+            "a successor reads it too"
+        );
+        assert_eq!(fs::metadata(&path).unwrap().len(), SIZE as u64);
+    }
+
+    #[test]
+    fn what_another_program_writes_is_ignored() {
+        let (state, launch) = (tempfile::tempdir().unwrap(), LaunchId::from_u128(1));
+        let reports = Reports::new(state.path()).unwrap();
+        let path = reports.create(launch, None).unwrap();
+        let mut reader = reports.follow(launch).unwrap();
+
+        for bytes in [&b"handled 5\n"[..], b"", &vec![0xff; 3 * SIZE]] {
+            fs::write(&path, bytes).unwrap();
+            assert!(reader.news().is_none());
+        }
+    }
+}

@@ -1,0 +1,34 @@
+//! Passes on what one launched worker reports: to the status, to the log and to the event loop.
+
+use crate::activator::inbox::{EventSender, Receipt};
+use crate::activator::monitoring::status::Board;
+use crate::activator::process::output::ReportReader;
+use crate::activator::process::session::Session;
+use crate::activator::supervisor::AnyEvent;
+
+/// Follows the report of one launch.
+pub(super) struct Reporting<'a> {
+    /// `None` if the launch has no report.
+    pub(super) reader: Option<ReportReader>,
+    pub(super) session: &'a Session,
+    pub(super) board: &'a Board,
+    pub(super) events: &'a EventSender,
+    /// Whether the event loop knows that the worker has handled a message.
+    pub(super) has_handled: bool,
+}
+
+impl Reporting<'_> {
+    /// Passes on what is new. Call it once more before the exit is reported, so that the exit is judged with all of it.
+    pub(super) async fn pass_on(&mut self) {
+        let Some(news) = self.reader.as_mut().and_then(ReportReader::news) else { return };
+        let (app, launch, pid) = (&self.session.app, self.session.launch, self.session.leader.pid);
+
+        for notice in &news.notices {
+            tracing::warn!(target: "activator", app, %launch, pid, "{app} {pid}: {notice}");
+        }
+        self.board.hear_worker(app, &news);
+        if news.handled.is_some() && !std::mem::replace(&mut self.has_handled, true) {
+            self.events.report(AnyEvent::Handled { launch }, Receipt::none()).await;
+        }
+    }
+}

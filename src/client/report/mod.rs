@@ -1,0 +1,130 @@
+//! The report in which a launched worker tells the activator about its successes, failures and slow handlers.
+//!
+//! The activator creates a file for each launch, and names it in a variable. The worker overwrites the file with its
+//! latest events (`format.rs`). So the file never grows, needs no further disk space, and is still there for an activator
+//! that adopts the process. It is internal, and no other program should rely on it.
+
+pub(crate) mod format;
+
+use std::fs::File;
+use std::io::{self, Seek, Write};
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::UNIX_EPOCH;
+
+use crate::client::runtime::system_time;
+use crate::client::values::MessageKey;
+use format::Events;
+
+/// Successes in a row are written at most once in this many microseconds.
+const SUCCESS_INTERVAL: u64 = 100_000;
+
+/// A process is launched once, so all its workers share one report.
+static OF_PROCESS: OnceLock<Report> = OnceLock::new();
+
+/// The writing end of a report. An error of writing never reaches the worker.
+#[derive(Debug)]
+pub(crate) struct Report(Mutex<Writer>);
+
+#[derive(Debug)]
+struct Writer {
+    file: File,
+    events: Events,
+}
+
+impl Report {
+    /// Opens a file that the activator has created.
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
+        let file = File::options().write(true).open(path)?;
+        Ok(Self(Mutex::new(Writer { file, events: Events::default() })))
+    }
+
+    /// Makes this the report of the process, unless that has one already.
+    pub(crate) fn install(self) -> &'static Self {
+        OF_PROCESS.get_or_init(|| self)
+    }
+
+    /// Reports that a message has been handled.
+    pub(crate) fn handled(&self) {
+        let (mut writer, now) = (self.lock(), now());
+        let is_recent = |last: u64| now.abs_diff(last) < SUCCESS_INTERVAL;
+        if writer.events.failures.is_empty() && writer.events.handled.is_some_and(is_recent) {
+            return;
+        }
+
+        writer.events.add_success(now);
+        writer.write();
+    }
+
+    /// Reports that an attempt has failed.
+    pub(crate) fn failed(&self, message: MessageKey, reason: &str) {
+        let mut writer = self.lock();
+        writer.events.add_failure(message, reason, now());
+        writer.write();
+    }
+
+    /// Reports a notice about a slow handler, and returns whether it was written.
+    pub(crate) fn slow(&self, notice: &str) -> bool {
+        let mut writer = self.lock();
+        writer.events.add_notice(notice, now());
+        writer.write()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Writer> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Writer {
+    /// Returns whether it has succeeded. If not, the next write includes the missing events.
+    fn write(&mut self) -> bool {
+        self.file.rewind().and_then(|()| self.file.write_all(self.events.encode().as_bytes())).is_ok()
+    }
+}
+
+/// Hands a notice about a slow handler to the activator, which logs it. In the program's own output, the notice would
+/// count as a sign of work. Returns false if the caller has to log it instead.
+pub(crate) fn pass_on_notice(notice: &str) -> bool {
+    OF_PROCESS.get().is_some_and(|report| report.slow(notice))
+}
+
+/// The microseconds since 1970.
+fn now() -> u64 {
+    let elapsed = system_time().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(elapsed.as_micros()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::values::ConversationHandle;
+
+    const MESSAGE: MessageKey = (ConversationHandle::from_uuid(uuid::Uuid::nil()), 0);
+
+    #[test]
+    fn the_file_stays_small_and_a_success_after_a_failure_is_written_at_once() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let report = Report::open(file.path()).unwrap();
+        for number in 0..100_000 {
+            if number % 100 == 99 {
+                report.failed(MESSAGE, "down");
+            }
+            report.handled();
+        }
+
+        let bytes = std::fs::read(file.path()).unwrap();
+        let events = Events::decode(&bytes).unwrap();
+        assert!(bytes.len() < 200 && events.handled.is_some() && events.failures.is_empty(), "{events:?}");
+    }
+
+    #[test]
+    fn a_report_that_cannot_be_written_leaves_the_notices_to_the_log() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let read_only = File::open(file.path()).unwrap();
+        let report = Report(Mutex::new(Writer { file: read_only, events: Events::default() }));
+
+        report.handled();
+        report.failed(MESSAGE, "down");
+        assert!(!report.slow("it is slow"));
+    }
+}
