@@ -97,8 +97,8 @@ pub(in crate::delivery) struct Judge {
     history: RefCell<History>,
     /// Whether a call may lose its connection or run out of time. That excuses no claim about messages.
     has_connection_faults: bool,
-    /// Whether the catalog hides its dialogs from its login.
-    has_hidden_dialogs: bool,
+    /// The errors that its login gets because it is denied VIEW DEFINITION.
+    excused: &'static [ErrorKind],
 }
 
 impl Judge {
@@ -106,14 +106,18 @@ impl Judge {
         Self { has_connection_faults, ..Self::default() }
     }
 
-    pub(super) fn hide_dialogs(&mut self) {
-        self.has_hidden_dialogs = true;
+    /// A denied login cannot find its queue, so it can end no dialog. Unless it owns its dialogs, it cannot see them either.
+    pub(super) fn deny_definitions(&mut self, owns_dialogs: bool) {
+        self.excused = if owns_dialogs {
+            &[ErrorKind::PermissionDenied]
+        } else {
+            &[ErrorKind::PermissionDenied, ErrorKind::PendingUnknown]
+        };
     }
 
     /// Whether the error says truly that this login cannot see enough. Nothing excuses a false `Ok`.
     pub(super) fn excuses(&self, error: &Error) -> bool {
-        self.has_hidden_dialogs
-            && matches!(error.kind(), ErrorKind::PendingUnknown | ErrorKind::PermissionDenied)
+        self.excused.contains(&error.kind())
     }
 
     pub(in crate::delivery) fn note_sent(&self, messages: impl IntoIterator<Item = MessageId>) {
@@ -142,7 +146,9 @@ impl Judge {
         if error.is_some_and(|error| error.kind() == ErrorKind::MessageRefused) {
             history.reported.extend(after.rows());
         }
-        if before.pending.is_empty() && after.pending.is_empty() {
+        // A login with hidden dialogs counts the whole destination, and cannot tell which rows are older than its send.
+        let sees_dialogs = !self.excused.contains(&ErrorKind::PendingUnknown);
+        if sees_dialogs && before.pending.is_empty() && after.pending.is_empty() {
             history.settled.extend(before.rows());
         }
         let objection = at_start.objection(&result, before, &after);

@@ -97,8 +97,8 @@ impl Run {
 
     async fn deny_definitions(&mut self) {
         self.admin.batch(DENY_DEFINITIONS).await.unwrap();
-        for process in self.processes.iter_mut().filter(|process| process.login == Login::Hidden) {
-            process.judge.hide_dialogs();
+        for process in self.processes.iter_mut().filter(|process| process.login != Login::Administrator) {
+            process.judge.deny_definitions(process.login == Login::DeniedOwner);
         }
     }
 

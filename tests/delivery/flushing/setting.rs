@@ -57,7 +57,7 @@ impl Setting {
             login,
             has_rate: seed % 5 % 2 == 1,
             // Any other login counts pending messages of any age.
-            has_old_message: seed % 7 >= 3 && (has_pump || login == Login::Administrator),
+            has_old_message: seed % 7 >= 3 && !is_denied && (has_pump || login == Login::Administrator),
             denial: is_denied.then_some([0, 0, 1, 3, 0][(seed % 5) as usize]),
         }
     }

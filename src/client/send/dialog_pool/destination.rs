@@ -141,12 +141,19 @@ impl Route {
         ]
     }
 
-    /// Whether `number` is that of a route with the services and contract of `spec` and no broker instance.
-    pub(super) fn names_no_instance(number: i64, spec: &DialogSpec) -> bool {
-        let contract = spec.contract.as_ref().map_or("", |contract| contract.as_str());
-        let number_under = |contract| stable_hash([spec.from.as_str(), spec.to.as_str(), contract, ""]);
-        // A route without a contract has dialogs under the one named DEFAULT.
-        [contract, ""].into_iter().any(|contract| number_under(contract).cast_signed() == number)
+    /// Makes the spec of an endpoint describe the route with this number, if it can. An endpoint shows the contract
+    /// DEFAULT although the route names none, and shows any broker instance that has acknowledged a message.
+    pub(super) fn restore_names(number: i64, spec: &mut DialogSpec) {
+        let shown = Self::of(spec);
+        for contract in [&shown.contract, &None] {
+            for broker_instance in [shown.broker_instance.clone(), None] {
+                let route = Self { contract: contract.clone(), broker_instance, ..shown.clone() };
+                if route.number() == number {
+                    (spec.contract, spec.broker_instance) = (route.contract, route.broker_instance);
+                    return;
+                }
+            }
+        }
     }
 
     /// Whether dialogs with this spec belong to the route.
@@ -429,16 +436,22 @@ mod tests {
         assert!(PoolOptions::default().shared("x".repeat(64)).check().is_ok());
     }
 
+    fn is_restored(route: &Route, of_endpoint: &DialogSpec) -> bool {
+        let mut spec = of_endpoint.clone();
+        Route::restore_names(route.number(), &mut spec);
+        route.describes(&spec)
+    }
+
     #[test]
-    fn the_number_of_a_route_tells_whether_it_names_an_instance() {
+    fn the_number_of_a_route_restores_its_names() {
         let plain = Destination::new("//t/a", "//t/b").unwrap();
         let named = plain.clone().broker_instance("i").contract("//t/c").unwrap();
         let mut spec = named.route.spec(&PoolOptions::default());
-        assert!(!Route::names_no_instance(named.route.number(), &spec));
+        assert!(is_restored(&named.route, &spec));
         let unnamed = plain.clone().contract("//t/c").unwrap();
-        assert!(Route::names_no_instance(unnamed.route.number(), &spec));
+        assert!(is_restored(&unnamed.route, &spec));
         spec.contract = Some(ContractName::new("DEFAULT").unwrap());
-        assert!(Route::names_no_instance(plain.route.number(), &spec));
+        assert!(is_restored(&plain.route, &spec));
     }
 
     #[test]

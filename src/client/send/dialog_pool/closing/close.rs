@@ -314,7 +314,7 @@ impl<'a> Closing<'a> {
         let pool = self.pool;
         let only = self.selection.route();
         let mut remaining = Vec::new();
-        if self.goal == Goal::Deliver {
+        if !matches!(self.selection, Selection::Idle(_)) {
             remaining.extend(pool.state().dialogs.claimed(only.map(Route::number)));
         }
         let routes = pool.state().routes.select(only);
@@ -375,7 +375,8 @@ impl<'a> Closing<'a> {
                 // The process that ended our side has already dealt with the dialog's pending messages.
                 status.pending = if is_ended(self.pool, &status) { Some(0) } else { not_arrived };
             }
-            if self.goal == Goal::Deliver && status.pending == Some(0) {
+            let stays_open = self.goal == Goal::Deliver || self.pool.options.shared.is_some();
+            if stays_open && status.pending == Some(0) {
                 self.delivered.insert(dialog);
             }
             if status.pending == Some(0) && status.state == Some(ConversationState::Conversing) {

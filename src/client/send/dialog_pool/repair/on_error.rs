@@ -190,8 +190,8 @@ async fn end_received(
     };
     let Ok(claimed) = claimed else { return Ok(Repaired::Unchanged(Repair::Busy)) };
     if !is_known {
-        if claimed.as_ref().is_some_and(|claimed| claimed.takes_any_instance(&spec)) {
-            spec.broker_instance = None;
+        if let Some(claimed) = &claimed {
+            Route::restore_names(claimed.number().0, &mut spec);
         }
         let group = delivery_status::group_of(session, dialog).await?;
         let is_pooled = group.and_then(PoolGroup::of).is_some();

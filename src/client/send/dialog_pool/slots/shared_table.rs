@@ -13,7 +13,7 @@ use crate::client::connect::Session;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_below};
-use crate::client::send::dialog_pool::{Destination, MAX_ATTEMPTS, Pool, Route, Sent, pause};
+use crate::client::send::dialog_pool::{Destination, MAX_ATTEMPTS, Pool, Sent, pause};
 use crate::client::statements::{self, DialogSpec, Scope, SlotKey};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
 
@@ -156,12 +156,6 @@ impl ClaimedSlot {
     /// Its route number and slot index.
     pub(crate) fn number(&self) -> (i64, i32) {
         (self.key.route, self.slot)
-    }
-
-    /// Whether the dialogs of this slot go to any broker instance that a route leads to. The endpoint alone cannot show
-    /// this, because it also shows an instance that was never named, once that instance has acknowledged a message.
-    pub(crate) fn takes_any_instance(&self, spec: &DialogSpec) -> bool {
-        Route::names_no_instance(self.key.route, spec)
     }
 
     /// Records the slot's new dialog.

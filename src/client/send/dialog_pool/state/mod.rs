@@ -100,7 +100,7 @@ impl State {
 
     /// Records that the pool has sent on a shared dialog, so that `flush` looks for its unsent messages.
     pub(crate) fn note_sent(&mut self, route: &Route, dialog: ConversationHandle) {
-        if !self.unsent.note_send(dialog) {
+        if !self.unsent.note_send(route.number(), dialog) {
             self.unsent.add(route.number(), dialog);
             if self.unsent.is_full(self.dialogs.len() + self.routes.len()) {
                 self.unsent.trim(|each| self.dialogs.knows(each), &self.routes.numbers());

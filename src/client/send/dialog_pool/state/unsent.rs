@@ -44,8 +44,10 @@ struct UsedDialog {
 
 impl Unsent {
     /// Records a further send on a dialog. Returns false if the dialog has to be [added](Self::add).
-    pub(super) fn note_send(&mut self, dialog: ConversationHandle) -> bool {
+    pub(super) fn note_send(&mut self, route: i64, dialog: ConversationHandle) -> bool {
         let Some(used) = self.dialogs.get_mut(&dialog) else { return false };
+        // The repair of another process's dialog has only the endpoint, which can spell the route differently.
+        used.route = route;
         self.last_send.0 += 1;
         used.last_send = self.last_send;
         used.is_ended = false;
@@ -56,7 +58,7 @@ impl Unsent {
     pub(super) fn add(&mut self, route: i64, dialog: ConversationHandle) {
         self.dialogs.insert(dialog, UsedDialog { route, position: self.added, ..UsedDialog::default() });
         self.added += 1;
-        self.note_send(dialog);
+        self.note_send(route, dialog);
     }
 
     pub(crate) fn last_send(&self) -> SendNumber {
@@ -160,7 +162,7 @@ mod tests {
         unsent.add(7, handle(1));
         let checked = unsent.last_send();
         unsent.last_id = Some(5);
-        unsent.note_send(handle(1));
+        unsent.note_send(7, handle(1));
 
         unsent.confirm(handle(1), checked);
         assert_eq!(unsent.unconfirmed_after(handle(1)), Some(3));
