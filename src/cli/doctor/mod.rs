@@ -3,6 +3,7 @@
 //! It takes a snapshot of a server, or reads a saved one. `crate::diagnosis` evaluates it.
 
 mod report;
+mod target;
 
 pub(super) use report::describe;
 
@@ -28,7 +29,7 @@ pub(super) struct Arguments {
     /// Report only on this initiator service
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
-    /// Report only on this target service
+    /// Report only on this target service, and say whether messages to it share dialogs
     #[arg(long, value_name = "NAME")]
     to: Option<String>,
     /// Report only on this queue and its services
@@ -57,9 +58,11 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         terminal::say(report::checks(CHECKS).trim_end());
         return Ok(ExitStatus::Done);
     }
-    let snapshot = match &arguments.file {
-        Some(file) => read(file, &arguments.input)?,
-        None => arguments.server.connect(environment).await?.snapshot(arguments.conversation).await?,
+    let (snapshot, broker) = if let Some(file) = &arguments.file {
+        (read(file, &arguments.input)?, None)
+    } else {
+        let broker = arguments.server.connect(environment).await?;
+        (broker.snapshot(arguments.conversation).await?, Some(broker))
     };
     if let Some(file) = &arguments.save {
         save(file, &snapshot)?;
@@ -91,7 +94,11 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
                 .map_err(|error| CliError::usage("cannot write the diagnosis as JSON").because(error))?,
         );
     } else {
-        terminal::say_styled(report::diagnosis(&snapshot, &diagnosis).trim_end());
+        let target = match &arguments.to {
+            Some(service) => Some(target::line(broker.as_ref(), service, &snapshot).await),
+            None => None,
+        };
+        terminal::say_styled(report::diagnosis(&snapshot, &diagnosis, target).trim_end());
     }
     Ok(if diagnosis.has_errors() { ExitStatus::NotWell } else { ExitStatus::Done })
 }

@@ -9,8 +9,8 @@ use crate::client::inspect::Snapshot;
 use crate::diagnosis::{Check, Diagnosis, Finding, InActivator, Severity, lacks_services};
 use crate::printable;
 
-/// The findings, worst first, then the parts that the login could not read, and a summary.
-pub(super) fn diagnosis(snapshot: &Snapshot, diagnosis: &Diagnosis) -> String {
+/// The findings, worst first, then the parts that the login could not read, the line about the `target`, and a summary.
+pub(super) fn diagnosis(snapshot: &Snapshot, diagnosis: &Diagnosis, target: Option<String>) -> String {
     let mut text = String::new();
     for finding in &diagnosis.findings {
         writeln!(text, "{}", describe(finding)).expect("writing to a string does not fail");
@@ -22,6 +22,7 @@ pub(super) fn diagnosis(snapshot: &Snapshot, diagnosis: &Diagnosis) -> String {
         }
         text.push('\n');
     }
+    text.extend(target.map(|line| line + "\n"));
     text.extend(note_on_empty_database(snapshot).map(|note| note + "\n"));
     write!(text, "database {}: {}", printable::line(snapshot.database()), summary(diagnosis))
         .expect("writing to a string does not fail");

@@ -414,3 +414,53 @@ async fn an_unsent_message_keeps_the_encryption_that_its_sender_required() {
         stage.has(1, QUEUED).await;
     }
 }
+
+/// The line of `doctor --to` about the target, for the login of this connection string.
+async fn doctors_line(connection: &str, service: &str) -> String {
+    let mut command = without_server(&["doctor", "--to", service]);
+    let output = in_real_time(command.env("SSBROKER_CONNECTION", connection).output()).await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let printed = String::from_utf8(output.stdout).unwrap();
+    let lines: Vec<&str> = printed.lines().filter(|line| line.starts_with("target ")).collect();
+    let [line] = lines[..] else { panic!("{printed}") };
+    line.to_owned()
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
+async fn doctor_tells_every_login_the_rule_of_a_target_and_its_reason() {
+    let stage = with_pump().await;
+    let logins = [stage.backend.connection_string(), stage.login("other").await];
+    let assert_line = async |service: &str, expected: &str| {
+        for connection in &logins {
+            let line = doctors_line(connection, service).await;
+            assert!(line.starts_with(&format!("target {service}: ")) && line.contains(expected), "{line}");
+        }
+    };
+
+    assert_line("orders", ": unknown, because").await;
+    stage.record("dbo.Orders").await;
+    assert_line("orders", ": shared, because its queue is recorded").await;
+    stage.attach("Orders", "target_ends").await;
+    assert_line("orders", ": separate, because its queue has an activation procedure").await;
+    stage.set_target(Some("shared")).await;
+    assert_line("orders", ": shared, because ssbroker.set_target").await;
+    assert_line("far", "is not in this database").await;
+
+    stage.sql("EXEC ssbroker.set_target N'far', N'separate';").await;
+    assert_eq!(
+        doctors_line(&logins[0], "far").await,
+        "target far: separate, because ssbroker.set_target has set that; the service is not in this database"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn doctors_line_about_a_target_names_a_missing_pump_and_stays_out_of_json() {
+    let stage = without_pump().await;
+    let connection = stage.backend.connection_string();
+
+    assert!(doctors_line(&connection, "orders").await.contains("without the pump every target is shared"));
+    assert!(!doctors_line(&connection, "a\u{1b}[2J\nb").await.contains('\u{1b}'));
+    assert!(!stage.succeed(&["doctor", "--to", "orders", "--json"]).await.contains("every target is shared"));
+}
