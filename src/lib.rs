@@ -16,6 +16,7 @@
 //! #[tokio::main]
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //!     let emulator = ssbroker_emulator::Emulator::start().await?; // or use "Server=db1;Database=Shop;..."
+//!     // The emulator's `msdb` already has Service Broker enabled. On SQL Server, use a database of your own.
 //!     let broker = Broker::connect(&emulator.connection_string("msdb")).await?;
 //!     broker.install().await?.into_result()?;
 //!     broker.batch("CREATE TABLE Orders (item nvarchar(100))").await?;
@@ -179,4 +180,8 @@ mod pages {
     struct Testing;
     #[doc = include_str!("../docs/activator/launching.md")]
     struct Launching;
+    #[doc = include_str!("../docs/getting-started.md")]
+    struct GettingStarted;
+    #[doc = include_str!("../docs/reference/conversations.md")]
+    struct Conversations;
 }

@@ -107,7 +107,8 @@ fn ssbroker_commands(line: &str) -> Vec<Vec<String>> {
     let words = shlex::split(line).unwrap_or_default();
     let commands = words.split(|word| ["|", "||", "&", "&&", ";"].contains(&word.as_str()));
     let arguments = |command: &[String]| -> Vec<String> {
-        let is_redirection = |word: &str| word.starts_with('>') || word.starts_with("2>") || word == "<";
+        let is_redirection =
+            |word: &str| word.starts_with('>') || word.starts_with("2>") || word.starts_with('<');
         let words = command.iter().skip_while(|word| word.contains('=') || *word == "sudo");
         words.take_while(|word| !is_redirection(word)).cloned().collect()
     };
@@ -153,7 +154,9 @@ fn every_toml_block_is_a_valid_configuration_or_dependency_list() {
 #[test]
 fn every_xml_block_is_a_valid_configuration() {
     check_blocks("xml", |code| {
-        run_on_file(ssbroker().args(["activator", "check"]), "EAService.config", code)
+        let mut check = ssbroker();
+        check.env("SSBROKER_CONNECTION", "Server=db;Database=Shop;User ID=ea;Password=secret");
+        run_on_file(check.args(["activator", "check"]), "EAService.config", code)
     });
 }
 

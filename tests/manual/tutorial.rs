@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
@@ -9,8 +10,9 @@ use std::process::Command;
 use serde_json::Value;
 
 use super::page::Page;
-use crate::support::require;
+use crate::support::{Unprivileged, path_with_program, require};
 
+const GETTING_STARTED: &str = "docs/getting-started.md";
 /// The emulator's port, as part of a connection string in single quotes.
 const CHOSEN_PORT: &str = ",'\"$(sed -n '1s/.*://p' emulator.out)\"'";
 
@@ -20,13 +22,15 @@ fn run_script(script: &str) -> String {
     let file = |name: &str| directory.path().join(name);
     fs::write(file("handler.py"), Page::read("docs/activator/feed-protocol.md").code("python")[0]).unwrap();
     fs::write(file("activator.toml"), Page::read("docs/activator/handlers.md").code("toml")[0]).unwrap();
-    let programs = Path::new(crate::support::PROGRAM).parent().unwrap();
-    let mut shell = Command::new("sh");
+    run_in(directory.path(), Command::new("sh").env("PATH", path_with_program()), script)
+}
+
+fn run_in(directory: &Path, shell: &mut Command, script: &str) -> String {
+    let file = |name: &str| directory.join(name);
     // The trap stops what a failed script leaves running. The shell has a process group of its own.
     shell.args(["-e", "-c", &format!("trap 'trap \"\" TERM; kill 0; wait' EXIT\n{script}")]).process_group(0);
-    shell.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
     shell.stdout(File::create(file("stdout")).unwrap()).stderr(File::create(file("stderr")).unwrap());
-    let status = shell.current_dir(directory.path()).status().unwrap();
+    let status = shell.current_dir(directory).status().unwrap();
     let [stdout, stderr, log] =
         ["stdout", "stderr", "activator.log"].map(|name| fs::read_to_string(file(name)).unwrap_or_default());
     assert!(status.success(), "{script}\n{stdout}\n{stderr}\n{log}");
@@ -35,7 +39,7 @@ fn run_script(script: &str) -> String {
 
 /// The page's port may be in use here, so the system chooses one.
 fn start_emulator() -> String {
-    Page::read("docs/getting-started.md").code("sh")[0].replace(":14330", ":0").replace(",14330", CHOSEN_PORT)
+    Page::read(GETTING_STARTED).code("sh")[0].replace(":14330", ":0").replace(",14330", CHOSEN_PORT)
 }
 
 /// The shell blocks of a page, which must have exactly that many.
@@ -57,7 +61,7 @@ fn sample_exchange(direction: &str) -> Vec<Value> {
 #[test]
 fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
     require!("python3");
-    let [_start, stop_emulator] = shell_blocks("docs/getting-started.md");
+    let [_start, _create, _run, _list, stop_emulator, _docker] = shell_blocks(GETTING_STARTED);
     let [create, send] = shell_blocks("docs/library/first-program.md");
     let [notify, run] = shell_blocks("docs/activator/handlers.md");
     let [control, stop, _systemd] = shell_blocks("docs/activator/installing.md");
@@ -82,12 +86,11 @@ fn until_logged(text: &str, count: usize) -> String {
     format!("for try in $(seq 600); do {is_logged} && break; sleep 0.1; done\ncat log\n{is_logged}\n")
 }
 
-// The README's Rust block is a doctest.
 #[test]
-fn the_readme_runs_jobs_in_an_empty_database() {
+fn the_first_job_runs_in_an_empty_database() {
     require!("python3");
-    let [_build, _demo, _init, _run, jobs, _docker] = shell_blocks("README.md");
-    let sql = Page::read("README.md").code("sql").concat();
+    let [jobs] = shell_blocks("docs/first-job.md");
+    let sql = Page::read("docs/first-job.md").code("sql").concat();
     let table = "CREATE TABLE dbo.Customers (address nvarchar(200));";
 
     let stdout = run_script(
@@ -107,37 +110,114 @@ fn the_readme_runs_jobs_in_an_empty_database() {
 #[test]
 #[ignore = "slow"]
 fn the_demo_of_the_readme_grows_from_min_to_max() {
-    let [_build, demo, _init, _run, _jobs, _docker] = shell_blocks("README.md");
-    let printed = run_script(&format!("{} 2>&1", demo.trim_end()));
+    let [first, _launch] = shell_blocks("README.md");
+    let demo = first.lines().next().unwrap().strip_prefix("cargo run -- ").unwrap();
+    let printed = run_script(&format!("ssbroker {demo}"));
     for expected in ["(1 alive)", "(2 alive)", "(3 alive)", "(4 alive)", "everything verified"] {
         assert!(printed.contains(expected), "{expected} in {printed}");
     }
 }
 
-#[test]
-fn the_readme_launches_a_program_for_an_existing_queue() {
-    let [_build, _demo, init, run, _jobs, _docker] = shell_blocks("README.md");
-    let readme = Page::read("README.md");
-    let [_dependencies, app] = readme.code("toml")[..] else { panic!("the README has other blocks") };
+/// Shell code that puts the programs of "Getting started" where `cargo build` would, and makes the file `log`.
+fn place_programs() -> String {
+    let built = crate::samples::programs().display();
+    format!(
+        "mkdir -p shop/target/debug; cd shop; touch log\n\
+         ln -s '{built}/first_sender' target/debug/sender; ln -s '{built}/first_worker' target/debug/worker\n"
+    )
+}
 
-    run_script(
+#[test]
+fn getting_started_shows_the_programs_of_the_samples() {
+    let samples = [
+        include_str!("../../samples/getting_started/sender.rs"),
+        include_str!("../../samples/getting_started/worker.rs"),
+    ];
+    for sample in samples {
+        let code = &sample[sample.find("// src/bin").unwrap()..];
+        assert!(super::page::read(GETTING_STARTED).contains(code), "the manual has another program");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn getting_started_ships_two_orders_and_its_services_take_the_messages_with_a_key() {
+    let [_start, create, run, list, _stop, _docker] = shell_blocks(GETTING_STARTED);
+    let with_key = Page::read("docs/ordering.md").code("sql")[0].to_owned();
+    let stdout = run_script(
         &[
             start_emulator(),
-            format!("mkdir shop; cd shop; touch log\n{init}"),
-            "sed '/^..app..$/,$d' activator.toml > beginning\n".to_owned(),
-            format!("cat beginning - > activator.toml <<'END'\n{app}END\n"),
+            place_programs(),
+            create,
             format!("{} > log 2>&1 &\n", run.trim_end()),
-            until_logged("teapot", 1),
-            until_logged("launched .*order-reader", 2),
+            until_logged("shipping", 2),
+            format!("ssbroker setup run - <<'END'\n{with_key}END\n"),
+            until_logged("shipping", 4),
+            format!(
+                "for try in $(seq 600); do {} | grep 'do not sell' && break; sleep 0.1; done\n",
+                list.trim_end()
+            ),
         ]
         .concat(),
     );
+    for expected in
+        ["shipping teapot", "shipping cup", "shipping placed", "shipping paid", "we do not sell unicorns"]
+    {
+        assert!(stdout.contains(expected), "{expected} in {stdout}");
+    }
+}
+
+// The README's Rust blocks are doctests, and shorter forms of the same programs.
+#[test]
+#[ignore = "slow"]
+fn the_readme_launches_min_workers() {
+    let [_first, launch] = shell_blocks("README.md");
+    let readme = Page::read("README.md");
+    let [_dependencies, app] = readme.code("toml")[..] else { panic!("the README has other blocks") };
+    let tables =
+        "CREATE TABLE dbo.Orders (item nvarchar(100)); CREATE TABLE dbo.Shipments (item nvarchar(100))";
+
+    let stdout = run_script(
+        &[
+            start_emulator(),
+            place_programs(),
+            format!("{} > log 2>&1 &\n", launch.trim_end()),
+            format!("echo '{tables}' | ssbroker setup run -\ntarget/debug/sender teapot\n"),
+            until_logged("shipping teapot", 1),
+            until_logged("launched .*worker", 2),
+            "cat activator.toml".to_owned(),
+        ]
+        .concat(),
+    );
+    for line in app.lines().filter(|line| !line.starts_with("command")) {
+        let line = line.split(" #").next().unwrap();
+        assert!(stdout.contains(line), "{line} in {stdout}");
+    }
+}
+
+#[test]
+fn an_ordinary_user_runs_an_xml_configuration_on_the_emulator() {
+    const PAGE: &str = "docs/activator/migration.md";
+    let [.., prepare, run, status] = shell_blocks::<9>(PAGE);
+    let directory = tempfile::tempdir().unwrap();
+    fs::set_permissions(&directory, fs::Permissions::from_mode(0o777)).unwrap();
+
+    let script = [
+        start_emulator(),
+        format!("cat > EAService.config <<'END'\n{}END\n", Page::read(PAGE).code("xml")[1]),
+        format!("touch log\n{prepare}{} > log 2>&1 &\n", run.trim_end()),
+        until_logged("teapot", 1),
+        status,
+    ];
+    let user = Unprivileged::new();
+    let printed = run_in(directory.path(), &mut user.shell(), &script.concat());
+    assert!(printed.contains("Shop.dbo.OrderQueue") && printed.contains(" of 4"), "{printed}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_lines_for_docker_run_on_the_emulator() {
-    let [_build, _demo, _init, _run, _jobs, docker] = shell_blocks("README.md");
+    let [_start, _create, _run, _list, _stop, docker] = shell_blocks(GETTING_STARTED);
     let (_compose, lines) = docker.split_once('\n').unwrap();
     let start = start_emulator().replace(" --database Shop", "");
     run_script(&format!("{start}{}ssbroker queues -d Shop", lines.replace(",14322", CHOSEN_PORT)));

@@ -1,4 +1,4 @@
-//! The bounds that `docs/library/failure-handling.md` states, for backlogs on the 16 dialogs of a default `Sender` or of
+//! The bounds that `docs/reference/outages.md` states, for backlogs on the 16 dialogs of a default `Sender` or of
 //! `ssbroker.send`.
 //!
 //! In every run, each conversation keeps its order and no good message is handled twice. [`Trouble`] has the rest.

@@ -276,7 +276,7 @@ async fn a_handler_for_a_system_type_logs_a_warning_that_names_the_hook() {
 
 #[tokio::test(start_paused = true)]
 async fn the_manuals_recipe_finds_the_message_of_both_kinds_of_error() {
-    let page = include_str!("../../../docs/library/failure-handling.md");
+    let page = include_str!("../../../docs/reference/conversations.md");
     let (_, code) = include_str!("recipe.rs").split_once("use ").unwrap();
     assert!(page.contains(code), "the manual has another recipe");
     let (_, set_up) = page.split_once("```sql\nALTER QUEUE dbo.WebQueue").unwrap();
