@@ -4,7 +4,7 @@
 //! 1. Every message is stored once or is a dead letter, and each dialog keeps its order.
 //! 2. A good message becomes a dead letter only in an outage.
 //!
-//! The tests with a fixed plan check the figures of "Crashes and outages" in `docs/activator/launching.md`.
+//! The tests with a fixed plan check the figures of "A launched worker" in `docs/reference/outages.md`.
 
 mod plan;
 mod run;
@@ -111,10 +111,11 @@ fn the_same_outage_costs_a_few_messages_if_few_dialogs_wait() {
 
 #[test]
 #[ignore = "slow, portable"]
-fn scattered_bad_messages_delay_a_backlog_only_by_seconds() {
+fn scattered_bad_messages_delay_an_old_backlog_by_seconds_and_a_fresh_one_until_it_is_old() {
+    // The last bad messages have no success after them, so they look like an outage.
     let troubles: Vec<_> = (3..160).step_by(10).map(|number| (number, Trouble::Bad)).collect();
     let times = [(SECOND, 1), (2 * OLD, 2)].map(|(age, seed)| {
         measure(&Plan { troubles: troubles.clone(), ..Plan::backlog(4, 160, age) }, seed).1
     });
-    assert!(times[0] < 60 * SECOND && times[1] < 60 * SECOND, "{times:?}");
+    assert!(times[0] < OLD + 20 * SECOND && times[1] < 60 * SECOND, "{times:?}");
 }

@@ -46,7 +46,11 @@ async fn in_one_batch(scratch: &Scratch) -> Outcome {
     async fn handle(delivery: Delivery, (insert, errors): (String, mpsc::Sender<Error>)) -> HandlerResult {
         let text = delivery.message().body.to_text()?;
         let inserted = delivery.execute(insert, &[text.as_str().into()]).await;
-        inserted.inspect_err(|error| _ = errors.try_send(error.clone()))?;
+        if let Some(error) = inserted.as_ref().err().and_then(HandlerError::client_error) {
+            let _ = errors.try_send(error.clone());
+        }
+        inserted?;
+
         match (text.as_str(), delivery.attempt()) {
             ("message 3", 1) => Err(HandlerError::retry_after(Duration::ZERO, "it fails on purpose")),
             _ => Ok(()),

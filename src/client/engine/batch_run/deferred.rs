@@ -15,7 +15,7 @@ use crate::client::statements::{self, Statement};
 use crate::client::values::Results;
 
 impl BatchRun<'_> {
-    /// Whether deferred statements and the ledger's DELETE are all that settling would send, so that they can wait for
+    /// Whether deferred statements and the DELETE of the counts are all that settling would send, so that they can wait for
     /// the commit.
     pub(super) fn has_only_statements_left(&self) -> bool {
         let can_wait = if self.effects.has_waiting_statements(self.handled) {
@@ -36,7 +36,7 @@ impl BatchRun<'_> {
     /// Runs the waiting statements together with the commit. If one fails, the batch is settled without its message.
     ///
     /// # Errors
-    /// The ledger's DELETE has failed, for which no message is to blame.
+    /// The DELETE of the counts has failed, for which no message is to blame.
     pub(super) async fn commit_with_statements(
         &mut self,
         batch: &mut Batch,
