@@ -71,7 +71,7 @@ impl Engine {
         let is_lost = error.as_ref().is_some_and(Error::is_connection_lost);
         WorkerHealth {
             is_connected: !is_lost && readers.iter().any(is_connected),
-            is_paused: state.outage.is_paused() || state.slowdown.is_active(Instant::now()),
+            is_paused: state.failures.is_paused() || state.failures.slows_retries(Instant::now()),
             is_queue_disabled,
             is_retrying: error.is_some() && !is_queue_disabled,
             ..WorkerHealth::default()
@@ -95,14 +95,14 @@ impl Engine {
     /// A message whose transaction keeps losing its connection, if there is one.
     pub(crate) fn repeated_message(&self) -> Option<RepeatedMessage> {
         let state = self.state();
-        state.lost_transactions.worst(|key| state.in_flight.contains(key), Instant::now())
+        state.failures.repeated_message(|key| state.in_flight.contains(key), Instant::now())
     }
 
     /// Records that a transaction has lost its connection after the handlers of these messages were called.
     pub(super) fn note_lost_transaction(&self, messages: &[Message]) {
         let has_warned = self.repeated_message().is_some();
         for key in first_of_each_conversation(messages) {
-            self.state().lost_transactions.add(key, Instant::now());
+            self.state().failures.lost_connection(key, Instant::now());
         }
         if let Some(RepeatedMessage { message: (conversation, sequence), losses }) = self.repeated_message()
             && !has_warned
@@ -113,14 +113,6 @@ impl Engine {
                  a proxy, gateway or firewall may have an idle limit that is shorter than the handler, so raise that \
                  limit, or run these messages as jobs, which keep no transaction open while they run"
             );
-        }
-    }
-
-    /// Records that a transaction with these messages was committed.
-    pub(super) fn note_committed_transaction(&self, messages: &[Message]) {
-        let has_recovered = self.state().lost_transactions.committed(messages.iter().map(Message::key));
-        if has_recovered {
-            tracing::info!(queue = &*self.queue, "the message that kept losing its connection was committed");
         }
     }
 

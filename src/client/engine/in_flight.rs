@@ -11,11 +11,10 @@
 //!   reader keeps the group while it waits, and so keeps other replicas from the message.
 //! - The attempts of a message in a table are counted in its own row. The next reader returns that row before it waits.
 
-use super::batch_run::is_from_queue;
+use super::location::Location;
 use super::shared::Engine;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
-use crate::client::statements::Selection;
 use crate::client::values::{Message, MessageKey};
 
 /// Reserves messages for one reader until it is dropped.
@@ -24,15 +23,13 @@ pub(super) struct Claim<'e>(&'e Engine, Vec<MessageKey>);
 impl Engine {
     /// Waits until no other reader has any message of the batch. Returns `None` if the batch had to be returned for that.
     pub(super) async fn claim(&self, batch: Batch) -> Result<Option<(Batch, Claim<'_>)>> {
-        let keys = match batch.selection() {
-            // Its lease reserves a work item already.
-            Selection::WorkItem { .. } => Vec::new(),
-            _ => first_of_each_conversation(batch.messages()),
-        };
+        let location = Location::of(batch.selection());
+        // Its lease reserves a work item already.
+        let keys = if location.is_item() { Vec::new() } else { first_of_each_conversation(batch.messages()) };
         if self.try_to_reserve(&keys) {
             return Ok(Some((batch, Claim(self, keys))));
         }
-        if is_from_queue(batch.selection()) {
+        if location == Location::Queue {
             return Ok(Some((batch, self.wait_for_claim(keys).await)));
         }
 

@@ -20,7 +20,8 @@
 //!
 //! `shared.rs` holds the `state.rs` that all readers of one consumer share, and `health.rs` and `stats.rs` report it.
 //! `in_flight.rs` keeps two readers from trying one message. `absent_requesters.rs` decides when the replies of a
-//! disconnected requester may be taken over. `time_limit.rs` measures a handler's time.
+//! disconnected requester may be taken over. `time_limit.rs` measures a handler's time, and `location.rs` says where
+//! a message is.
 #![warn(clippy::match_bool, clippy::needless_for_each)]
 
 mod absent_requesters;
@@ -37,6 +38,7 @@ mod health;
 mod in_flight;
 mod jobs;
 mod lifecycle;
+mod location;
 mod parallelism;
 mod reader;
 mod reading;
@@ -55,14 +57,14 @@ pub use delivery::DeliveryRef;
 pub(crate) use delivery::MessageScope;
 pub(crate) use effects::Effects;
 pub(crate) use end_first::EndFirst;
+#[cfg(all(test, feature = "activator"))]
+pub(crate) use failure::retry_trace;
 pub(crate) use failure::{Admission, Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};
 pub(crate) use failure::{Blocker, Excuse, Presumption, ways_out};
 pub use failure::{HandlerContext, HandlerError, PoisonAction, PoisonPolicy, RetrySchedule};
 #[cfg(feature = "json")]
 pub(crate) use failure::{WITHOUT_ORDER, describe_pause};
 pub use health::WorkerHealth;
-#[cfg(all(test, feature = "activator"))]
-pub(crate) use jobs::retry_trace;
 pub(crate) use jobs::{Job, JobReader};
 pub(crate) use lifecycle::{ErrorRun, Exit, Reaction};
 pub(crate) use reader::Reader;

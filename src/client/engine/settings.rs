@@ -7,6 +7,7 @@ use uuid::Uuid;
 use super::batch_size::{MAX_BYTES, MAX_MESSAGES};
 use super::end_first::EndFirst;
 use super::failure::{PoisonAction, PoisonPolicy, RetrySchedule};
+use super::location::Location;
 use crate::client::conversation::guard::EndRule;
 use crate::client::statements::{Bodies, LEDGER_SIZES, ReceiveSpec, Selection};
 use crate::client::values::{Backoff, ConversationGroup, ConversationHandle, Message, QueueName};
@@ -92,6 +93,12 @@ impl RetryRule {
     /// Whether the attempt after this many failed ones is a last attempt that may have to wait.
     pub(super) fn awaits_last_attempt(&self, failed: u32) -> bool {
         self.delays_last_attempt && failed > 0 && failed == self.max_attempts() - 1
+    }
+
+    /// Whether the replicas need `ssbroker.attempts` to agree on the delay after an attempt. A row of any other table
+    /// has a due time.
+    pub(super) fn shares_delay(&self, location: Location) -> bool {
+        (self.delay.waits_in_queue() || self.delays_last_attempt) && location == Location::Queue
     }
 
     /// How many of the attempts in a row of `ssbroker.work_items` were retries of the schedule.

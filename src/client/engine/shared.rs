@@ -58,7 +58,7 @@ impl Engine {
     pub(crate) fn new(settings: EngineSettings, counters: Arc<Counters>) -> Self {
         Self {
             queue: settings.queue.quoted().into(),
-            state: Mutex::new(State { stores_messages: settings.stores_messages(), ..State::default() }),
+            state: Mutex::new(State::new(&settings)),
             settings,
             counters,
             accepted_replies: Arc::default(),
@@ -143,23 +143,22 @@ impl Engine {
 
     /// The first messages that have failed and hold up their conversations.
     pub(crate) fn blockers(&self, most: usize) -> Vec<super::failure::Blocker> {
-        self.state().failed.blockers(Instant::now()).take(most).collect()
+        self.state().failures.blockers(Instant::now()).take(most).collect()
     }
 
     /// The number of conversations that are blocked by a message that has failed in this process.
     pub(crate) fn blocked_conversations(&self) -> usize {
-        self.state().failed.blockers(Instant::now()).count()
+        self.state().failures.blockers(Instant::now()).count()
     }
 
     /// The last failure, if a dependency of the handler is blamed for it.
     pub(crate) fn pause_reason(&self) -> Option<String> {
-        let state = self.state();
-        state.outage.reason().or(state.slowdown.reason(Instant::now())).map(str::to_owned)
+        self.state().failures.pause_reason(Instant::now()).map(str::to_owned)
     }
 
     /// How many messages wait on the queue for their next attempt.
     pub(crate) fn deferred_messages(&self) -> usize {
-        self.state().deferrals.active(Instant::now())
+        self.state().failures.deferred_messages(Instant::now())
     }
 
     /// Notifies the dispatcher of a long worker that new messages were stored.
@@ -184,7 +183,7 @@ impl Engine {
 
     /// How often a message has failed in this process without an attempt being counted.
     pub(crate) fn uncounted_attempts(&self, message: &Message) -> u32 {
-        self.state().failed.get(message.key()).map_or(0, |tries| tries.uncounted)
+        self.state().failures.uncounted_attempts(message.key())
     }
 
     /// Ends a conversation between batches, as soon as no message would be deleted.
@@ -195,7 +194,7 @@ impl Engine {
 
     /// Keeps this consumer from handling a message, and those that have to follow it, for a while.
     pub(super) fn defer(&self, message: &Message, delay: Duration) {
-        self.state().deferrals.defer(self.settings.unit_of(message), message.key(), delay, Instant::now());
+        self.state().failures.defer(message, delay, Instant::now());
     }
 
     /// Whether attempts are kept in `ssbroker.attempts`.
@@ -224,11 +223,11 @@ impl Engine {
     /// Remembers rows of `ssbroker.attempts`. Returns whether there were any.
     pub(super) fn note_attempts(&self, results: Results) -> Result<bool> {
         let rows = results.into_rows();
-        let failed = &mut self.state().failed;
+        let failures = &mut self.state().failures;
         for row in &rows {
             let attempts = u32::try_from(row.get::<i32>("attempts")?).unwrap_or(0);
             let key = (row.get("conversation_handle")?, row.get("message_sequence_number")?);
-            failed.entry(key).attempts = attempts;
+            failures.set_attempts(key, attempts);
         }
         Ok(!rows.is_empty())
     }

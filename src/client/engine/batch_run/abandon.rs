@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use super::super::failure::Counted;
+use super::super::location::Location;
 use super::BatchRun;
-use super::admit::is_from_queue;
-use super::attempts::Counted;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
@@ -101,10 +101,7 @@ impl BatchRun<'_> {
     /// Records a rollback that one of the first `count` messages has caused.
     pub(super) fn suspect_of_rollback(&self, count: usize) {
         if let Some(first) = self.messages.first().filter(|_| self.can_disable_queue()) {
-            let rollbacks = &mut self.engine.state().rollbacks;
-            rollbacks.add(first.key(), Instant::now());
-            // Another batch could roll back in the same way, again without a message to dead-letter.
-            rollbacks.urgent.get_or_insert(first.conversation);
+            self.engine.state().failures.rolled_back_without_verdict(first, Instant::now());
         }
         self.suspect(0..count);
     }
@@ -118,9 +115,9 @@ impl BatchRun<'_> {
             Some(statement) => Counted::read(&self.sessions.get().await?.execute(&statement).await?)?,
             None => Counted::default(),
         };
-        self.decide(in_table, true);
+        self.decide(in_table, self.full_rollback());
         self.record_elsewhere().await?;
-        if !is_from_queue(self.selection) {
+        if self.location != Location::Queue {
             self.engine.check_tables_in(Duration::ZERO);
         }
         Ok(())

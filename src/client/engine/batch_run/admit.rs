@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::super::failure::{Admission, Probe, SAFE_ROLLBACKS};
+use super::super::location::Location;
 use super::super::parallelism::Sharing;
 use super::super::settings::Source;
 use super::super::shared::Engine;
@@ -12,7 +12,7 @@ use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::send::dialog_pool::report_received_ends;
-use crate::client::statements::{Selection, group_locks};
+use crate::client::statements::group_locks;
 use crate::client::values::{Backoff, GroupMark, Message};
 
 /// The backoff between checks of replies that belong to a running requester.
@@ -26,7 +26,7 @@ pub(super) struct Running<'a>(&'a Engine);
 
 impl Drop for Running<'_> {
     fn drop(&mut self) {
-        self.0.state().rollbacks.running -= 1;
+        self.0.state().failures.end_batch();
     }
 }
 
@@ -39,7 +39,8 @@ impl Engine {
         batch: &Batch,
         messages: &[Message],
     ) -> Result<bool> {
-        let Some(first) = messages.first().filter(|_| is_from_queue(batch.selection())) else {
+        let Some(first) = messages.first().filter(|_| Location::of(batch.selection()) == Location::Queue)
+        else {
             return Ok(false);
         };
         let is_request = GroupMark::of(first.group).is_some_and(GroupMark::is_for_requests);
@@ -51,21 +52,13 @@ impl Engine {
         let wait = if is_held {
             let mut state = self.state();
             state.absent_requesters.forget(first.group);
-            Some(LEAVE_TO_REQUESTER.delay(state.failed.left_to_requester(first.key()), 1.0))
+            Some(LEAVE_TO_REQUESTER.delay(state.failures.left_to_requester(first.key()), 1.0))
         } else {
             let waiting: Vec<_> = messages.iter().map(|message| message.conversation).collect();
             self.state().absent_requesters.observe(first.group, &waiting, Instant::now())
         };
         Ok(wait.inspect(|wait| self.defer(first, *wait)).is_some())
     }
-}
-
-/// Whether messages of this selection are in the queue rather than in a table.
-pub(in super::super) fn is_from_queue(selection: Selection) -> bool {
-    !matches!(
-        selection,
-        Selection::DueRetries | Selection::Requeued | Selection::LeftJobs | Selection::WorkItem { .. }
-    )
 }
 
 impl BatchRun<'_> {
@@ -80,12 +73,16 @@ impl BatchRun<'_> {
 
         // A dead letter needs no handler, and its commit resets the server's count of rollbacks. So nothing holds it back.
         let has_verdict = self.has_verdict();
-        if self.limits_rollbacks() && !self.start_running(has_verdict) {
+        if !self.start_running(has_verdict) {
             tokio::time::sleep(WHILE_ENDANGERED).await;
             return Ok(0);
         }
 
-        let mut count = if has_verdict { 1 } else { self.not_waiting() };
+        let mut count = if has_verdict {
+            1
+        } else {
+            self.engine.state().failures.admit(self.messages, self.location, Instant::now())
+        };
         if count > 0 {
             Box::pin(report_received_ends(self.sessions, &self.messages[..count])).await?;
             if self.learn_attempts(batch).await? && self.defers_last_attempt(batch).await? {
@@ -100,7 +97,7 @@ impl BatchRun<'_> {
         if count < self.messages.len() && self.groups() > 1 {
             return Ok(0);
         }
-        if count > 0 && self.engine.settings.retries.has_ledger && !self.is_work_item() {
+        if count > 0 && self.engine.settings.retries.has_ledger && !self.location.is_item() {
             count = self.open_ledger(batch, count).await?;
         }
         let count = self.consumer.begin(&self.messages[..count]).await.min(count);
@@ -113,28 +110,24 @@ impl BatchRun<'_> {
 
     /// Whether a rollback of this batch counts towards disabling the queue.
     pub(super) fn can_disable_queue(&self) -> bool {
-        is_from_queue(self.selection) && self.engine.detects_poison()
-    }
-
-    /// Whether the readers are few enough to stay below the rollbacks that disable the queue.
-    pub(super) fn limits_rollbacks(&self) -> bool {
-        self.can_disable_queue() && self.engine.settings.max_readers <= SAFE_ROLLBACKS
+        self.location == Location::Queue && self.engine.detects_poison()
     }
 
     /// Whether it is decided that the first message gets no further attempt.
     pub(super) fn has_verdict(&self) -> bool {
-        self.engine.state().failed.get(self.messages[0].key()).is_some_and(|tries| tries.verdict.is_some())
+        self.engine.state().failures.has_verdict(self.messages[0].key())
     }
 
-    /// Counts the batch as running, unless its rollback could disable the queue.
+    /// Counts the batch as running, if rollbacks are limited. Returns false if its rollback could disable the queue.
     fn start_running(&mut self, has_verdict: bool) -> bool {
         let engine = self.engine;
-        let rollbacks = &mut engine.state().rollbacks;
-        if has_verdict || rollbacks.has_room(Instant::now()) {
-            rollbacks.running += 1;
-            self.running = Some(Running(engine));
+        if !self.can_disable_queue() || !engine.state().failures.limits_rollbacks() {
+            return true;
         }
-        self.running.is_some()
+
+        let may_start = engine.state().failures.start_batch(has_verdict, Instant::now());
+        self.running = may_start.then(|| Running(engine));
+        may_start
     }
 
     /// Whether the batch has several groups and one of them belongs to a sender or requester. A sender or requester
@@ -148,41 +141,8 @@ impl BatchRun<'_> {
         has_owner && self.groups() > 1
     }
 
-    pub(super) fn is_work_item(&self) -> bool {
-        matches!(self.selection, Selection::WorkItem { .. })
-    }
-
-    /// How many messages, from the first, are neither deferred nor held back by a pause.
-    fn not_waiting(&self) -> usize {
-        if self.is_work_item() {
-            // The long worker was admitted before it began the work.
-            return self.messages.len();
-        }
-        let settings = &self.engine.settings;
-        let mut state = self.engine.state();
-        let now = Instant::now();
-        let mut count = self.messages.len();
-        let mut probe = Probe::Failed;
-        if is_from_queue(self.selection) {
-            let waiting = self.messages.iter().position(|it| state.must_wait(it, settings.unit_of(it), now));
-            count = waiting.unwrap_or(count);
-            probe = state.outage.probe_of(settings.unit_of(&self.messages[0]));
-        }
-        // Admitting a probe starts the pause before the next one, so ask only if there is a message to try.
-        if count == 0 {
-            return 0;
-        }
-        match state.outage.admit(probe, now) {
-            Admission::Free => count,
-            Admission::AsProbe => 1,
-            Admission::NotBefore(_) => 0,
-        }
-    }
-
     /// Shortens the batch so that a message that has failed before is alone in it.
     pub(super) fn isolated(&self, count: usize) -> usize {
-        let failed = &self.engine.state().failed;
-        let suspect = self.messages[..count].iter().position(|message| failed.get(message.key()).is_some());
-        suspect.map_or(count, |position| position.max(1))
+        self.engine.state().failures.isolated(&self.messages[..count])
     }
 }

@@ -4,14 +4,14 @@
 
 use std::time::Duration;
 
-use super::super::failure::{FailedAttempt, FailureKind};
+use super::super::failure::{Counted, FailedAttempt};
+use super::super::location::Location;
 use super::BatchRun;
-use super::admit::is_from_queue;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
-use crate::client::statements::{self, Selection};
-use crate::client::values::{DeadLetterCause, Message, Results};
+use crate::client::statements;
+use crate::client::values::Message;
 
 /// How long another replica may take to count a rollback: at least this time, and at least this many round trips.
 const COUNTING_TIME: Duration = Duration::from_millis(100);
@@ -28,21 +28,23 @@ impl BatchRun<'_> {
     pub(super) async fn learn_attempts(&mut self, batch: &mut Batch) -> Result<bool> {
         let engine = self.engine;
         let first = &self.messages[0];
-        let known = engine.state().failed.get(first.key()).cloned();
-        if !is_from_queue(self.selection) {
-            // Another replica has moved the message to this table, so this process's record from the queue is out of
-            // date.
-            if known.is_some_and(|tries| tries.was_in_queue) {
-                engine.state().failed.forget(first.key());
-            }
+        let key = first.key();
+        if self.location != Location::Queue {
+            engine.state().failures.found_in_table(key);
             return Ok(false);
         }
-        if !engine.reads_attempts() || !(known.is_some() || self.earlier.has_recent_failures) {
+
+        let (is_suspect, is_retry_after_rollback) = {
+            let failures = &engine.state().failures;
+            (failures.is_suspect(key), failures.was_rolled_back(key) && !failures.has_verdict(key))
+        };
+        if !engine.reads_attempts() || !(is_suspect || self.earlier.has_recent_failures) {
             return Ok(false);
         }
+
         let begun = Instant::now();
         let mut has_learned = self.read_attempts_on(batch, first).await?;
-        if has_learned || known.is_some_and(|tries| tries.was_rolled_back && tries.verdict.is_none()) {
+        if has_learned || is_retry_after_rollback {
             tokio::time::sleep(counting_time(begun.elapsed())).await;
             has_learned |= self.read_attempts_on(batch, first).await?;
         }
@@ -54,41 +56,26 @@ impl BatchRun<'_> {
         let engine = self.engine;
         let rule = &engine.settings.retries;
         let first = &self.messages[0];
-        let was_rolled_back =
-            engine.state().failed.get(first.key()).is_some_and(|tries| tries.was_rolled_back);
+        let was_rolled_back = engine.state().failures.was_rolled_back(first.key());
         if !rule.delays_last_attempt || !self.shares_delay() || (was_rolled_back && self.can_disable_queue())
         {
             return Ok(false);
         }
 
         let counted = Counted::read(&batch.run(statements::read_attempts(first)).await?)?;
-        let wait = engine.state().wait_left(first.key(), counted.elapsed, Instant::now());
-        let must_wait = rule.awaits_last_attempt(counted.attempts) && !wait.is_zero();
-        if must_wait {
-            engine.state().note_wait(first.key());
-            engine.defer(first, wait);
-        }
-        Ok(must_wait)
+        Ok(engine.state().failures.defer_last_attempt(first, counted, Instant::now()))
     }
 
     /// Returns whether the table has more attempts for a message of this conversation than this process knew of.
     async fn read_attempts_on(&mut self, batch: &mut Batch, message: &Message) -> Result<bool> {
         let rows = batch.run(statements::attempts_on(message.conversation)).await?.into_rows();
-        let failed = &mut self.engine.state().failed;
+        let failures = &mut self.engine.state().failures;
         let mut has_learned = false;
         for row in rows {
             let key = (message.conversation, row.get("message_sequence_number")?);
-            if !self.messages.iter().any(|received| received.key() == key) {
-                continue;
-            }
-            let tries = failed.entry(key);
-            let attempts = row.get::<i32>("attempts")?.unsigned_abs();
-            has_learned |= attempts > tries.attempts;
-            tries.attempts = tries.attempts.max(attempts);
-            tries.was_in_queue = true;
-            if attempts >= self.engine.settings.retries.max_attempts() && tries.verdict.is_none() {
-                let reason: Option<String> = row.get("last_reason")?;
-                tries.verdict = reason.map(|reason| (DeadLetterCause::Interrupted, reason));
+            if self.messages.iter().any(|received| received.key() == key) {
+                let attempts = row.get::<i32>("attempts")?.unsigned_abs();
+                has_learned |= failures.learn(key, attempts, row.get("last_reason")?);
             }
         }
         Ok(has_learned)
@@ -96,61 +83,27 @@ impl BatchRun<'_> {
 
     /// The number of this attempt, or the failure to report for a message that has used all its attempts.
     pub(super) fn next_attempt(&self, message: &Message) -> Result<u32, FailedAttempt> {
-        let tries = self.engine.state().failed.get(message.key()).cloned().unwrap_or_default();
-        let attempts = tries.attempts.max(self.consumer.recorded_failures(message));
-        match tries.verdict {
-            Some((cause, reason)) => Err(FailedAttempt::new(FailureKind::Exhausted(cause), reason)),
-            None if attempts >= self.engine.settings.retries.max_attempts() => {
-                Err(FailedAttempt::interrupted(None))
-            }
-            None => Ok(self.attempts_in_row().saturating_add(attempts).saturating_add(tries.uncounted) + 1),
-        }
+        let by_consumer = self.consumer.recorded_failures(message);
+        self.engine.state().failures.next_attempt(message.key(), self.attempts_in_row(), by_consumer)
     }
 
     /// The earlier attempts that are stored in the message's table row. Claiming a work item has already counted the
     /// current attempt, so that is subtracted.
     pub(super) fn attempts_in_row(&self) -> u32 {
-        self.earlier.attempts.saturating_sub(u32::from(self.is_work_item()))
-    }
-
-    /// Whether the message's own row holds its attempts, rather than memory and `ssbroker.attempts`.
-    pub(super) fn has_own_row(&self) -> bool {
-        matches!(self.selection, Selection::DueRetries | Selection::LeftJobs | Selection::WorkItem { .. })
+        self.earlier.attempts.saturating_sub(u32::from(self.location.is_item()))
     }
 
     pub(super) fn counts_in_table(&self) -> bool {
-        self.engine.counts_in_table() && !self.has_own_row()
+        self.engine.counts_in_table() && !self.location.has_attempts_in_row()
     }
 
-    /// Whether the replicas need `ssbroker.attempts` to agree on the delay after an attempt. A row of any other table
-    /// has a due time.
+    /// Whether the replicas agree on the delay after an attempt through `ssbroker.attempts`.
     pub(super) fn shares_delay(&self) -> bool {
-        let rule = &self.engine.settings.retries;
-        (rule.delay.waits_in_queue() || rule.delays_last_attempt)
-            && is_from_queue(self.selection)
-            && self.counts_in_table()
+        self.engine.settings.retries.shares_delay(self.location) && self.engine.counts_in_table()
     }
 }
 
 /// How long to wait for another replica to count a rollback.
 pub(super) fn counting_time(round_trip: Duration) -> Duration {
     (round_trip * COUNTING_ROUND_TRIPS).clamp(COUNTING_TIME, LONGEST_COUNTING_TIME)
-}
-
-/// The row of `ssbroker.attempts` for one message.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Counted {
-    pub(super) attempts: u32,
-    /// The time since the last attempt, by the server's clock.
-    pub(super) elapsed: Duration,
-}
-
-impl Counted {
-    pub(super) fn read(results: &Results) -> Result<Self> {
-        let Some(row) = results.first_row() else { return Ok(Self::default()) };
-        Ok(Self {
-            attempts: u32::try_from(row.get::<i32>("attempts")?).unwrap_or(0),
-            elapsed: Duration::from_millis(u64::try_from(row.get::<i64>("elapsed")?).unwrap_or(0)),
-        })
-    }
 }

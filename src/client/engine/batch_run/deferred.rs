@@ -21,7 +21,7 @@ impl BatchRun<'_> {
         let can_wait = if self.effects.has_waiting_statements(self.handled) {
             // A message that has failed before runs its statements alone, so that even a lost response counts as an
             // attempt.
-            self.engine.state().failed.get(self.messages[0].key()).is_none()
+            !self.engine.state().failures.is_suspect(self.messages[0].key())
         } else {
             self.deletes_ledger_rows()
         };
@@ -128,10 +128,7 @@ impl BatchRun<'_> {
 
     /// Makes later batches admit each of these messages alone.
     pub(super) fn suspect(&self, positions: Range<usize>) {
-        let failed = &mut self.engine.state().failed;
-        for message in &self.messages[positions] {
-            failed.entry(message.key());
-        }
+        self.engine.state().failures.suspect(&self.messages[positions]);
     }
 }
 

@@ -5,56 +5,24 @@
 //! unfinished attempt holds the message for a moment, and reads the row again. If that wait runs out, the other
 //! messages of the same batch need none.
 
-use super::super::failure::shortened;
+use super::super::failure::LedgerEntry;
+use super::super::location::Location;
 use super::BatchRun;
-use super::admit::is_from_queue;
-use super::attempts::{Counted, LONGEST_COUNTING_TIME, counting_time};
+use super::attempts::{LONGEST_COUNTING_TIME, counting_time};
 use super::fail::Failure;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::statements::{self, Statement};
-use crate::client::values::{DeadLetterCause, Message, SqlDateTime};
-
-/// How the reason in a row begins while a repeated attempt runs. A first attempt has no reason.
-const UNFINISHED: &str = "the attempt did not finish";
-
-/// The row of one message.
-struct Entry {
-    attempts: u32,
-    reason: Option<String>,
-    last_attempt: Option<SqlDateTime>,
-}
-
-impl Entry {
-    async fn read(batch: &mut Batch, message: &Message) -> Result<Self> {
-        let results = batch.run(statements::read_attempts(message)).await?;
-        let reason = results.first_row().map_or(Ok(None), |row| row.get("last_reason"))?;
-        let last_attempt = results.first_row().map(|row| row.get("last_attempt")).transpose()?;
-        Ok(Self { attempts: Counted::read(&results)?.attempts, reason, last_attempt })
-    }
-
-    fn is_unfinished(&self) -> bool {
-        self.attempts > 0 && self.reason.as_ref().is_none_or(|reason| reason.starts_with(UNFINISHED))
-    }
-
-    /// The reason that stays in the row if the next attempt crashes.
-    fn reason_in_advance(&self) -> String {
-        match &self.reason {
-            None => UNFINISHED.to_owned(),
-            Some(reason) if reason.starts_with(UNFINISHED) => reason.clone(),
-            Some(error) => shortened(&format!("{UNFINISHED}; last error: {error}")),
-        }
-    }
-}
+use crate::client::values::Message;
 
 impl BatchRun<'_> {
     /// Counts an attempt for each message on another connection. Returns how many messages may be handled.
     pub(super) async fn open_ledger(&mut self, batch: &mut Batch, mut count: usize) -> Result<usize> {
         let engine = self.engine;
         let first = &self.messages[0];
-        let known = engine.state().failed.get(first.key()).map_or(0, |tries| tries.attempts);
-        while engine.state().failed.get(first.key()).is_none() {
+        let known = engine.state().failures.known_attempts(first.key());
+        while !engine.state().failures.is_suspect(first.key()) {
             let statement = statements::open_ledger(&self.messages[..count]);
             let tried_before = self.sessions.get().await?.execute(&statement).await?;
             if !engine.note_attempts(tried_before)? {
@@ -68,12 +36,8 @@ impl BatchRun<'_> {
         }
 
         let entry = self.settled_entry(batch, known).await?;
-        engine.state().failed.entry(first.key()).attempts = entry.attempts;
-        if self.next_attempt(first).is_err() {
-            let mut state = engine.state();
-            let tries = state.failed.entry(first.key());
-            tries.verdict = entry.reason.map(|reason| (DeadLetterCause::Interrupted, reason));
-            tries.was_in_queue = is_from_queue(self.selection);
+        let by_consumer = self.consumer.recorded_failures(first);
+        if !engine.state().failures.learn_entry(first.key(), &entry, self.location, by_consumer) {
             return Ok(1);
         }
 
@@ -88,30 +52,23 @@ impl BatchRun<'_> {
     }
 
     /// Reads the row of the first message, once another replica has had time to record how its attempt ended.
-    ///
-    /// The attempts that this process has `known` before, and the first attempts of a batch that it has waited for, get
-    /// that time only if they make a dead letter. Otherwise each message of a crashed batch would wait.
-    async fn settled_entry(&mut self, batch: &mut Batch, known: u32) -> Result<Entry> {
+    /// `known` is the count that this process had before.
+    async fn settled_entry(&mut self, batch: &mut Batch, known: u32) -> Result<LedgerEntry> {
         let engine = self.engine;
         let first = &self.messages[0];
         let begun = Instant::now();
-        let mut entry = Entry::read(batch, first).await?;
+        let mut entry = read_entry(batch, first).await?;
         let pause = counting_time(begun.elapsed());
-
-        let is_from_crashed_batch = entry.attempts == 1
-            && entry.reason.is_none()
-            && entry.last_attempt.is_some_and(|at| engine.state().crashed_batches.contains(at));
-        let is_new = entry.attempts > known && !is_from_crashed_batch;
-        if !is_new && entry.attempts < engine.settings.retries.max_attempts() {
+        if !engine.state().failures.awaits_outcome(&entry, known) {
             return Ok(entry);
         }
 
         while entry.is_unfinished() && begun.elapsed() < LONGEST_COUNTING_TIME {
             tokio::time::sleep(pause).await;
-            entry = Entry::read(batch, first).await?;
+            entry = read_entry(batch, first).await?;
         }
-        if let Some(last_attempt) = entry.last_attempt.filter(|_| entry.is_unfinished()) {
-            engine.state().crashed_batches.add(last_attempt);
+        if entry.is_unfinished() {
+            engine.state().failures.assume_crash(&entry);
         }
         Ok(entry)
     }
@@ -125,13 +82,13 @@ impl BatchRun<'_> {
     pub(super) fn stays_in_ledger(&self, failure: &Failure) -> bool {
         failure.position < self.in_ledger
             && self.counts_in_table()
-            && (failure.verdict.counts_in_place() || is_from_queue(self.selection))
+            && (failure.verdict.counts_in_place() || self.location == Location::Queue)
     }
 
     /// The statements that update `ssbroker.attempts`. They delete the rows of messages that leave the queue. For
     /// messages that return to the queue without having failed, they undo the attempt that was counted in advance.
     pub(super) fn close_ledger(&self) -> Vec<Statement<'static>> {
-        if !self.engine.counts_in_table() || self.is_work_item() {
+        if !self.engine.counts_in_table() || self.location.is_item() {
             return Vec::new();
         }
         let mut statements: Vec<_> = if self.in_ledger > 0 {
@@ -140,8 +97,8 @@ impl BatchRun<'_> {
                 .into_iter()
                 .collect()
         } else {
-            let failed = &self.engine.state().failed;
-            let known = self.messages[..self.held].iter().filter(|it| failed.get(it.key()).is_some());
+            let failures = &self.engine.state().failures;
+            let known = self.messages[..self.held].iter().filter(|it| failures.is_suspect(it.key()));
             known.map(statements::forget_attempts).collect()
         };
 
@@ -150,4 +107,8 @@ impl BatchRun<'_> {
         statements.extend(returned.map(|position| statements::uncount_attempt(&self.messages[position])));
         statements
     }
+}
+
+async fn read_entry(batch: &mut Batch, message: &Message) -> Result<LedgerEntry> {
+    LedgerEntry::read(&batch.run(statements::read_attempts(message)).await?)
 }

@@ -5,13 +5,12 @@
 
 use std::time::Duration;
 
-use super::super::failure::Facts;
+use super::super::location::Location;
 use super::BatchRun;
-use super::admit::is_from_queue;
 use super::fail::Failure;
 use crate::client::error::{Error, Result};
 use crate::client::receive::Batch;
-use crate::client::runtime::Instant;
+use crate::client::runtime::{Instant, random_fraction};
 
 impl BatchRun<'_> {
     /// Counts the attempt of the message whose work was to be undone, if there is one.
@@ -27,7 +26,7 @@ impl BatchRun<'_> {
 
         // Another replica may have the message already, so counting must not wait for anything else.
         let (given_back, recorded) = tokio::join!(biased; batch.give_back(), self.record_elsewhere());
-        if !is_from_queue(self.selection) {
+        if self.location != Location::Queue {
             self.engine.check_tables_in(Duration::ZERO);
         }
         given_back.and(recorded)
@@ -46,22 +45,16 @@ impl BatchRun<'_> {
         self.handle_alone(held, &error).await
     }
 
-    /// The first verdict has assumed that the transaction commits. Now the message cannot move to a table, and the
-    /// rollback may count towards disabling the queue.
+    /// The first verdict has assumed that the transaction commits.
     fn decide_again(&self, failure: Failure) -> Failure {
-        let message = &self.messages[failure.position];
-        let now = Instant::now();
-        let mut state = self.engine.state();
-        let rollbacks = self.add_rollback(&mut state, message, now);
-        let wait_left = if rollbacks.is_some() { Duration::ZERO } else { failure.facts.wait_left };
-        let facts = Facts { is_rolled_back: true, rollbacks, wait_left, ..failure.facts };
-
-        // The first verdict has already added this failure to both counts.
-        let tries = state.failed.entry(message.key());
-        tries.uncounted = facts.uncounted;
-        tries.transient = facts.transient;
-
-        let verdict = self.judge(&mut state, message, facts, &failure.attempt.reason, now);
-        Failure { facts, verdict, disposal: None, ..failure }
+        let verdict = self.engine.state().failures.rolled_back_after_verdict(
+            &self.messages[failure.position],
+            failure.grounds,
+            &failure.attempt.reason,
+            self.full_rollback(),
+            Instant::now(),
+            random_fraction(),
+        );
+        Failure { verdict, disposal: None, ..failure }
     }
 }

@@ -3,7 +3,7 @@
 //! 1. `admit.rs` decides how many of the messages may be handled now. `attempts.rs` reads and writes how
 //!    often they have failed in any process, and `ledger.rs` counts attempts in advance.
 //! 2. The consumer handles them in order, until one fails or it is stopping.
-//! 3. `fail.rs` gathers the facts about a failure and gets the verdict.
+//! 3. `fail.rs` reports a failure to the engine's `failure`, and gets the verdict.
 //! 4. `settle.rs` returns the unhandled messages to the queue, undoes the work of the failed one, carries the
 //!    verdict out and sends the deferred replies. `deferred.rs` runs the deferred statements.
 //! 5. `end.rs` ends the conversations that are finished. All of that is committed together, and
@@ -29,18 +29,17 @@ use super::batch_size::Measured;
 use super::consumer::{Consumer, Failed, Outcome};
 use super::delivery::{DeliveryRef, MessageScope};
 use super::effects::Effects;
-use super::failure::{Decision, FailedAttempt, FailureKind, Ticket};
+use super::failure::{Decision, FailedAttempt, FailureKind, Recovery, Ticket};
 use super::in_flight::Claim;
+use super::location::Location;
 use super::shared::Engine;
 use super::stats::{count, count_many};
 use crate::client::connect::{Response, SessionPool};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::receive::{Batch, Earlier, NextBatch};
 use crate::client::runtime::Instant;
-use crate::client::statements::Selection;
 use crate::client::values::Message;
 use admit::Running;
-pub(super) use admit::is_from_queue;
 use end::Ended;
 use fail::Failure;
 pub(super) use salvage::COMMITTED_BY_HANDLER;
@@ -65,7 +64,7 @@ struct BatchRun<'a> {
     /// Keeps the other readers from these messages.
     claim: Option<Claim<'a>>,
     /// Where the messages come from. A batch from a table has one message.
-    selection: Selection,
+    location: Location,
     /// The message's earlier failures, as reported when the batch was received.
     earlier: Earlier,
     effects: Arc<Effects>,
@@ -147,7 +146,7 @@ impl Engine {
             consumer,
             messages: &messages,
             claim: Some(claim),
-            selection: batch.selection(),
+            location: Location::of(batch.selection()),
             earlier: batch.earlier(),
             effects,
             tickets: Vec::new(),
@@ -270,7 +269,7 @@ impl BatchRun<'_> {
                 break;
             }
             scope.position = self.handled;
-            self.tickets.push(self.engine.state().outage.begin());
+            self.tickets.push(self.engine.state().failures.begin_attempt());
             let result = match self.next_attempt(message) {
                 Ok(attempt) => {
                     self.consumer.handle(&mut DeliveryRef { message, attempt, scope: &scope }).await
@@ -356,22 +355,12 @@ impl BatchRun<'_> {
         last.group != next.group && begun.elapsed() > limit()
     }
 
-    fn ticket(&self, position: usize) -> Ticket {
-        self.tickets.get(position).copied().unwrap_or_default()
-    }
-
     /// A success ends an outage, even if a later message of the batch fails.
     fn note_successes(&self) {
-        let mut state = self.engine.state();
-        let failed_kinds = state.outage.failed_kinds;
-        let proves_health =
-            |it: &Message| self.consumer.proves_health(it) || failed_kinds.are_all_of_system_kind(&it.kind);
-        let Some(last) = self.messages[..self.handled].iter().rposition(proves_health) else { return };
-
-        state.last_attempts.succeeded(last + 1);
-        let ends_waits = state.end_outage_waits(self.ticket(last), Instant::now());
-        let ends_pause = state.outage.succeeded(self.ticket(last));
-        drop(state);
+        let handled = &self.messages[..self.handled];
+        let proves_health = |message: &Message| self.consumer.proves_health(message);
+        let Recovery { ends_pause, ends_waits } =
+            self.engine.state().failures.succeeded(handled, &self.tickets, proves_health, Instant::now());
 
         if ends_pause {
             tracing::info!(queue = &*self.engine.queue, "a message was handled; the consumer resumes");
@@ -384,10 +373,12 @@ impl BatchRun<'_> {
     fn committed(&mut self) {
         let engine = self.engine;
         if self.held > 0 {
-            engine.state().failed.committed(self.messages[..self.held].iter().map(Message::key));
-            engine.note_committed_transaction(&self.messages[..self.held]);
-            if is_from_queue(self.selection) {
-                engine.state().rollbacks.committed(self.handled_at);
+            let left = &self.messages[..self.held];
+            if engine.state().failures.committed(left, self.location, self.handled_at) {
+                tracing::info!(
+                    queue = &*engine.queue,
+                    "the message that kept losing its connection was committed"
+                );
             }
             count(&engine.counters.batches);
             count_many(&engine.counters.messages, self.held as u64);
@@ -396,8 +387,6 @@ impl BatchRun<'_> {
             Some(failure) => self.failure_committed(failure),
             None => self.note_successes(),
         }
-        let left = self.messages[..self.held].iter().map(|it| (it.key(), engine.settings.unit_of(it)));
-        engine.state().outage.forget(left);
         for Ended { conversation, report, after_commit, rejections, .. } in &self.ended {
             for reason in rejections {
                 engine.note_rejection(*conversation, reason);

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use super::super::effects::{FailedStatement, NotApplied};
 use super::super::failure::{Decision, Disposal, HandlerError, PoisonAction, Verdict};
+use super::super::location::Location;
 use super::super::stats::count;
 use super::BatchRun;
-use super::admit::is_from_queue;
 use super::fail::Failure;
 use crate::client::conversation::{Ending, errors};
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
-use crate::client::statements::{self, Failed, Selection, Statement, consuming};
+use crate::client::statements::{self, Failed, Statement, consuming};
 use crate::client::telemetry::{self, PutAside};
 use crate::client::values::{Message, MessageKind};
 
@@ -171,7 +171,7 @@ impl BatchRun<'_> {
         let message = &self.messages[position];
         self.failure.take_if(|failure| failure.position == position);
         self.return_from(position);
-        self.engine.state().failed.forget(message.key());
+        self.engine.state().failures.forget(message.key());
         if self.engine.settings.own_group().is_some() {
             self.engine.defer(message, BLOCKED);
         }
@@ -191,7 +191,7 @@ impl BatchRun<'_> {
                 failure.verdict.counts_in_place(),
             ))
         } else if !failure.verdict.counts_in_place() {
-            is_from_queue(self.selection)
+            (self.location == Location::Queue)
                 .then(|| statements::note_uncounted(message, &self.engine.queue, reason))
         } else if self.shares_delay() && !self.engine.detects_poison() {
             // After a rollback, the next replica may have failed with the message and counted the same attempt.
@@ -200,16 +200,14 @@ impl BatchRun<'_> {
             Some(statements::count_attempt(message, Some(&*self.engine.queue), reason))
         };
         let reason = &failure.attempt.stored_reason();
-        let in_row = match self.selection {
-            Selection::DueRetries => {
-                Some(statements::defer_retry(message, (attempts, retries), reason, delay))
-            }
-            Selection::LeftJobs => Some(statements::defer_left_job(message, attempts, reason, delay)),
-            Selection::Requeued => Some(statements::defer_requeued(message, delay)),
-            Selection::WorkItem { id, lease } => {
+        let in_row = match self.location {
+            Location::Retry => Some(statements::defer_retry(message, (attempts, retries), reason, delay)),
+            Location::LeftJob => Some(statements::defer_left_job(message, attempts, reason, delay)),
+            Location::Requeued => Some(statements::defer_requeued(message, delay)),
+            Location::Item { id, lease } => {
                 Some(statements::release_work_item((id, lease), delay, reason, is_counted))
             }
-            _ => None,
+            Location::Queue | Location::Job => None,
         };
         // A queue has no column for a due time, so the readers remember it.
         if in_row.is_none() && decision == Decision::Return && !delay.is_zero() {
@@ -293,7 +291,7 @@ impl BatchRun<'_> {
         match (decision, failure.disposal) {
             (Decision::Return, _) => {
                 telemetry::retried(queue);
-                if !is_from_queue(self.selection) {
+                if self.location != Location::Queue {
                     engine.check_tables_in(delay);
                 }
             }
@@ -305,13 +303,13 @@ impl BatchRun<'_> {
                 tracing::info!(queue, %conversation, attempts, ?delay, "a message is tried again later");
             }
             (Decision::GiveUp(cause), Some(Disposal::DeadLetter)) => {
-                engine.state().outage.restart_patience(Instant::now());
+                engine.state().failures.disposed(Instant::now());
                 engine.counters.dead_lettered(queue, 1);
                 let cause = cause.as_str();
                 tracing::error!(queue, %conversation, attempts, reason, cause, "a message was moved to the dead letters");
             }
             (Decision::GiveUp(_), _) => {
-                engine.state().outage.restart_patience(Instant::now());
+                engine.state().failures.disposed(Instant::now());
                 count(&engine.counters.ended);
                 telemetry::put_aside(queue, PutAside::ConversationEnded, 1);
                 let advice = match engine.settings.retries.action {

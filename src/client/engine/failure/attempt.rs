@@ -47,7 +47,7 @@ pub(crate) enum Presumption {
     Outage(Duration),
 }
 
-/// Why a failure may be due to a deployment. It matters only for jobs with limited attempts (`jobs/retries.rs`).
+/// Why a failure may be due to a deployment. It matters only for jobs with limited attempts (`job_facts.rs`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Excuse {
     /// This replica has no handler for the job, as HTTP status 501 says. Other jobs can succeed meanwhile.
@@ -76,6 +76,16 @@ impl FailedAttempt {
         let reserved = self.stack_trace.encode_utf16().count().min(MAX_REASON / 2);
         let reason = truncate_utf16(&self.reason, MAX_REASON - reserved);
         shortened(&format!("{reason}{}", self.stack_trace))
+    }
+
+    /// Whether it shows by itself that the dependency of the handler is down or overloaded.
+    pub(super) fn shows_outage(&self) -> bool {
+        matches!((self.kind, self.presumption), (FailureKind::RetryAfter(_), Presumption::Outage(_)))
+    }
+
+    /// Whether the handler itself has asked for a later attempt, which is no failure of a job.
+    pub(crate) fn is_postponement(&self) -> bool {
+        matches!(self.kind, FailureKind::RetryAfter(_)) && !self.shows_outage()
     }
 
     /// For a handler that returned success although the server had ended its transaction.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::super::location::Location;
 use super::super::settings::RetryRule;
 use super::attempt::Presumption;
 use super::outage::Health;
@@ -80,23 +81,12 @@ pub(crate) struct Facts {
     pub(crate) delay_left: Duration,
     /// The time until its last attempt may start (`last_attempt.rs`).
     pub(crate) wait_left: Duration,
-    pub(crate) place: Place,
+    pub(crate) location: Location,
+    /// The time since its first failure, if it is a job.
+    pub(crate) failing_for: Duration,
     pub(crate) health: Health,
     /// Whether the tables of `sql/05-dead-letters.sql` exist.
     pub(crate) has_tables: bool,
-}
-
-/// Where a failed message is. Outside its queue, its own row holds its attempts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Place {
-    #[default]
-    Queue,
-    /// A retry, or a job that an ordered consumer works off.
-    Row,
-    /// The item of a long worker.
-    Item,
-    /// A job, with the time since its first failure.
-    Job(Duration),
 }
 
 /// The decision about a failed message. The counts include this failure.
@@ -165,8 +155,8 @@ impl RetryRule {
         };
         let out_of_attempts =
             facts.give_up(if kind == FailureKind::TimedOut { TimedOut } else { Attempts }, true);
-        let has_attempts_left = match (self.attempts, facts.place) {
-            (None, Place::Job(failing_for)) => failing_for < RETRY_FOR || facts.attempts < MIN_FAILURES - 1,
+        let has_attempts_left = match (self.attempts, facts.location) {
+            (None, Location::Job) => facts.failing_for < RETRY_FOR || facts.attempts < MIN_FAILURES - 1,
             _ => retries == 0 && facts.attempts.saturating_add(1) < self.max_attempts(),
         };
         match (kind, self.schedule) {
@@ -174,7 +164,7 @@ impl RetryRule {
             (FailureKind::Refused, _) => facts.give_up(Refused, true),
             (FailureKind::Exhausted(cause), _) => facts.give_up(cause, false),
             (RetryAfter(asked) | BreakerOpen(asked), None) => facts.stay(asked.max(SHORTEST_RETRY), false),
-            (BreakerOpen(pause), _) if matches!(facts.place, Place::Job(_)) => facts.stay(pause, false),
+            (BreakerOpen(pause), _) if facts.location == Location::Job => facts.stay(pause, false),
             (BreakerOpen(_), Some(schedule)) => later(schedule, false),
             // A paused consumer assumes that a dependency is down, so it counts no attempts until `outage_patience` has
             // passed.
@@ -227,7 +217,7 @@ impl RetryRule {
     /// The message has to be in the queue, because its wait must keep the process alive.
     pub(crate) fn outage_wait(&self, facts: &Facts) -> Option<Duration> {
         let (shortest, longest) = self.outage_waits?;
-        let waits_once = facts.is_first_in_process && facts.place == Place::Queue;
+        let waits_once = facts.is_first_in_process && facts.location == Location::Queue;
         let wait = match facts.age? {
             age if age < YOUNG => age.clamp(shortest, longest),
             _ if waits_once => shortest,
@@ -303,21 +293,25 @@ impl Facts {
     }
 
     fn stay(&self, delay: Duration, counts: bool) -> Verdict {
-        match self.place {
+        match self.location {
             _ if self.is_last_rollback() => self.give_up(DeadLetterCause::Interrupted, true),
-            Place::Job(_) => self.verdict(Decision::Return, delay.max(SHORTEST_RETRY), counts),
+            Location::Job => self.verdict(Decision::Return, delay.max(SHORTEST_RETRY), counts),
             _ => self.verdict(Decision::Return, delay, counts),
         }
     }
 
     fn move_to_retries(&self, delay: Duration, counts: bool) -> Verdict {
         let is_waiting = self.health != Health::Working || matches!(self.kind, FailureKind::RetryAfter(_));
-        match self.place {
+        match self.location {
             // Moving a message out of the queue needs the transaction that was rolled back.
-            Place::Queue if self.is_rolled_back && is_waiting => self.stay(delay, false),
-            Place::Queue if self.is_rolled_back => self.give_up(DeadLetterCause::Interrupted, true),
-            Place::Item | Place::Job(_) => self.stay(delay, counts),
-            Place::Queue | Place::Row => Verdict {
+            Location::Queue | Location::Requeued if self.is_rolled_back && is_waiting => {
+                self.stay(delay, false)
+            }
+            Location::Queue | Location::Requeued if self.is_rolled_back => {
+                self.give_up(DeadLetterCause::Interrupted, true)
+            }
+            Location::Item { .. } | Location::Job => self.stay(delay, counts),
+            Location::Queue | Location::Requeued | Location::Retry | Location::LeftJob => Verdict {
                 retries: self.retries + u32::from(counts),
                 ..self.verdict(Decision::RetryLater, delay, counts)
             },
@@ -431,8 +425,9 @@ mod tests {
         let rolled_back = Facts { is_rolled_back: true, ..failed(2) };
         assert_eq!(after(policy, rolled_back), (GiveUp(Interrupted), 3, 0, 0));
         assert_eq!(after(policy, Facts { kind: ASKS_TO_WAIT, ..rolled_back }), (Return, 2, 0, 60));
-        assert_eq!(after(policy, Facts { place: Place::Row, ..rolled_back }), (RetryLater, 3, 1, 3));
-        assert_eq!(after(policy, Facts { place: Place::Item, ..failed(2) }), (Return, 3, 0, 3));
+        assert_eq!(after(policy, Facts { location: Location::Retry, ..rolled_back }), (RetryLater, 3, 1, 3));
+        let item = Location::Item { id: 1, lease: uuid::Uuid::nil() };
+        assert_eq!(after(policy, Facts { location: item, ..failed(2) }), (Return, 3, 0, 3));
     }
 
     #[test]
@@ -465,7 +460,7 @@ mod tests {
 
         let counted = [
             Facts { age: None, ..found_old },
-            Facts { place: Place::Row, ..found_old },
+            Facts { location: Location::Retry, ..found_old },
             Facts { age: None, ..aged(7) },
             Facts { has_no_success_since: false, ..aged(7) },
             Facts { kind: FailureKind::Refused, ..aged(7) },

@@ -4,7 +4,8 @@
 
 use std::collections::VecDeque;
 
-use super::decision::{Decision, Facts, Place, Verdict};
+use super::super::location::Location;
+use super::decision::{Decision, Facts, Verdict};
 use super::last_attempt::Wait;
 use crate::client::runtime::{HashMap, Instant};
 use crate::client::values::{ConversationHandle, DeadLetterCause, MessageKey};
@@ -80,16 +81,16 @@ impl FailedMessages {
         self.tries.entry(key).or_default()
     }
 
-    /// Remembers a failure and its verdict, for the next attempt.
+    /// Remembers a failure and its verdict, for the next attempt. A second verdict on the same facts replaces the first.
     pub(crate) fn record(
         &mut self,
         key: MessageKey,
         facts: &Facts,
         verdict: &Verdict,
         reason: &str,
-        is_in_queue: bool,
         now: Instant,
     ) {
+        let is_in_queue = facts.location == Location::Queue;
         let is_blocking = is_in_queue && verdict.decision == Decision::Return;
         if is_blocking {
             self.forget_taken_before(key);
@@ -103,10 +104,10 @@ impl FailedMessages {
         }
         let moves_along = verdict.is_counted && !verdict.counts_in_place();
         tries.attempts =
-            if facts.place == Place::Queue { verdict.attempts - u32::from(moves_along) } else { 0 };
+            if facts.location.has_attempts_in_row() { 0 } else { verdict.attempts - u32::from(moves_along) };
         let is_uncounted = !(verdict.is_counted || (facts.is_rolled_back && is_transient));
-        tries.uncounted = tries.uncounted.saturating_add(is_uncounted.into());
-        tries.transient = tries.transient.saturating_add(is_transient.into());
+        tries.uncounted = facts.uncounted.saturating_add(is_uncounted.into());
+        tries.transient = facts.transient.saturating_add(is_transient.into());
         tries.verdict = match verdict.decision {
             Decision::GiveUp(cause) => Some((cause, reason.to_owned())),
             _ => None,

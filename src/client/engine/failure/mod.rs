@@ -1,17 +1,29 @@
-//! What happens to a message whose handler failed.
+//! What happens to a message whose handler failed. Nothing here does I/O; `batch_run` and `jobs` carry the verdict out.
 //!
-//! `attempt.rs` calls a handler and describes its failure. `policy.rs` holds the application's policy, `outage.rs`
-//! decides whether the message or a dependency caused the failure, and `decision.rs` combines both into a verdict.
-//! `last_attempt.rs` lets the attempts outlast a short outage, and `rollbacks.rs` keeps them from disabling the queue.
-//! `young_failures.rs` gives an outage time to show, and `failed_kinds.rs` says when a system message disproves it.
-//! `circuit.rs` paces the probes during a pause. `failed_messages.rs` and `deferrals.rs` remember the result, and
-//! `advice.rs` describes a pause. `lost_transactions.rs` notices a message that keeps losing its connection, and
-//! `crashed_batches.rs` remembers the crashes of other processes. None of these does I/O; `batch_run` carries out the decision.
+//! Start at `state`. Its [`FailureState`] owns all that a consumer knows about failures, and is the engine's only way to
+//! a verdict. `attempt.rs` calls a handler and describes its failure, `policy.rs` holds the application's policy, and
+//! `decision.rs` has the rules. `job_facts.rs` applies them to a job, `attempt_rows.rs` reads what other replicas have
+//! counted, and `advice.rs` describes a pause.
+//!
+//! The trackers are private to this folder:
+//!
+//! | Tracker | Question |
+//! |---|---|
+//! | `failed_messages.rs` | How often has this message failed? |
+//! | `outage.rs`, with `circuit.rs` and `failed_kinds.rs` | Is the message or a dependency to blame, and when is the next probe? |
+//! | `young_failures.rs` | Has a launched worker handled anything since this message failed? |
+//! | `last_attempt.rs` | Does a last attempt wait for a short outage to pass? |
+//! | `rollbacks.rs` | Could another rollback disable the queue? |
+//! | `deferrals.rs` | Which groups wait, and until when? |
+//! | `crashed_batches.rs` | Has this process already waited for the batch of an unfinished attempt? |
+//! | `lost_transactions.rs` | Does a message keep losing its connection? |
+//! | `slowdown.rs` | Do jobs fail so regularly that the handlers slow down? |
 
 mod advice;
 #[cfg(feature = "anyhow")]
 mod anyhow_errors;
 mod attempt;
+mod attempt_rows;
 mod circuit;
 mod crashed_batches;
 mod decision;
@@ -19,33 +31,36 @@ mod deferrals;
 mod failed_kinds;
 mod failed_messages;
 mod handler_error;
+mod job_facts;
 mod last_attempt;
 mod lost_transactions;
 mod outage;
 mod policy;
+#[cfg(all(test, feature = "activator"))]
+mod retry_trace;
 mod rollbacks;
+mod slowdown;
+mod state;
 mod young_failures;
 
 #[cfg(feature = "json")]
 pub(crate) use advice::WITHOUT_ORDER;
 pub(crate) use advice::{describe_pause, ways_out};
-pub(crate) use attempt::Presumption;
-pub(crate) use attempt::{Excuse, FailedAttempt, call_handler};
-pub(super) use attempt::{is_transient, shortened};
+pub(super) use attempt::is_transient;
+pub(crate) use attempt::{Excuse, FailedAttempt, Presumption, call_handler};
+pub(super) use attempt_rows::{Counted, LedgerEntry};
 pub(crate) use circuit::{Admission, Circuit};
-pub(super) use crashed_batches::CrashedBatches;
 pub(crate) use decision::FailureKind;
-pub(super) use decision::{Decision, Disposal, Facts, Place, Verdict};
-pub(super) use deferrals::Deferrals;
-pub(super) use failed_kinds::FailedKinds;
-pub(crate) use failed_messages::Blocker;
-pub(crate) use failed_messages::MAX_REMEMBERED;
-pub(super) use failed_messages::{FailedMessages, Tries};
+pub(super) use decision::{Decision, Disposal, Verdict};
+pub(crate) use failed_messages::{Blocker, MAX_REMEMBERED};
 pub use handler_error::{HandlerContext, HandlerError};
-pub(super) use last_attempt::{LAST_ATTEMPT_AFTER, LastAttempts};
-pub(super) use lost_transactions::LostTransactions;
+pub(super) use job_facts::JobHistory;
 pub(crate) use lost_transactions::RepeatedMessage;
-pub(super) use outage::{Outage, Probe, Subject, Ticket};
+pub(super) use outage::{Probe, Ticket};
 pub use policy::{PoisonAction, PoisonPolicy, RetrySchedule};
-pub(super) use rollbacks::{Rollbacks, SAFE_ROLLBACKS};
-pub(super) use young_failures::YoungFailures;
+#[cfg(all(test, feature = "activator"))]
+pub(crate) use retry_trace::retry_trace;
+pub(super) use slowdown::PACE;
+pub(super) use state::{
+    Counts, FailureReport, FailureState, Grounds, Judgement, NextItem, Pause, Recovery, Rollback,
+};

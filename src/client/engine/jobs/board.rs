@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use super::super::batch_size::MAX_BYTES;
+use super::super::failure::PACE;
 use super::held::{HeldLeases, Missed, WHILE_LOCKED};
-use super::slowdown::PACE;
 use crate::client::error::Error;
 use crate::client::runtime::Instant;
 use crate::client::statements::jobs::{Change, JobSchema, LeaseKey, MAX_TAKEN_BYTES, Release, SUSPECT_AFTER};

@@ -10,8 +10,8 @@ use std::time::Duration;
 use tracing::Instrument as _;
 use uuid::Uuid;
 
+use super::super::failure::NextItem;
 use super::super::shared::Engine;
-use super::super::state::NextItem;
 use super::super::stats::count;
 use super::answer::{flag, read_answer, read_schema};
 use super::board::{Answer, HORIZON, Purpose, Request, Terms, Wanted};
@@ -99,17 +99,17 @@ impl Exchanges {
         if std::mem::take(&mut state.has_new_rows) {
             board.expect_rows(now);
         }
-        let is_slowed_down = state.slowdown.is_active(now);
+        let is_slowed_down = state.failures.slows_retries(now);
         board.pace_retries(is_slowed_down, now);
         let mut count = board.demand(self.terms.are_jobs && !is_slowed_down, now);
         let mut order = ItemOrder::Oldest;
         let mut next_check = now + self.terms.span;
         if count > 0 && !self.terms.are_jobs {
             // A paused long worker probes with one item at a time.
-            if state.outage.is_paused() {
+            if state.failures.is_paused() {
                 count = 1;
             }
-            match state.admit_work_item(now) {
+            match state.failures.admit_work_item(now) {
                 NextItem::Take(admitted) => order = admitted,
                 NextItem::NotBefore(until) => {
                     count = 0;

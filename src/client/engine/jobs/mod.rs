@@ -8,7 +8,7 @@
 //!    run in the engine's usual loop.
 //! 3. `run.rs` calls the handler. Its first statement begins a transaction (`transaction.rs`), and `commit.rs` commits
 //!    that with everything that the handler has sent.
-//! 4. `retries.rs` gathers the facts about a failure, and `slowdown.rs` paces the handlers while everything fails.
+//! 4. The engine's `failure` decides about a failed job, and paces the handlers while everything fails.
 //!
 //! `maintenance.rs` turns retries and requeued dead letters into jobs, ends finished conversations, and reports that the
 //! consumer lives. The server applies the pause and the limits of a queue in each take.
@@ -29,13 +29,9 @@ mod maintenance;
 mod reader;
 mod renewal;
 mod requesters;
-mod retries;
-#[cfg(all(test, feature = "activator"))]
-mod retry_trace;
 mod run;
 #[cfg(feature = "emulator")]
 mod single_job;
-mod slowdown;
 mod transaction;
 mod unhandled_error;
 mod watcher;
@@ -43,6 +39,3 @@ mod watcher;
 pub(super) use dispatcher::Dispatcher;
 pub(crate) use lease::Job;
 pub(crate) use reader::JobReader;
-#[cfg(all(test, feature = "activator"))]
-pub(crate) use retry_trace::retry_trace;
-pub(super) use slowdown::Slowdown;

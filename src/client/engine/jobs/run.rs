@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use super::super::consumer::{Consumer, Failed, Outcome};
 use super::super::delivery::{DeliveryRef, MessageScope};
 use super::super::effects::Effects;
-use super::super::failure::{Decision, Excuse, FailedAttempt, FailureKind, HandlerError, Verdict};
+use super::super::failure::{Decision, FailedAttempt, FailureKind, HandlerError, JobHistory, Verdict};
 use super::super::reader::pooled_session;
 use super::super::settings::JOB_DELAYS;
 use super::super::shared::Engine;
@@ -17,15 +17,19 @@ use super::board::LeasedRow;
 use super::commit::{Commit, failure_of_statement, wanted_end};
 use super::lease::{Job, Lease};
 use super::reader::JobReader;
-use super::retries;
 use super::transaction::JobTransaction;
 use crate::client::conversation::guard::EndRule;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::Transaction;
 use crate::client::runtime::{Instant, random_fraction};
-use crate::client::statements::jobs::{Change, DIALOG_IS_SHARED, LEASE_IS_LOST, Release, earlier_job};
+use crate::client::statements::jobs::{
+    Change, DIALOG_IS_SHARED, LEASE_IS_LOST, Release, SUSPECT_AFTER, earlier_job,
+};
 use crate::client::telemetry;
 use crate::client::values::DeadLetterCause;
+
+/// How often a job may lose its lease while it is the only suspect in its process.
+const MAX_CRASHES: u32 = 3;
 
 /// How an attempt has ended.
 enum End {
@@ -100,7 +104,7 @@ impl Attempt<'_> {
             self.end_lease(lease, Change::Release(release), |_| {}).await;
             return Ok(End::Unknown);
         }
-        let handled = match retries::kills_its_process(self.row) {
+        let handled = match kills_its_process(self.row) {
             Some(failure) => Handled::Failed(failure),
             None => self.call_handler(&lease).await,
         };
@@ -189,7 +193,7 @@ impl Attempt<'_> {
     /// Asks the dispatcher to delete the row of a job that has no transaction. The dispatcher batches these deletes.
     async fn delete(&mut self, lease: Lease) -> End {
         self.note_success();
-        self.engine.state().failed.forget(self.row.message.key());
+        self.engine.state().failures.forget(self.row.message.key());
         let is_deleted = self.end_lease(lease, Change::Delete, |engine| count(&engine.counters.messages));
         if is_deleted.await { End::Handled } else { End::Unknown }
     }
@@ -243,7 +247,7 @@ impl Attempt<'_> {
 
     fn committed(&self, lease: Lease) {
         lease.forget();
-        self.engine.state().failed.forget(self.row.message.key());
+        self.engine.state().failures.forget(self.row.message.key());
         count(&self.engine.counters.batches);
         count(&self.engine.counters.messages);
     }
@@ -277,16 +281,9 @@ impl Attempt<'_> {
 
     fn note_success(&self) {
         let message = &self.row.message;
-        if !self.consumer.proves_health(message)
-            && !self.engine.state().slowdown.failed_kinds.are_all_of_system_kind(&message.kind)
-        {
-            return;
-        }
-        let ends_slowdown = {
-            let mut state = self.engine.state();
-            state.last_good_start = state.last_good_start.max(Some(self.started));
-            state.slowdown.succeeded(Instant::now())
-        };
+        let proves_health = self.consumer.proves_health(message);
+        let ends_slowdown =
+            self.engine.state().failures.job_succeeded(message, proves_health, self.started, Instant::now());
         if ends_slowdown {
             tracing::info!(
                 queue = &*self.engine.queue,
@@ -296,47 +293,31 @@ impl Attempt<'_> {
         }
     }
 
-    /// Gets the verdict on a failure, and remembers what the row does not hold.
+    /// Gets the verdict on a failure, and logs that failure.
     fn decide(&self, failure: &FailedAttempt) -> Verdict {
         let engine = self.engine;
         let row = self.row;
-        let now = Instant::now();
-        let queue = &*engine.queue;
-        let reason = failure.reason.as_str();
-        let key = row.message.key();
-        let mut state = engine.state();
-        let tries = state.failed.get(key).cloned().unwrap_or_default();
-        let facts = retries::facts(
-            &engine.settings.retries,
-            row,
-            &tries,
-            failure,
-            state.last_good_start,
-            random_fraction(),
-        );
-        let verdict = engine.settings.retries.decide(facts, random_fraction());
+        let history = JobHistory {
+            attempts: row.attempts,
+            failing_for: row.failing_for,
+            age: row.message.known_age(),
+            counts_postponements: row.postponements.is_some(),
+        };
+        let jitter = [random_fraction(), random_fraction()];
+        let (verdict, slows_down) =
+            engine.state().failures.job_failed(&row.message, &history, failure, Instant::now(), jitter);
         if !failure.kind.is_from_handler() {
             return verdict;
         }
-        let met_restart = (failure.excuse == Some(Excuse::Restarting)).then_some(now);
-        if met_restart != tries.met_restart {
-            state.failed.entry(key).met_restart = met_restart;
-        }
-        let is_postponement = retries::is_postponement(failure);
-        // The row has no count for this attempt, so only this process can include it in `attempt()`.
-        if !(verdict.is_counted || (is_postponement && row.postponements.is_some())) {
-            state.failed.record(key, &facts, &verdict, reason, false, now);
-        }
-        if is_postponement {
+
+        let queue = &*engine.queue;
+        let reason = failure.reason.as_str();
+        let key = row.message.key();
+        if failure.is_postponement() {
             tracing::debug!(queue, job = row.key.0, conversation = %key.0, sequence = key.1, reason, "a job was postponed");
             return verdict;
         }
-        let is_evidence = failure.kind != FailureKind::Refused;
-        let slows_down = is_evidence && state.slowdown.failed(reason, retries::shows_outage(failure), now);
-        if is_evidence {
-            state.slowdown.failed_kinds.add(&row.message.kind);
-        }
-        drop(state);
+
         count(&engine.counters.failures);
         tracing::warn!(queue, job = row.key.0, conversation = %key.0, sequence = key.1, reason, "a job failed");
         if slows_down {
@@ -359,7 +340,7 @@ impl Attempt<'_> {
         let is_reported = failure.kind != FailureKind::NotNow;
         let reason = is_reported.then(|| failure.stored_reason());
         let when_made: fn(&Engine) = if is_reported { note_retry } else { |_| {} };
-        let is_postponed = !is_counted && retries::is_postponement(&failure);
+        let is_postponed = !is_counted && failure.is_postponement();
         let is_excused = !is_counted && failure.excuse.is_some();
         let change = Change::Release(Release {
             delay,
@@ -438,6 +419,15 @@ impl Attempt<'_> {
         };
         self.consumer.settled(&outcome).await;
     }
+}
+
+/// The failure to report for a job that is not run again because its process has died too often while running it.
+fn kills_its_process(row: &LeasedRow) -> Option<FailedAttempt> {
+    let last = row.last_reason.as_deref().unwrap_or("not recorded");
+    let reason = || {
+        format!("its process died or stopped answering in {} attempts; last error: {last}", row.lost_leases)
+    };
+    (row.lost_leases >= SUSPECT_AFTER + MAX_CRASHES).then(|| FailedAttempt::interrupted(Some(&reason())))
 }
 
 async fn may_have_earlier_job(reader: &JobReader, row: &LeasedRow) -> bool {

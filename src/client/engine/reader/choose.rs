@@ -18,7 +18,7 @@ impl Reader {
     pub(super) async fn choose(&mut self) -> Result<Found> {
         let now = Instant::now();
         let is_alone = matches!(self.engine.settings.source, Source::Conversation(_));
-        if let Some(until) = self.engine.state().nothing_to_choose_until(is_alone, now) {
+        if let Some(until) = self.engine.state().failures.nothing_to_choose_until(is_alone, now) {
             return Ok(Found::Deferred(until));
         }
         self.list_if_due(now).await?;
@@ -26,7 +26,7 @@ impl Reader {
             let mut state = self.engine.state();
             let candidates = state.candidates(1, Instant::now());
             state.listing.reserve(&candidates);
-            (candidates, state.is_paused())
+            (candidates, state.failures.only_probes())
         };
         if candidates.is_empty() {
             return Ok(self.found_no_candidate());
@@ -78,7 +78,10 @@ impl Reader {
             }
             state.listing.begin(now);
             // During a pause, more failing groups than one listing holds must not hide the good ones behind them.
-            (LISTED + state.deferrals.len(), state.is_paused() && state.listing.number().is_multiple_of(2))
+            (
+                LISTED + state.failures.deferred_units(),
+                state.failures.only_probes() && state.listing.number().is_multiple_of(2),
+            )
         };
         let mut session = self.sessions.get().await?;
         let begun = Instant::now();
@@ -92,9 +95,11 @@ impl Reader {
         let now = Instant::now();
         for row in &rows {
             let unit: Uuid = row.get("id")?;
-            units.extend((!state.is_still_deferred(unit, row.get("first_sequence")?, now)).then_some(unit));
+            units.extend(
+                (!state.failures.is_still_deferred(unit, row.get("first_sequence")?, now)).then_some(unit),
+            );
         }
-        let has_work_for_others = units.len() > 1 && !state.is_paused();
+        let has_work_for_others = units.len() > 1 && !state.failures.only_probes();
         state.listing.replace(units, rows.len(), most, now - begun, now);
         if has_work_for_others {
             engine.changed.notify_waiters();

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
-use super::super::failure::{Outage, Probe};
+use super::super::failure::{FailureState, Probe};
 use crate::client::runtime::Instant;
 use crate::client::values::Backoff;
 
@@ -116,8 +116,8 @@ impl Listing {
     }
 
     /// The first candidates for a probe of this kind.
-    pub(crate) fn first_for(&self, probe: Probe, outage: &Outage, count: usize) -> Vec<Candidate> {
-        let is_untried = |(_, unit): &Candidate| outage.last_failure_of(*unit).is_none();
+    pub(crate) fn first_for(&self, probe: Probe, failures: &FailureState, count: usize) -> Vec<Candidate> {
+        let is_untried = |(_, unit): &Candidate| failures.last_failure_of(*unit).is_none();
         match probe {
             Probe::Untried { is_newest: true } => {
                 self.candidates().rev().filter(is_untried).take(count).collect()
@@ -125,7 +125,7 @@ impl Listing {
             Probe::Untried { is_newest: false } => self.candidates().filter(is_untried).take(count).collect(),
             Probe::Failed => {
                 let mut failed: Vec<_> = self.candidates().filter(|it| !is_untried(it)).collect();
-                failed.sort_by_cached_key(|(_, unit)| outage.last_failure_of(*unit));
+                failed.sort_by_cached_key(|(_, unit)| failures.last_failure_of(*unit));
                 failed.truncate(count);
                 failed
             }

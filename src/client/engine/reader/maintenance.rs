@@ -282,7 +282,7 @@ impl Reader {
 
     pub(super) async fn do_maintenance(&mut self) {
         let now = Instant::now();
-        if self.engine.state().outage.expire(now) {
+        if self.engine.state().failures.expire_outage(now) {
             tracing::info!(
                 queue = &*self.engine.queue,
                 "no message is failing any more; the consumer resumes"

@@ -16,9 +16,10 @@ use std::time::Duration;
 use tokio::sync::futures::Notified;
 use tokio::sync::watch;
 
-use super::batch_run::{Prefetch, is_from_queue};
+use super::batch_run::Prefetch;
 use super::batch_size::{BatchSize, Measured};
 use super::consumer::Consumer;
+use super::location::Location;
 use super::parallelism::Parallelism;
 use super::shared::Engine;
 use crate::client::connect::SessionPool;
@@ -244,7 +245,7 @@ impl Reader {
     /// already offered or is deferred.
     pub(crate) fn offer(&mut self, selection: Selection) -> bool {
         let is_deferred = matches!(selection, Selection::Conversation(handle)
-            if self.engine.state().deferrals.cause_of(handle.as_uuid(), Instant::now()).is_some());
+            if self.engine.state().failures.is_deferred(handle.as_uuid(), Instant::now()));
         !is_deferred && self.state.offer(selection)
     }
 
@@ -283,9 +284,9 @@ impl Reader {
                 self.size.start_again();
             }
             Situation {
-                urgent: state.rollbacks.urgent.take(),
-                must_choose: state.must_choose(now),
-                holds_offers: state.holds_offers(now),
+                urgent: state.failures.take_urgent(),
+                must_choose: state.failures.must_choose(now),
+                holds_offers: state.failures.holds_offers(now),
                 has_idle_limit: deadline.is_some(),
             }
         };
@@ -300,7 +301,7 @@ impl Reader {
     }
 
     async fn take_offered(&mut self, selection: Selection) -> Result<Option<Batch>> {
-        let is_table = !is_from_queue(selection);
+        let is_table = Location::of(selection) != Location::Queue;
         let batch = self.try_next(selection, if is_table { 1 } else { self.size.get() }).await;
         self.note(Event::TriedOffer { has_found: matches!(batch, Ok(Some(_))) });
         if is_table && matches!(batch, Ok(None)) {
@@ -338,7 +339,7 @@ impl Reader {
     fn next_own_work(&self) -> Option<Instant> {
         let state = self.engine.state();
         let now = Instant::now();
-        let offers = (self.state.has_offers() && !state.holds_offers(now)).then_some(now);
+        let offers = (self.state.has_offers() && !state.failures.holds_offers(now)).then_some(now);
         offers.or_else(|| self.engine.next_maintenance(&state, self.state.is_idle(), now))
     }
 
@@ -360,10 +361,13 @@ impl Reader {
         let now = Instant::now();
         let has_other_work = self.state.has_offers()
             || self.engine.next_maintenance(&state, self.state.is_idle(), now).is_some_and(|due| due <= now);
-        if !matches!(last, Selection::NextGroup | Selection::Listed) || has_other_work || state.is_paused() {
+        if !matches!(last, Selection::NextGroup | Selection::Listed)
+            || has_other_work
+            || state.failures.only_probes()
+        {
             return None;
         }
-        if !state.must_choose(now) {
+        if !state.failures.must_choose(now) {
             return Some(NextBatch { limits, selection: Selection::NextGroup, listed: Vec::new() });
         }
         *candidates = state.candidates(limits.groups, now);
@@ -389,7 +393,7 @@ impl Reader {
     fn relist_if_full(&self, handled: &[Message]) {
         let mut state = self.engine.state();
         let is_full = handled.len() >= self.size.get() as usize;
-        if let Some(last) = handled.last().filter(|_| is_full && state.must_choose(Instant::now())) {
+        if let Some(last) = handled.last().filter(|_| is_full && state.failures.must_choose(Instant::now())) {
             state.listing.push_back(self.engine.settings.unit_of(last));
         }
     }

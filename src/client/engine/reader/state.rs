@@ -13,7 +13,7 @@
 
 use std::collections::VecDeque;
 
-use super::super::batch_run::is_from_queue;
+use super::super::location::Location;
 use crate::client::statements::Selection;
 use crate::client::values::ConversationHandle;
 
@@ -103,7 +103,10 @@ impl ReaderState {
             (Event::Nothing | Event::Doubt, queue) => queue,
             (Event::TriedOffer { has_found }, queue) => {
                 // A table is tried until it has no due row. A conversation gives all its messages at once.
-                let again = self.offered.pop_front().filter(|place| has_found && !is_from_queue(*place));
+                let again = self
+                    .offered
+                    .pop_front()
+                    .filter(|place| has_found && Location::of(*place) != Location::Queue);
                 self.offered.extend(again);
                 self.is_offers_turn = !has_found;
                 queue

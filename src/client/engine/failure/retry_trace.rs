@@ -2,21 +2,25 @@
 
 use std::time::Duration;
 
-use super::super::failure::{Decision, Facts, FailedAttempt, LAST_ATTEMPT_AFTER, Place, Tries};
+use uuid::Uuid;
+
+use super::super::location::Location;
 use super::super::settings::EngineSettings;
-use super::board::LeasedRow;
-use super::board_model::row;
-use super::retries;
+use super::attempt::FailedAttempt;
+use super::decision::{Decision, Facts};
+use super::failed_messages::Tries;
+use super::job_facts::{JobHistory, job_facts};
+use super::last_attempt::LAST_ATTEMPT_AFTER;
 
 /// The first four delays without jitter, each with `*` if it follows no counted attempt, and then the end.
 pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) -> String {
-    let mut row = row();
+    let mut row = JobHistory::default();
     let mut tries = Tries::default();
     let mut retries = 0;
     let mut trace = String::new();
     for call in 1..=20_000 {
         let facts = if settings.runs_jobs() {
-            retries::facts(&settings.retries, &row, &tries, failure, None, 1.0)
+            job_facts(&settings.retries, &row, &tries, failure, None, 1.0)
         } else {
             in_order(settings, &row, &tries, retries, failure)
         };
@@ -37,7 +41,7 @@ pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) ->
 /// The facts about one message among others that succeed.
 fn in_order(
     settings: &EngineSettings,
-    row: &LeasedRow,
+    row: &JobHistory,
     tries: &Tries,
     retries: u32,
     failure: &FailedAttempt,
@@ -53,7 +57,7 @@ fn in_order(
         delay: rule.delay.after(row.attempts, 1.0),
         is_scheduled: rule.delay.is_scheduled(),
         wait_left: LAST_ATTEMPT_AFTER.saturating_sub(row.failing_for),
-        place: if is_item { Place::Item } else { Place::Queue },
+        location: if is_item { Location::Item { id: 1, lease: Uuid::nil() } } else { Location::Queue },
         has_tables: true,
         ..Facts::default()
     }

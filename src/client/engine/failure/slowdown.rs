@@ -5,19 +5,19 @@
 
 use std::time::Duration;
 
-use super::super::failure::FailedKinds;
+use super::failed_kinds::FailedKinds;
 use crate::client::runtime::Instant;
 
 /// After `FAILURES_IN_A_ROW` consecutive failures, each handler starts one retry per `PACE` until a job succeeds.
 const FAILURES_IN_A_ROW: u32 = 1_000;
-pub(super) const PACE: Duration = Duration::from_secs(1);
+pub(crate) const PACE: Duration = Duration::from_secs(1);
 /// The slowdown ends after this time without a failure. That is longer than any default retry delay.
 const FORGET_AFTER: Duration = Duration::from_secs(20 * 60);
 /// An ordinary failure shows that the dependency is back, if no failure has proved an outage for this long.
 const BACK_AFTER: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
-pub(in super::super) struct Slowdown {
+pub(super) struct Slowdown {
     failures: u32,
     pub(super) failed_kinds: FailedKinds,
     /// The time and the reason of the last failure.
@@ -47,7 +47,7 @@ impl Slowdown {
         std::mem::take(self).is_active(now)
     }
 
-    pub(in super::super) fn is_active(&self, now: Instant) -> bool {
+    pub(super) fn is_active(&self, now: Instant) -> bool {
         self.reason(now).is_some()
     }
 
@@ -56,7 +56,7 @@ impl Slowdown {
     }
 
     /// The last failure, while the handlers are slowed down.
-    pub(in super::super) fn reason(&self, now: Instant) -> Option<&str> {
+    pub(super) fn reason(&self, now: Instant) -> Option<&str> {
         self.recent_reason(now).filter(|_| self.failures >= FAILURES_IN_A_ROW)
     }
 
