@@ -28,7 +28,7 @@ pub(super) struct Assignment {
     pub(super) queue: QueueName,
     pub(super) is_resident: bool,
     pub(super) shutdown_budget: Duration,
-    /// The file for the report. Activators up to 0.10.0 name none.
+    /// The file for the report. An older activator names none.
     pub(super) report: Option<PathBuf>,
 }
 
