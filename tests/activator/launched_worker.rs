@@ -13,6 +13,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::daemon::{Daemon, NoReferences, eventually, outcomes, shell};
 use super::site::Site;
+use crate::support::signals::{self, Signal};
 
 /// Says what the program's handler does before it succeeds.
 const WORK: &str = "LAUNCHED_WORK";
@@ -27,7 +28,10 @@ async fn handle(_: Delivery) -> HandlerResult {
     fs::write("begun", "yes")?;
     match std::env::var(WORK)?.as_str() {
         "hang" => std::future::pending().await,
-        "crash-after-a-success" if HAS_SUCCEEDED.swap(true, Ordering::SeqCst) => std::process::exit(3),
+        "crash-after-a-success" if HAS_SUCCEEDED.swap(true, Ordering::SeqCst) => {
+            signals::send(std::process::id(), Signal::SIGKILL);
+            std::future::pending().await
+        }
         "outlast-the-signal" => {
             stop.recv().await;
             tokio::time::sleep(Duration::from_millis(100)).await;
@@ -184,7 +188,7 @@ async fn crashes_between_successes_do_not_add_up() {
     let keys = format!("{PASS}\nbackoff = {{ first = '50ms', give_up_after = 2 }}");
     let daemon = stage.start("crash-after-a-success", "", &keys);
 
-    let crash = Outcome::Code(3);
+    let crash = Outcome::Signal(9);
     assert_eq!(daemon.outcomes(4).await[..4], [crash, crash, crash, Outcome::Code(0)]);
     assert_eq!(stage.site.waiting("orders").await, 0);
     daemon.stop().await;

@@ -111,6 +111,7 @@ impl Judge {
         self.excused = if owns_dialogs {
             &[ErrorKind::PermissionDenied]
         } else {
+            self.history.get_mut().settled.clear();
             &[ErrorKind::PermissionDenied, ErrorKind::PendingUnknown]
         };
     }
