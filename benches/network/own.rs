@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use ssbroker::client::sql::SqlValue;
+use ssbroker::client::test_hooks::with_launch_defaults;
 use ssbroker::client::workers::WorkerHandle;
 use ssbroker::{Broker, Delivery, Error, Handler, HandlerResult, Receiver, Worker};
 use tokio::runtime::Handle;
@@ -55,6 +56,7 @@ impl Library {
             Setting::MaxMessages(count) => worker.max_messages(count),
             Setting::Readers(count) => worker.readers(count),
             Setting::Jobs(count) => worker.jobs(count),
+            Setting::Launched => with_launch_defaults(worker),
             Setting::Default | Setting::Replicas(_) => worker,
         }))
     }

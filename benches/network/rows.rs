@@ -54,6 +54,8 @@ pub(super) enum Setting {
     MaxMessages(u32),
     Readers(usize),
     Jobs(usize),
+    /// The defaults of `Launch`, which count each attempt in advance.
+    Launched,
 }
 
 /// How a peer's code is written.
@@ -205,6 +207,7 @@ const SINGLE_MESSAGES: &[Row] = &[
     single("insert", "a worker with one INSERT", Task::Insert, Setting::Default, 1),
     single("deferred", "the same, deferred", Task::Deferred, Setting::Default, 1),
     single("deferred-readers", "the same, with `readers(4)`", Task::Deferred, Setting::Readers(4), 4),
+    single("launched", "a worker from `Launch` with one INSERT", Task::Insert, Setting::Launched, 1),
     single("insert-job", "`jobs(16)` with one INSERT", Task::Insert, Setting::Jobs(16), 16),
     single("deferred-job", "the same, deferred", Task::Deferred, Setting::Jobs(16), 16),
     single("insert-job-32", "`jobs(32)` with one INSERT", Task::Insert, Setting::Jobs(32), 32),
