@@ -2,6 +2,10 @@
 //!
 //! It shows what the other modules have reported, and passes requests to the event loop. It accesses neither
 //! processes nor servers.
+//!
+//! - `status` keeps the state of the applications, and the warnings. `log_lines` writes the log.
+//! - `control` is the socket that commands such as `activator status` use.
+//! - `web` serves the status `page`, the `metrics` and the `readiness` check.
 
 pub mod control;
 pub(crate) mod log_lines;

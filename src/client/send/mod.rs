@@ -3,6 +3,12 @@
 //!
 //! The statements themselves (begin, send, end) are run by the `conversation` module. Nothing here runs
 //! handlers.
+//!
+//! - `sender` is the usual entry point, and leaves its dialogs to the `dialog_pool`. `dialog` is a single dialog.
+//! - `transaction` keeps the messages of a transaction, and `staged` sends them at its commit. `outbox` sends in a
+//!   transaction on the caller's own connection.
+//! - `once` records an id with each message, and `delayed` and `schedule` store messages until they are due.
+//! - `destination_check`, `delivery_status` and `unsent` explain why a message has not arrived.
 
 mod delayed;
 pub(crate) mod delivery_status;

@@ -1,4 +1,7 @@
 //! A destination has a fixed number of slots. Each holds one dialog, and is leased to one call at a time.
+//!
+//! `lease` gives a call its slot, and `in_use` prepares the slot's dialog by the rules in `slot`. `borrowed` lends a slot
+//! to a transaction on another connection, and `shared_table` keeps the dialogs of `PoolOptions::shared`.
 
 mod borrowed;
 pub(super) mod groups;
