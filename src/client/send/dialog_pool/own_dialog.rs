@@ -73,7 +73,7 @@ impl OwnDialog {
     /// Sends each message on a dialog of its own instead.
     pub(crate) async fn send_separately(&self, messages: &[OutgoingMessage]) -> Result<Vec<SendOutcome>> {
         let mut session = self.pool.sessions.get().await?;
-        let answer = self
+        let (answer, _) = self
             .pool
             .send_separately(&mut session, Scope::Own, &self.spec, &Vec::from_iter(messages))
             .await?;

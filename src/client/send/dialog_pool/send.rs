@@ -17,7 +17,7 @@
 //! | `SlotInUse::attempt` | the request has found that the target needs separate dialogs, and has sent nothing | none |
 
 use super::slots::UnknownBegin;
-use super::{Destination, Lease, Pool, Route, SharedTable, SlotInUse, groups};
+use super::{Destination, Lease, Pool, Route, SeparateSend, SharedTable, SlotInUse, groups};
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -36,6 +36,8 @@ pub(crate) struct Sent {
     pub(super) rolled_back: bool,
     /// Whether a joined transaction was lost with everything in it, and doing it all again may succeed.
     pub(super) lost: bool,
+    /// Present if the messages went on separate dialogs. Hold it until a joined transaction is over.
+    pub(super) separate: Option<SeparateSend>,
 }
 
 impl Pool {
@@ -182,7 +184,7 @@ impl SlotInUse<'_> {
         loop {
             let batch: Vec<&OutgoingMessage> = pending.iter().map(|index| messages[*index]).collect();
             self.skips_finished |= attempt + 1 == MAX_ATTEMPTS;
-            let answer = match self.attempt(&batch).await {
+            let (answer, separate) = match self.attempt(&batch).await {
                 // An earlier attempt may have committed the other messages.
                 Err(error)
                     if self.scope == Scope::Own
@@ -204,7 +206,7 @@ impl SlotInUse<'_> {
             let must_start_over =
                 self.scope != Scope::Own && (lost || outcomes.iter().any(SendOutcome::is_sent));
             if again.is_empty() || is_last || must_start_over {
-                return Ok(Sent { outcomes, rolled_back, lost });
+                return Ok(Sent { outcomes, rolled_back, lost, separate });
             }
             pending = again.into_iter().map(|at| pending[at]).collect();
             // The caller can only repeat the whole call.
@@ -230,16 +232,18 @@ impl SlotInUse<'_> {
     }
 
     /// Makes one attempt, on the dialogs that the rule for the target allows.
-    async fn attempt(&mut self, messages: &[&OutgoingMessage]) -> Result<SendAnswer> {
+    async fn attempt(&mut self, messages: &[&OutgoingMessage]) -> Result<(SendAnswer, Option<SeparateSend>)> {
         let route = Route::of(self.spec);
         while !self.pool.needs_separate_dialogs(self.session, &route, self.sharing).await? {
             let answer = self.send_shared(messages, self.pool.needs_check(&route, self.sharing)).await;
             if let Some(answer) = self.pool.note_check(self.session, &route, answer).await? {
-                return Ok(answer);
+                return Ok((answer, None));
             }
         }
         self.check_enabled().await?;
-        Box::pin(self.pool.send_separately(self.session, self.scope, self.spec, messages)).await
+        let (answer, send) =
+            Box::pin(self.pool.send_separately(self.session, self.scope, self.spec, messages)).await?;
+        Ok((answer, Some(send)))
     }
 
     /// Gets or begins the slot's dialog, sends, and updates the counters.
@@ -347,7 +351,7 @@ fn refused(mut outcomes: Vec<SendOutcome>, pending: &[usize], error: Error) -> R
     for index in pending {
         outcomes[*index] = SendOutcome::failed(*index, error.clone());
     }
-    Ok(Sent { outcomes, rolled_back: false, lost: false })
+    Ok(Sent { outcomes, rolled_back: false, lost: false, separate: None })
 }
 
 /// The positions that a further attempt may send: those a dead dialog rejected, or all when the transaction

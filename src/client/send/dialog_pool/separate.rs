@@ -32,23 +32,8 @@ impl Pool {
         Ok(())
     }
 
-    /// A caller that sees the end of a joined transaction uses [`send_separately_held`](Self::send_separately_held).
+    /// Returns the answer with the record of the send, which the caller holds until the transaction is over.
     pub(super) async fn send_separately(
-        &self,
-        session: &mut Session,
-        scope: Scope,
-        spec: &DialogSpec,
-        messages: &[&OutgoingMessage],
-    ) -> Result<SendAnswer> {
-        let (answer, send) = self.send_separately_held(session, scope, spec, messages).await?;
-        if scope != Scope::Own {
-            send.lose_track();
-        }
-        Ok(answer)
-    }
-
-    /// Also returns the record of the send, which the caller holds until the transaction is over.
-    pub(super) async fn send_separately_held(
         &self,
         session: &mut Session,
         scope: Scope,

@@ -263,7 +263,8 @@ impl QueueTask {
         let Some(messages) = messages else { return Ok(Reply::Failed) };
 
         let answer = if self.queue.is_separate {
-            Box::pin(pool.send_separately(session, Scope::Own, &spec, &messages)).await.map(Some)
+            let sent = Box::pin(pool.send_separately(session, Scope::Own, &spec, &messages)).await;
+            sent.map(|(answer, _)| Some(answer))
         } else {
             let sends: Option<Vec<_>> = calls
                 .iter()

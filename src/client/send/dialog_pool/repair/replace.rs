@@ -456,8 +456,7 @@ async fn resend<'p>(
     // A separate dialog belongs to no pool either, and its only message stays separate.
     let stays_together = ended.successor.is_some() || (cause.is_single_dialog && messages.len() > 1);
     let answer = if !stays_together && pool.resends_separately(&Route::of(spec), cause.is_peers_end()) {
-        let (answer, send) =
-            Box::pin(pool.send_separately_held(session, Scope::Joined, spec, &messages)).await?;
+        let (answer, send) = Box::pin(pool.send_separately(session, Scope::Joined, spec, &messages)).await?;
         ended.separate.push(send);
         answer
     } else {

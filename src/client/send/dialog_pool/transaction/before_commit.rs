@@ -102,6 +102,8 @@ pub(crate) struct DialogHold {
     /// `None` for a shared pool, whose claim ends with the transaction.
     dialog: Option<ConversationHandle>,
     borrowed: Option<Box<BorrowedSlot>>,
+    /// Present if the target has turned out to need separate dialogs.
+    _separate: Option<SeparateSend>,
 }
 
 /// Why messages were not sent. The transaction may contain some of them, so it must not be committed.
@@ -146,7 +148,7 @@ impl DialogPool {
         if let Some(table) = SharedTable::of(inner, destination) {
             let sent = table.send_in(transaction.session(), messages, false).await?;
             all_sent(sent.outcomes, sent.rolled_back, 0)?;
-            return Ok(DialogHold { dialog: None, borrowed: None });
+            return Ok(DialogHold { dialog: None, borrowed: None, _separate: sent.separate });
         }
         if !inner.options.shares_slots() {
             return self.send_on_borrowed(transaction.session(), destination, messages, locked).await;
@@ -192,7 +194,7 @@ impl DialogPool {
     ) -> Result<SeparateSend, NotSent> {
         self.inner.require_same_database(session).await?;
         let spec = self.spec_of(destination);
-        let (answer, send) = self.inner.send_separately_held(session, Scope::Joined, &spec, messages).await?;
+        let (answer, send) = self.inner.send_separately(session, Scope::Joined, &spec, messages).await?;
         all_sent(answer.outcomes, answer.rolled_back, 0)?;
         Ok(send)
     }
@@ -231,7 +233,7 @@ impl DialogPool {
         if known.is_some() && dialog != known {
             self.inner.require_same_database(session).await?;
         }
-        Ok(DialogHold { dialog, borrowed: None })
+        Ok(DialogHold { dialog, borrowed: None, _separate: sent.separate })
     }
 
     /// Sends on the dialog of a pool with an end-of-stream message, which is begun and repaired on another connection.
@@ -279,7 +281,7 @@ impl DialogPool {
                 let answer = conversation::send_many(session, Scope::Joined, opening, rest).await?;
                 all_sent(answer.outcomes, answer.rolled_back, first.len())?;
             }
-            return Ok(DialogHold { dialog: Some(dialog), borrowed });
+            return Ok(DialogHold { dialog: Some(dialog), borrowed, _separate: None });
         }
         Err(try_again("each new dialog has ended or failed at once").into())
     }
