@@ -213,3 +213,19 @@ async fn only_a_restart_by_name_replaces_a_reader_and_it_waits_for_the_slot() {
         daemon.launched(2).await;
     }
 }
+
+#[tokio::test]
+async fn a_restart_of_a_paused_reader_says_that_its_successor_waits() {
+    let folder = Folder::new();
+    let (daemon, state) = (folder.daemon("", ""), folder.at("state"));
+    let app = || Some("orders".to_owned());
+    folder.launch(&daemon).await;
+    order(&state, Request::Pause { app: app() }).await;
+    super::site::until(&state, "orders", |app| app.children.first().filter(|_| app.paused).map(drop)).await;
+
+    let answer = order(&state, Request::Restart { app: app() }).await;
+    assert!(answer.contains("starting none until you resume"), "{answer}");
+    folder.finish_after_signal(&daemon).await;
+    order(&state, Request::Resume { app: app() }).await;
+    daemon.launched(2).await;
+}

@@ -432,7 +432,7 @@ fn warn_of_long_batch(queue: &str) {
         "a batch has been in flight for {LONG_OUT:?}: its transaction is open and its conversation group is \
          locked; use a long worker for slow handlers"
     );
-    if !pass_on_notice(&notice) {
+    if !pass_on_notice(&format!("{notice} (queue {queue})")) {
         tracing::warn!(queue, "{notice}");
     }
 }

@@ -48,7 +48,7 @@ impl RunningHandlers {
                 Ok((conversation, sequence)) => {
                     let notice = format!("a handler has been running for ten minutes{advice}");
                     if !pass_on_notice(&format!(
-                        "{notice} (message {sequence} of conversation {conversation})"
+                        "{notice} (message {sequence} of conversation {conversation} in queue {queue})"
                     )) {
                         tracing::warn!(queue, %conversation, sequence, "{notice}");
                     }

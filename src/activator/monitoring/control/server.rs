@@ -224,13 +224,19 @@ impl ControlServer {
 
     /// Returns the line that describes the restart of an application whose processes receive by themselves.
     async fn restart_readers(&self, app: String) -> Result<String, String> {
-        let line = match self.board.handlers(&app).running {
-            0 => nothing_to_replace(&app),
-            running => format!(
-                "{app}: stopping and replacing {}; this interrupts a program that does not catch the signal",
-                counted(running, "handler")
-            ),
+        let handlers = self.board.handlers(&app);
+        let running = counted(handlers.running, "handler");
+        let risk = "this interrupts a program that does not catch the signal";
+        let line = if handlers.running == 0 {
+            nothing_to_replace(&app)
+        } else if !self.board.is_enabled(&app) {
+            format!("{app}: stopping {running}, and starting none while the application is disabled; {risk}")
+        } else if handlers.paused {
+            format!("{app}: stopping {running}, and starting none until you resume the application; {risk}")
+        } else {
+            format!("{app}: stopping and replacing {running}; {risk}")
         };
+
         tracing::info!(target: "activator", app, "restart of {line}");
         self.act(FeedEvent::Restart { app }).await?;
         Ok(line)

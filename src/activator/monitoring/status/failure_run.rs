@@ -24,16 +24,17 @@ pub(super) struct FailureRun {
 }
 
 impl FailureRun {
-    /// The run after one more failure.
+    /// The run after one more failure. The failures of several processes can arrive out of order.
     pub(super) fn extended(earlier: Option<Self>, message: MessageKey, reason: String, now: Instant) -> Self {
-        let (count, mut messages, first) = match earlier.filter(|run| run.is_recent(now)) {
-            Some(run) => (run.count + 1, run.messages, run.first),
-            None => (1, Vec::new(), now),
+        let (count, mut messages, first, last) = match earlier.filter(|run| run.is_recent(now)) {
+            Some(run) if now + FORGET_AFTER <= run.first => return run,
+            Some(run) => (run.count.saturating_add(1), run.messages, run.first.min(now), run.last.max(now)),
+            None => (1, Vec::new(), now, now),
         };
         if messages.len() < DIFFERENT_MESSAGES && !messages.contains(&message) {
             messages.push(message);
         }
-        Self { count, last_reason: reason, messages, first, last: now }
+        Self { count, last_reason: reason, messages, first, last }
     }
 
     pub(super) fn is_recent(&self, now: Instant) -> bool {
@@ -69,5 +70,7 @@ mod tests {
         assert_eq!([59, 60, 1_201, 1_202].map(|second| warns(&three, second)), [false, true, true, false]);
         assert!(!warns(&[(1, 0), (2, 1), (1, 30), (2, 90)], 100));
         assert!(!warns(&[(1, 0), (2, 1), (3, 2_000)], 2_100));
+        assert!(!warns(&[(3, 2_000), (1, 0), (2, 1)], 2_100));
+        assert!(warns(&[(3, 1_000), (1, 0), (2, 1)], 2_100));
     }
 }

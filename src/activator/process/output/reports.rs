@@ -41,10 +41,14 @@ impl Reports {
         Ok(path)
     }
 
-    /// Opens the report of a launch for reading, if it has one.
+    /// Opens the report of a launch for reading, if it has one. An earlier activator has logged the notices that it has already.
     pub(crate) fn follow(&self, launch: LaunchId) -> Option<ReportReader> {
         let file = File::open(self.path(launch)).ok()?;
-        Some(ReportReader { file, checksum: vec![0; CHECKSUM_LENGTH], known: Events::default() })
+        let checksum = vec![0; CHECKSUM_LENGTH];
+        let mut reader = ReportReader { file, checksum, known: Events::default(), opened_at: 0 };
+        let present = reader.read(SIZE).and_then(|bytes| Events::decode(&bytes));
+        reader.opened_at = present.map_or(0, |events| events.latest());
+        Some(reader)
     }
 
     pub(super) fn remove(&self, launch: LaunchId) {
@@ -70,6 +74,8 @@ pub(crate) struct ReportReader {
     /// The start of the file when it was last read.
     checksum: Vec<u8>,
     known: Events,
+    /// The time of the latest event when the file was opened.
+    opened_at: u64,
 }
 
 impl ReportReader {
@@ -80,7 +86,8 @@ impl ReportReader {
         }
 
         let bytes = self.read(SIZE)?;
-        let events = Events::decode(&bytes)?;
+        let mut events = Events::decode(&bytes)?;
+        events.notices.retain(|(time, _)| *time > self.opened_at);
         self.checksum = bytes.get(..CHECKSUM_LENGTH)?.to_vec();
         let known = std::mem::replace(&mut self.known, events);
         Some(news_since(&known, &self.known))
@@ -148,10 +155,8 @@ mod tests {
         let news = reader.news().unwrap();
         assert_eq!((news.handled, attempts(&news), news.notices.len()), (None, vec![(4, 2)], 0));
 
-        assert!(
-            reports.follow(launch).unwrap().news().unwrap().handled.is_some(),
-            "a successor reads it too"
-        );
+        let of_successor = reports.follow(launch).unwrap().news().unwrap();
+        assert!(of_successor.handled.is_some() && of_successor.notices.is_empty(), "{of_successor:?}");
         assert_eq!(fs::metadata(&path).unwrap().len(), SIZE as u64);
     }
 

@@ -203,6 +203,11 @@ impl Board {
         self.lock().app(app).is_some_and(|board| board.app.kind.http().is_some())
     }
 
+    /// Whether the configuration enables an application.
+    pub(crate) fn is_enabled(&self, app: &str) -> bool {
+        self.lock().app(app).is_some_and(|board| board.app.enabled)
+    }
+
     /// The names of the applications of kind `feed`.
     pub(crate) fn feed_names(&self) -> Vec<String> {
         let state = self.lock();
@@ -409,13 +414,21 @@ impl State {
         }
         self.positions = self.apps.iter().map(|board| board.app.name.clone()).zip(0..).collect();
 
-        let mut before = std::mem::take(&mut self.listeners);
+        let mut before: Vec<_> = std::mem::take(&mut self.listeners).into_iter().enumerate().collect();
+        let mut new_positions = HashMap::new();
         for (service, server) in config.notifications.iter().zip(servers) {
-            let same = |board: &ListenerBoard| board.service == service.name && board.server == *server;
-            let known = before.iter().position(same);
-            let fresh = || ListenerBoard::new(&service.name, server, service.enabled, now);
             // The order tells services of the same name apart.
-            self.listeners.push(known.map_or_else(fresh, |at| before.remove(at)));
+            let same =
+                |(_, board): &(_, ListenerBoard)| board.service == service.name && board.server == *server;
+            let known = before.iter().position(same).map(|at| before.remove(at));
+            new_positions.extend(known.as_ref().map(|(old, _)| (*old, self.listeners.len())));
+            let fresh = || ListenerBoard::new(&service.name, server, service.enabled, now);
+            self.listeners.push(known.map_or_else(fresh, |(_, board)| board));
+        }
+
+        for app in &mut self.apps {
+            let dropped = app.dropped_notifications.iter();
+            app.dropped_notifications = dropped.filter_map(|old| new_positions.get(old).copied()).collect();
         }
     }
 

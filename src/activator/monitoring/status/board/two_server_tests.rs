@@ -45,6 +45,17 @@ fn reports_crashes(board: &Board, listener: usize) -> bool {
 }
 
 #[test]
+fn a_dropped_notification_stays_with_its_service_when_a_reload_removes_another() {
+    let board = board();
+    board.lose_notification(1);
+    board.configure(&config(&["legacy = true"]), &["b".to_owned()]);
+    poll(&board, 0, &[WarningId::RightSelect]);
+
+    let warnings = &board.status().apps[0].warnings;
+    assert!(warnings.iter().any(|warning| warning.id == WarningId::NotificationMissing), "{warnings:?}");
+}
+
+#[test]
 fn an_outage_excuses_only_the_processes_of_its_own_queue() {
     let (unreachable, disabled) = (board(), board());
     unreachable.lose_sight(1);

@@ -45,7 +45,10 @@ impl AppBoard {
         }
         // The reports of several processes are read in no order, so another one may have succeeded since.
         for failure in news.failures.iter().filter(|failure| Some(failure.time) > self.worker_success) {
-            totals.add_failure(failure.message, &failure.reason, at);
+            // The report of an adopted process can be old.
+            let age = since_1970(now).saturating_sub(Duration::from_micros(failure.time));
+            let Some(failed_at) = at.checked_sub(age) else { continue };
+            totals.add_failure(failure.message, &failure.reason, failed_at);
             if let Some(run) = &mut totals.failures {
                 run.count = run.count.saturating_add(failure.attempts - 1);
             }
@@ -65,6 +68,10 @@ mod tests {
 
     /// A board whose only worker has failed six times with three messages, a minute ago.
     fn after_failures(board: Board, time: u64) -> Board {
+        after_old_failures(board, time, Duration::from_secs(60))
+    }
+
+    fn after_old_failures(board: Board, time: u64, age: Duration) -> Board {
         let failure = |sequence| ReportedFailure {
             time,
             message: (ConversationHandle::from_uuid(uuid::Uuid::nil()), sequence),
@@ -72,8 +79,8 @@ mod tests {
             reason: "card 4111\u{1b}[2J".to_owned(),
         };
         let news = WorkerNews { failures: (0..3).map(failure).collect(), ..WorkerNews::default() };
-        let at = Instant::now() - Duration::from_secs(60);
-        board.lock().with("app0", |app| app.hear_worker(&news, SystemTime::now(), at));
+        let now = UNIX_EPOCH + Duration::from_micros(time) + age;
+        board.lock().with("app0", |app| app.hear_worker(&news, now, Instant::now()));
         board
     }
 
@@ -101,6 +108,12 @@ mod tests {
         assert!(!format!("{public:?}").contains("card 4111"));
 
         assert_eq!(after_success(board, 6).status().apps[0].warnings, []);
+    }
+
+    #[test]
+    fn the_old_failures_of_an_adopted_process_raise_no_warning() {
+        let board = after_old_failures(board(), 5, Duration::from_secs(24 * 3600));
+        assert_eq!(board.status().apps[0].warnings, []);
     }
 
     #[test]
