@@ -106,27 +106,53 @@ impl Run {
     async fn play_round(&mut self) {
         let is_blocked = self.random.u8(..4) > 0;
         if is_blocked {
-            self.admin.batch("ALTER QUEUE orders WITH STATUS = OFF").await.unwrap();
+            self.block_target().await;
         }
         for _ in 0..self.random.usize(1..5) {
             self.send().await;
         }
         for _ in 0..self.random.usize(..3) {
-            self.fail_dialogs().await;
+            let error = if self.random.bool() { EXPIRED } else { WRONG_CONTRACT };
+            self.fail_dialogs(error).await;
             self.repair().await;
         }
         self.call().await;
 
         if is_blocked {
-            self.admin.batch("ALTER QUEUE orders WITH STATUS = ON").await.unwrap();
-            sleep(Duration::from_secs(10)).await;
+            self.unblock_target().await;
         }
         self.call().await;
     }
 
-    /// Sends one message by itself, or up to three in a transaction. Some transactions are rolled back.
+    /// The second process resends a pending message of the first, whose pool has had no chance to notice a denial.
+    /// Random rounds seldom reach this, because a transaction or an earlier call shows a pool that its dialogs are hidden.
+    async fn play_resend_elsewhere(&mut self) {
+        self.block_target().await;
+        self.send_from(0, 0).await;
+        self.fail_dialogs(EXPIRED).await;
+        self.run_repairing_worker(1).await;
+
+        let closes = self.random.bool();
+        self.make_calls(&[(0, closes)]).await;
+        self.unblock_target().await;
+    }
+
+    async fn block_target(&self) {
+        self.admin.batch("ALTER QUEUE orders WITH STATUS = OFF").await.unwrap();
+    }
+
+    async fn unblock_target(&self) {
+        self.admin.batch("ALTER QUEUE orders WITH STATUS = ON").await.unwrap();
+        sleep(Duration::from_secs(10)).await;
+    }
+
     async fn send(&mut self) {
         let (process, way) = (self.random.usize(..2), self.random.u8(..6));
+        self.send_from(process, way).await;
+    }
+
+    /// Ways 0 to 2 send one message by itself. The others send up to three in a transaction, which way 5 rolls back.
+    async fn send_from(&mut self, process: usize, way: u8) {
         let Process { broker, sender, judge, .. } = &self.processes[process];
         let count = if way < 3 { 1 } else { self.random.usize(1..4) };
         let mut messages = Vec::new();
@@ -160,8 +186,7 @@ impl Run {
         }
     }
 
-    async fn fail_dialogs(&mut self) {
-        let error = if self.random.bool() { EXPIRED } else { WRONG_CONTRACT };
+    async fn fail_dialogs(&self, error: u32) {
         tracing::info!(target: "simulation", error, "the dialogs fail");
         let open = format!(
             "SELECT conversation_handle FROM sys.conversation_endpoints
@@ -178,20 +203,21 @@ impl Run {
         tracing::info!(target: "simulation", process, way, "repairs");
         let Process { sender, login, .. } = &self.processes[process];
         match way {
-            0 | 1 => {
-                // A login with hidden dialogs leaves the queue to the other process.
-                let reader = if *login == Login::Hidden { 1 } else { process };
-                let Process { broker, sender, .. } = &self.processes[reader];
-                let worker = broker.worker("web", UnknownType::Ignore).repairs(sender.pool());
-                worker.run_until(sleep(SHORT)).await.unwrap();
-            }
+            // A login with hidden dialogs leaves the queue to the other process.
+            0 | 1 => self.run_repairing_worker(if *login == Login::Hidden { 1 } else { process }).await,
             2 => _ = sender.pool().retire_idle(Duration::ZERO).await,
             3 => self.send().await,
             _ => {}
         }
     }
 
-    /// Each process makes up to three calls, and all of them overlap.
+    async fn run_repairing_worker(&self, process: usize) {
+        let Process { broker, sender, .. } = &self.processes[process];
+        let worker = broker.worker("web", UnknownType::Ignore).repairs(sender.pool());
+        worker.run_until(sleep(SHORT)).await.unwrap();
+    }
+
+    /// Each process makes up to three calls.
     async fn call(&mut self) {
         let mut calls = Vec::new();
         for process in 0..2 {
@@ -199,7 +225,11 @@ impl Run {
                 calls.push((process, self.random.u8(..5) == 0));
             }
         }
+        self.make_calls(&calls).await;
+    }
 
+    /// Each call has its process, and whether it is `close` instead of `flush`. All of them overlap.
+    async fn make_calls(&mut self, calls: &[(usize, bool)]) {
         let before = self.observe().await;
         let judged = calls.iter().map(async |&(process, closes)| {
             let Process { sender, judge, .. } = &self.processes[process];
@@ -250,6 +280,7 @@ fn simulate(seeds: Range<u64>) {
             for round in 0..ROUNDS {
                 if Setting::of(seed).denial == Some(round) {
                     run.deny_definitions().await;
+                    run.play_resend_elsewhere().await;
                 }
                 run.play_round().await;
             }
