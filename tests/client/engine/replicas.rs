@@ -10,12 +10,12 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::{DEAD_LETTERS, shop, virtual_shop};
+use crate::client::objects::Objects;
 use crate::support::until;
 
 /// Sends one message to idle replicas whose handler runs `sql`. Returns how often they have tried it.
-async fn attempts_of(replicas: usize, sql: &'static str, policy: PoisonPolicy) -> usize {
-    let (shop, calls, mut workers) =
-        (shop(DEAD_LETTERS).await, Arc::new(AtomicUsize::new(0)), JoinSet::new());
+async fn attempts_of(shop: Objects, replicas: usize, sql: &'static str, policy: PoisonPolicy) -> usize {
+    let (calls, mut workers) = (Arc::new(AtomicUsize::new(0)), JoinSet::new());
     for _ in 0..replicas {
         let (broker, calls) =
             (Broker::connect(&shop.backend().connection_string()).await.unwrap(), Arc::clone(&calls));
@@ -37,10 +37,12 @@ async fn attempts_of(replicas: usize, sql: &'static str, policy: PoisonPolicy) -
     calls.load(Ordering::Relaxed)
 }
 
+/// It needs virtual time. On a busy machine, the other replicas can reach the fifth rollback first.
 #[tokio::test(start_paused = true)]
 async fn a_message_that_rolls_back_is_dead_lettered_before_idle_replicas_disable_the_queue() {
     for (replicas, most) in [(2, 3), (3, 3), (8, 4)] {
-        let attempts = attempts_of(replicas, "SELECT CAST('x' AS int)", PoisonPolicy::default()).await;
+        let shop = virtual_shop(DEAD_LETTERS).await;
+        let attempts = attempts_of(shop, replicas, "SELECT CAST('x' AS int)", PoisonPolicy::default()).await;
         assert!((3..=most).contains(&attempts), "{attempts} attempts with {replicas} replicas");
     }
 }
@@ -48,11 +50,8 @@ async fn a_message_that_rolls_back_is_dead_lettered_before_idle_replicas_disable
 #[tokio::test(start_paused = true)]
 async fn replicas_share_three_attempts_under_every_policy() {
     for action in [PoisonAction::Park, PoisonAction::EndConversation] {
-        assert_eq!(
-            attempts_of(4, "RAISERROR (N'x', 16, 1)", PoisonPolicy::new(3, action)).await,
-            3,
-            "{action:?}"
-        );
+        let (shop, policy) = (shop(DEAD_LETTERS).await, PoisonPolicy::new(3, action));
+        assert_eq!(attempts_of(shop, 4, "RAISERROR (N'x', 16, 1)", policy).await, 3, "{action:?}");
     }
 }
 
