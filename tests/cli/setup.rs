@@ -178,6 +178,45 @@ async fn the_teardown_deletes_messages_only_when_told_to() {
 }
 
 #[tokio::test]
+async fn grants_name_the_other_targets_on_which_a_new_owner_lacks_send() {
+    let server = AtServer::start("CREATE QUEUE Others;").await;
+    set_up(&server, &[&["objects"], PLAIN].concat()).await;
+    for target in ["o'ld]", "open"] {
+        let name = target.replace(']', "]]");
+        server.batch(&format!("CREATE SERVICE [{name}] ON QUEUE Others (ordering);")).await;
+    }
+    server.batch("GRANT SEND ON SERVICE::[open] TO public;").await;
+    server.batch("ALTER AUTHORIZATION ON SERVICE::web TO dbo;").await;
+
+    let send = async |target: &str| {
+        let begin = format!(
+            "DECLARE @h uniqueidentifier;
+             BEGIN DIALOG @h FROM SERVICE web TO SERVICE '{target}' ON CONTRACT ordering WITH ENCRYPTION = OFF;
+             SEND ON CONVERSATION @h MESSAGE TYPE [order] ('x');"
+        );
+        server.batch(&begin).await;
+    };
+    for target in ["o''ld]", "o''ld]", "open", "orders"] {
+        send(target).await;
+    }
+
+    let script = print(&[&["grants"], PLAIN].concat()).await;
+    let said = run(&server, &script, &[]).await;
+    let warnings: Vec<&str> = said.lines().filter(|line| line.starts_with("Warning:")).collect();
+    assert_eq!(warnings.len(), 1, "{said}");
+    let (_, fix) = warnings[0].split_once("run: ").unwrap();
+    assert_eq!(fix, "GRANT SEND ON SERVICE::[o'ld]]] TO [WebUser];");
+
+    let waiting = async || server.batch("SELECT 1 FROM Others").await.into_rows().len();
+    send("o''ld]").await;
+    assert_eq!(waiting().await, 3);
+
+    server.batch(fix).await;
+    send("o''ld]").await;
+    assert_eq!(waiting().await, 4);
+}
+
+#[tokio::test]
 async fn both_users_may_count_pending_messages() {
     let server = AtServer::start(include_str!("../../sql/07-sending.sql")).await;
     for topic in ["objects", "grants"] {

@@ -17,7 +17,7 @@
 -- and shows only the rows of the queues that the user may receive from.
 {{ user(from.user, from.login) }}
 GO
-{{ owner(from.service, from.user) }}
+{{ owner(from.service, from.user, to.service if one_database and one_server else none) }}
 GRANT RECEIVE ON {{ from.queue|queue }} TO {{ from.user|name }};
 GRANT REFERENCES ON CONTRACT::{{ (contract or "DEFAULT")|name }} TO {{ from.user|name }};
 ALTER ROLE [ssbroker_sender] ADD MEMBER {{ from.user|name }};

@@ -47,8 +47,37 @@ END;
 DEALLOCATE {{ name|word }}_rows;
 {% endmacro %}
 
-{# Declares a variable, so a batch can use it only once. #}
-{% macro owner(service, user) %}
+{# Only the existing dialogs of a service show where it sends. #}
+{% macro warn_of_other_targets(service, user, granted_target) %}
+    -- A new dialog fails unless the owner of its service may send to the target.
+    DECLARE @missing nvarchar(max) = N'';
+{% call append_rows("missing") %}
+    SELECT DISTINCT CONCAT(N' GRANT SEND ON SERVICE::', QUOTENAME(t.name), N' TO ', {{ user|name|text }}, N';')
+    FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+    JOIN sys.services AS s ON s.service_id = e.service_id
+    JOIN sys.services AS t ON t.name = e.far_service COLLATE Latin1_General_BIN2
+    WHERE e.is_initiator = 1
+        AND s.name = {{ service|text }}
+{% if granted_target %}
+        AND t.name <> {{ granted_target|text }}
+{% endif %}
+        AND t.principal_id <> USER_ID({{ user|text }})
+        AND NOT EXISTS (
+            SELECT 1
+            FROM sys.database_permissions AS p
+            WHERE p.class = 17
+                AND p.major_id = t.service_id
+                AND p.type = 'SN'
+                AND p.state <> 'D'
+                AND p.grantee_principal_id IN (0, USER_ID({{ user|text }})));
+{% endcall %}
+    IF @missing <> N''
+        PRINT CONCAT(N'Warning: the service ', {{ service|text }}, N' has dialogs to other services, and its new owner ', {{ user|text }},
+            N' needs SEND on them. Otherwise new dialogs fail with the error -8494. Unless a role grants it, run:', @missing);
+{% endmacro %}
+
+{# Declares variables, so a batch can use it only once. `granted_target` is a service on which the script grants the user SEND. #}
+{% macro owner(service, user, granted_target=none) %}
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND principal_id <> USER_ID({{ user|text }}))
 BEGIN
     -- Dialog security uses the certificate of the service's owner. It is in use if a peer is known, or may be anonymous.
@@ -75,6 +104,7 @@ BEGIN
 {% endcall %}
     ALTER AUTHORIZATION ON SERVICE::{{ service|name }} TO {{ user|name }};
     EXEC (@senders);
+{{ warn_of_other_targets(service, user, granted_target) }}
 END;
 {% endmacro %}
 
