@@ -144,5 +144,6 @@ async fn a_feed_restarts_despite_a_rejected_file_but_not_without_its_program() {
     deployment.save(&(feeds + BROKEN_SECTION));
     let answer = order(&deployment.at("state"), Request::Restart { app: Some("mails".to_owned()) }).await;
     assert!(answer.starts_with("mails: no handler is running"), "{answer}");
+    assert!(answer.contains("the configuration was rejected, so the previous one is used: "), "{answer}");
     daemon.stop().await;
 }

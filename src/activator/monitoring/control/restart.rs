@@ -10,20 +10,28 @@ impl ControlServer {
     /// Without a name it replaces only feeds, because a signal can interrupt any other program.
     pub(super) async fn restart(&self, app: Option<String>) -> Result<String, String> {
         // A deployment may have saved the file a moment ago, and the change can rename an application or change its kind.
-        let reloaded = self.reload.reload_if_from_file().await.map(|report| report.outcome);
+        let rejection = match self.reload.reload_if_from_file().await.map(|report| report.outcome) {
+            Some(Reloaded::Refused(errors)) => Some(errors.join("; ")),
+            _ => None,
+        };
+        let with_rejection = |answer: String| match &rejection {
+            Some(errors) => {
+                format!("{answer}\nthe configuration was rejected, so the previous one is used: {errors}")
+            }
+            None => answer,
+        };
 
         let feeds = self.board.feed_names();
-        let Some(app) = app else { return self.restart_all_feeds(feeds).await };
+        let Some(app) = app else { return self.restart_all_feeds(feeds).await.map(with_rejection) };
         if feeds.contains(&app) {
             // The reload that accepts the file replaces a feed's handlers again, so they cannot stay on an old release.
-            return self.restart_feeds(app).await;
+            return self.restart_feeds(app).await.map(with_rejection);
         }
         if self.board.is_http(&app) {
             return Err(format!("{app} has kind = \"http\", so it has no process to replace"));
         }
 
-        if let Some(Reloaded::Refused(errors)) = reloaded {
-            let errors = errors.join("; ");
+        if let Some(errors) = rejection {
             return Err(format!("{app} was not restarted, because the configuration was rejected: {errors}"));
         }
         self.known(&app)?;
