@@ -136,7 +136,7 @@ pub(super) fn paused(facts: &Facts<'_>, found: &mut Sightings) {
         let reason = it.pause_reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
         let effect = match it.consumer_seconds {
             Some(_) => ", so no job starts",
-            None => ", but ordered consumers and launched handlers ignore that",
+            None => ", but ordered consumers and programs that run RECEIVE themselves ignore that",
         };
         let waiting = waiting_work(facts, it).map(|work| format!("; {work}")).unwrap_or_default();
         found.add(

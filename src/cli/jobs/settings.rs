@@ -109,7 +109,8 @@ pub(in crate::cli) async fn apply(
 
     match jobs.consumer_seconds {
         None if change.paused != Some(false) => report.notes.push(format!(
-            "No consumer of jobs has been seen on {name}. Ordered consumers and launched handlers ignore its settings."
+            "No consumer of jobs has been seen on {name}. Ordered consumers and programs that run RECEIVE \
+             themselves ignore its settings."
         )),
         Some(seconds @ CONSUMER_SILENCE..) => {
             report.notes.push(format!("A consumer of jobs was last seen on {name} {} ago.", age(seconds)));
@@ -128,8 +129,9 @@ async fn watch_pause(broker: &Broker, name: &str) -> Result<Report, CliError> {
 
     if later.has_starts_since(&earlier) {
         let failure = CliError::failed(format!(
-            "jobs of {name} still start, because a consumer ignores the pause: an ordered consumer, a launched \
-             handler, an outdated ssbroker, or one that may not read ssbroker.job_queues; stop that consumer"
+            "jobs of {name} still start, because a consumer ignores the pause: an ordered consumer, a program that \
+             runs RECEIVE itself, an outdated ssbroker, or one that may not read ssbroker.job_queues; stop that \
+             consumer"
         ));
         return Ok(Report { failures: vec![failure], ..Report::of(format!("Stored the pause of {name}.")) });
     }

@@ -110,7 +110,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
         header.page {
             h1 { (title) }
             a.button.end href=(address(&visit, "/retries", &jobs)) { "Show the jobs" }
-            p { "These settings hold for all replicas. Ordered consumers and launched handlers ignore them." }
+            p { "These settings hold for all replicas. Ordered consumers and programs that run RECEIVE themselves ignore them." }
         }
         h2 { "Limits and history" }
         form.card.settings method="post" action=(address(&visit, PATH, &jobs)) {
