@@ -155,8 +155,10 @@ impl Broker {
     /// # Errors
     /// As [`Sender::flush`](crate::Sender::flush). The broker is closed in any case, and the server keeps trying to
     /// deliver the pending messages. So do not repeat a call that has failed: every later call returns
-    /// [`ErrorKind::Closed`], with the first error as its cause. To wait longer, repeat
-    /// `flush` before you close the broker.
+    /// [`ErrorKind::Closed`], with the first error as its cause.
+    ///
+    /// To wait longer, repeat `flush` while its error has the kind [`ErrorKind::Transient`], and then close the broker.
+    /// Do not ignore any other error, because `flush` reports an unsent message only once.
     ///
     /// # Examples
     /// ```no_run

@@ -43,12 +43,13 @@ impl Batch {
     /// A batch with an EndDialog message or a failed conversation takes several requests.
     ///
     /// # Errors
-    /// [`ErrorKind::CommitUnknown`](crate::ErrorKind::CommitUnknown) if the connection is lost during that request.
-    /// This happens more often than with `commit`, because the request includes the statement. Either the whole batch
-    /// has committed then, or its messages are in the queue again.
+    /// [`ErrorKind::CommitUnknown`](crate::ErrorKind::CommitUnknown) if the connection is lost during that request, or
+    /// if it times out after the statement. This happens more often than with `commit`, because the request includes the
+    /// statement. Either the whole batch has committed then, or its messages are in the queue again.
     ///
-    /// After any other error, such as that of the statement, the work is undone and the messages return to the queue. A
-    /// failure to receive is reported by the next `Receiver::next`.
+    /// After any other error, such as that of the statement, the work is undone and the messages return to the queue.
+    /// The exception is a statement that commits the transaction itself: that removes the messages, and the error says so.
+    /// A failure to receive is reported by the next `Receiver::next`.
     ///
     /// # Cancellation
     /// A cancelled call commits everything or nothing.

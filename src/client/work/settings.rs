@@ -230,8 +230,8 @@ impl<H: Handler> Worker<H> {
     /// pending messages move to `ssbroker.unsent`, or keep their dialog open if that table does not exist.
     ///
     /// A send on the failed dialog waits until the hook has finished, as it does without this setting. But if the pool
-    /// has `end_of_stream`, or its login cannot see its dialogs, a send can take the message over. The worker then undoes
-    /// the hook's work.
+    /// is shared or has `end_of_stream`, or its login cannot see its dialogs, a send can take the message over. The worker
+    /// then undoes the hook's work.
     pub fn repairs(mut self, pool: &DialogPool) -> Self {
         self.routes.set_pool(pool.clone());
         self
