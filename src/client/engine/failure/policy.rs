@@ -18,6 +18,8 @@ pub enum PoisonAction {
     /// Discard it and end its conversation with an error that names the failure. Attempts are counted in
     /// `ssbroker.attempts` if this login can use that table, and otherwise in this process only.
     ///
+    /// A job, or a message on a shared dialog, becomes a dead letter instead of being discarded.
+    ///
     /// Unread messages of the conversation move to the dead letters. Without that table, only a conversation
     /// that has carried no other message is ended; otherwise the message stays queued and the worker stops.
     EndConversation,
