@@ -20,7 +20,8 @@ type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
 /// How long a handler takes for one message.
 const WORK: Duration = Duration::from_millis(500);
-const GOAL: Duration = Duration::from_secs(25);
+/// With `"backlog"`, a burst on many dialogs takes at most this many times its ideal time.
+const GOAL: f64 = 1.15;
 const TIME_LIMIT: Duration = Duration::from_secs(300);
 
 const BURSTS: [Burst; 3] = [
@@ -46,6 +47,13 @@ struct Burst {
     max: u32,
 }
 
+impl Burst {
+    /// The time that it takes if all processes are busy from the start.
+    fn ideal(self) -> Duration {
+        WORK * self.messages / self.max.min(self.dialogs)
+    }
+}
+
 #[derive(Clone, Copy, Default)]
 struct Processes {
     launches: u32,
@@ -68,7 +76,10 @@ async fn main() -> Outcome {
         let (time, backlog) = measure(burst, "backlog").await?;
         goals.push(match burst.dialogs {
             1 => (backlog.launches <= default.launches, "one dialog gets no more launches".to_owned()),
-            dialogs => (time <= GOAL, format!("{dialogs} dialogs drain within {GOAL:?}")),
+            dialogs => (
+                time <= burst.ideal().mul_f64(GOAL),
+                format!("{dialogs} dialogs drain within {GOAL} times the ideal"),
+            ),
         });
     }
 
@@ -110,7 +121,7 @@ async fn measure(burst: Burst, scale: &str) -> Outcome<(Duration, Processes)> {
     let (time, processes) = (drained??, *processes.borrow());
     let (Burst { messages, dialogs, max }, Processes { launches, peak }) = (burst, processes);
     let idle = launches - number(&broker, "SELECT COUNT(DISTINCT process) FROM handled").await?;
-    let (ideal, seconds) = ((WORK * messages / max.min(dialogs)).as_secs(), time.as_secs_f64());
+    let (ideal, seconds) = (burst.ideal().as_secs(), time.as_secs_f64());
     println!(
         "| {messages} | {dialogs} | {max} | {scale} | {ideal} | {seconds:.1} | {peak} | {launches} | {idle} |"
     );

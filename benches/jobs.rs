@@ -79,6 +79,7 @@ async fn run(backlog: u32, waiting: i32, keep: i32) -> Outcome<Vec<f64>> {
     broker.ensure_tables(&[Table::WorkItems, Table::DeadLetters]).await?.into_result()?;
     broker.execute(ADD_WAITING, &[waiting.into()]).await?;
     broker.execute("EXEC ssbroker.set_jobs N'bt', @keep_seconds = @P1", &[keep.into()]).await?;
+    broker.share_dialogs("//b/t");
     let sender = broker.sender("//b/i", "//b/t");
     for _ in 0..backlog / 100 {
         let outcomes = sender.send_all([("DEFAULT", &BODY); 100]).await?;

@@ -93,11 +93,10 @@ async fn recycling() -> Outcome<bool> {
         batch.commit().await?;
     }
     let mut replies = broker.receive(QueueName::new("bi")?).open().await?;
-    while !pool.retiring().is_empty() {
+    while pool.stats().retiring > 0 {
         let mut batch = replies.next().await?;
         for message in batch.take_messages() {
-            pool.on_end_dialog(message.conversation);
-            batch.end_if_finished(message.conversation).await?;
+            pool.on_error(&mut batch, &message).await?;
         }
         batch.commit().await?;
     }

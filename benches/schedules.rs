@@ -125,7 +125,11 @@ impl Shop {
             .ensure_tables(&[Table::WorkItems, Table::Retries, Table::SendProcedure])
             .await?
             .into_result()?;
-        broker.batch("EXEC ssbroker.set_target N'inbox', N'shared';").await?;
+        broker
+            .batch(
+                "EXEC ssbroker.set_target N'inbox', N'shared'; EXEC ssbroker.set_target N'runs', N'shared';",
+            )
+            .await?;
         Ok(Self { inbox: broker.receive("Inbox").open().await?, emulator, broker })
     }
 

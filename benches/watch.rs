@@ -95,6 +95,7 @@ async fn held_events(events: usize) -> Outcome {
     let mut receiver = shop.watch().await?;
     shop.broker.batch("CREATE TABLE dbo.Stuck (id int PRIMARY KEY)").await?;
     shop.run(PROGRAM, &["watch", "add", "dbo.Stuck", "--capture", "trigger", "--yes"]).await?;
+    shop.broker.batch("EXEC ssbroker.set_target N'//ssbroker/watch/Stuck', N'shared'").await?;
     let alone = shop.delay(&mut receiver).await?;
     shop.broker.batch("ALTER QUEUE ssbroker_watch.Stuck WITH STATUS = OFF").await?;
     for first in (0..events).step_by(50_000) {
@@ -145,6 +146,7 @@ impl Shop {
 
     async fn watch(&self) -> Outcome<Receiver> {
         self.run(PROGRAM, &["watch", "add", "dbo.Orders", "--capture", "trigger", "--yes"]).await?;
+        self.broker.batch("EXEC ssbroker.set_target N'//ssbroker/watch/Orders', N'shared'").await?;
         Ok(self.broker.receive("ssbroker_watch.Orders").max_messages(1000).open().await?)
     }
 

@@ -4,14 +4,14 @@
 -- Run it in the database of the sending service, as a member of db_owner. A sender then needs INSERT on ssbroker.unsent,
 -- SELECT, INSERT and DELETE on ssbroker.sent_messages, and EXECUTE on count_pending and pending_messages if it is no member of
 -- db_owner. pending_messages also needs RECEIVE on the queue of the conversation. Every user may call is_shared_dialog.
--- Plain sending does without all of it.
+-- Plain sending does without all of it. This script repeats 05-unsent.sql, so that it can run alone.
 --
 -- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
 -- After error 1222, run it again.
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.count_pending')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/07-sending.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -25,7 +25,7 @@ GO
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
--- Messages that were sent on a dialog that then failed for good, or that were refused when their time had come.
+-- Messages and replies whose dialog has failed or ended, and delayed messages that were rejected when they were due.
 -- A row without a conversation has the sequence number 0 if its message had no key, and so has no order to keep.
 IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NULL
     CREATE TABLE [ssbroker].[unsent] (
@@ -54,6 +54,11 @@ GO
 IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_unsent_conversation' AND object_id =
         OBJECT_ID(N'ssbroker.unsent'))
     CREATE INDEX [ix_unsent_conversation] ON [ssbroker].[unsent] (conversation_handle);
+GO
+-- This record outlives the table, so that a lost table is not mistaken for one that was never installed.
+IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NOT NULL AND HAS_PERMS_BY_NAME(N'ssbroker', N'SCHEMA', N'ALTER') = 1
+    AND NOT EXISTS (SELECT 1 FROM sys.extended_properties WHERE class = 3 AND name = N'ssbroker.unsent')
+    EXEC sys.sp_addextendedproperty N'ssbroker.unsent', N'installed', N'SCHEMA', N'ssbroker';
 GO
 -- One row for each message that was sent under an identifier, written in the transaction of the SEND.
 IF OBJECT_ID(N'ssbroker.sent_messages', N'U') IS NULL
@@ -118,7 +123,7 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifie
     ORDER BY message_sequence_number;');
 SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
-    WITH EXECUTE AS ''ssbroker_pump'' AS SET NOCOUNT ON; DECLARE @schema_version char(30) = ''-- ssbroker schema version 011'';' + @check + N'
+    WITH EXECUTE AS ''ssbroker_pump'' AS SET NOCOUNT ON; DECLARE @schema_version char(30) = ''-- ssbroker schema version 012'';' + @check + N'
     SELECT @pending = COUNT_BIG(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle;');
 GO
 -- Saves a count for each conversation of a batch: sets @pending to 0 if the whole transmission queue is empty. It becomes NULL

@@ -13,7 +13,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.send')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/16-send.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -70,10 +70,14 @@ BEGIN
     END;
     SET @problem = (SELECT TOP (1) CONCAT(N'A delayed message cannot be stored: ', REPLACE(problem, N'%', N'%%'), N'.')
         FROM (
-            SELECT [ssbroker_internal].[key_problem](service, instance)
-            FROM (SELECT DISTINCT to_service_name COLLATE Latin1_General_BIN2, broker_instance FROM inserted WHERE order_key IS NOT NULL)
-                AS targets (service, instance)
-        ) AS keyed (problem)
+            SELECT [ssbroker_internal].[target_problem](service, instance, has_key)
+            FROM (SELECT DISTINCT to_service_name COLLATE Latin1_General_BIN2, broker_instance, IIF(order_key IS NULL, 0, 1) FROM inserted)
+                AS targets (service, instance, has_key)
+            -- The pump can send every message to a service of this database.
+            WHERE instance IS NOT NULL
+                OR NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = service COLLATE Latin1_General_BIN2)
+                OR EXISTS (SELECT 1 FROM sys.routes WITH (NOLOCK) WHERE remote_service_name = service COLLATE Latin1_General_BIN2)
+        ) AS checked (problem)
         WHERE problem IS NOT NULL);
     IF @problem IS NOT NULL THROW 50000, @problem, 1;
     EXEC [ssbroker].[wake_pump];
@@ -119,6 +123,19 @@ BEGIN
     THROW 50000, @problem, 1;
 END;
 GO
+-- The body for a @text that does not begin with ASCII. Its encoding could be mistaken, so it gets a byte order mark. Other readers
+-- than ssbroker's would take that mark for a part of the text.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[marked_text] (@text nvarchar(max), @to nvarchar(256)) RETURNS varbinary(max) AS
+BEGIN
+    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to);
+    IF UNICODE(@text) <> 65279
+        AND EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @to AND queue_id = @queue)
+        AND [ssbroker_internal].[rule_with_queue](@to, NULL, @queue) LIKE 'shared%'
+        AND [ssbroker_internal].[activation_procedure](@to) IS NULL
+        RETURN CAST(0xFFFE AS varbinary(max)) + CAST(@text AS varbinary(max));
+    RETURN CAST(@text AS varbinary(max));
+END;
+GO
 -- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @problem is NULL if the message
 -- can be sent. @queue returns the name of the sender's queue, and @target_queue the id of the target's. @is_disabled says that the
 -- target's queue takes no messages.
@@ -133,7 +150,7 @@ AS
 BEGIN
     SET NOCOUNT ON;
     SELECT @contract = ISNULL(@contract, N'DEFAULT'), @type = ISNULL(@type, N'DEFAULT');
-    DECLARE @queue_id int, @contract_id int, @validation char(1), @allows_type bit, @accepts_contract bit, @may_reject_key bit,
+    DECLARE @queue_id int, @contract_id int, @validation char(1), @allows_type bit, @accepts_contract bit, @may_be_elsewhere bit,
         @content varbinary(max) = COALESCE(@body, CAST(@text AS varbinary(max)), 0x);
     SELECT @queue_id = f.service_queue_id,
         @target_queue = t.service_queue_id,
@@ -152,10 +169,9 @@ BEGIN
                 WHERE u.service_id = t.service_id AND u.service_contract_id = c.service_contract_id) THEN 1
             WHEN EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN 1
             ELSE 0 END,
-        @may_reject_key = CASE
-            WHEN @key IS NULL THEN 0
-            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK)
-                WHERE service_name = @to AND setting = 'separate') THEN 1
+        @may_be_elsewhere = CASE
+            WHEN t.service_id IS NULL THEN 1
+            WHEN EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN 1
             ELSE 0 END
     FROM (VALUES (1)) AS one (n)
     LEFT JOIN sys.services AS f ON f.name = @from
@@ -187,8 +203,8 @@ BEGIN
         WHEN @validation = 'E' THEN CONCAT(N'the message type "', @type, N'" requires an empty body')
         WHEN TRY_CAST(@content AS xml) IS NULL THEN CONCAT(N'the message type "', @type, N'" requires well-formed XML')
         END;
-    IF @problem IS NULL AND @may_reject_key = 1 SET @problem = [ssbroker_internal].[key_problem](@to, NULL);
-    SET @body = @content;
+    IF @problem IS NULL AND @may_be_elsewhere = 1 SET @problem = [ssbroker_internal].[target_problem](@to, NULL, IIF(@key IS NULL, 0, 1));
+    SET @body = CASE WHEN UNICODE(@text) > 127 THEN [ssbroker_internal].[marked_text](@text, @to) ELSE @content END;
 END;
 GO
 -- Chooses whether the messages to a service share dialogs. NULL forgets the setting and what ssbroker has learned. It affects every
@@ -200,8 +216,7 @@ BEGIN
     SET @dialogs = LOWER(RTRIM(@dialogs));
     IF ISNULL(DATALENGTH(@service), 0) NOT BETWEEN 2 AND 512
         THROW 50000, N'ssbroker.set_target: @service must be a service name of 1 to 256 characters.', 1;
-    IF [ssbroker_internal].[is_reserved](@service) = 1
-        THROW 50000, N'ssbroker.set_target: the services of the pump and of watches always share their dialogs.', 1;
+    IF @service = N'//ssbroker/pump' THROW 50000, N'ssbroker.set_target: the service of the pump always shares its dialogs.', 1;
     IF @dialogs COLLATE Latin1_General_BIN2 NOT IN (N'shared', N'separate')
         THROW 50000, N'ssbroker.set_target: @dialogs must be N''shared'', N''separate'' or NULL.', 1;
     IF @dialogs IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @service)
@@ -218,33 +233,46 @@ BEGIN
         UPDATE [ssbroker_internal].[targets] WITH (UPDLOCK, SERIALIZABLE) SET setting = @dialogs WHERE service_name = @service;
         IF @@ROWCOUNT = 0 INSERT INTO [ssbroker_internal].[targets] (service_name, setting) VALUES (@service, @dialogs);
     END;
+    EXEC [ssbroker_internal].[retry_lanes_to] @service;
     COMMIT;
 END;
 GO
 -- The library and the command line call most of the next procedures. A consumer calls this one at its start: it keeps shared dialogs
--- open, so the services of its queue are no longer unknown.
+-- open, so the services of its queue become shared.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[record_reader] @queue nvarchar(600) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @queue_id int;
+    DECLARE @queue_id int, @service nvarchar(256);
     DECLARE @services TABLE (name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
     EXECUTE AS CALLER;
     IF HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE') = 1 SET @queue_id = OBJECT_ID(@queue);
     REVERT;
-    INSERT INTO @services SELECT name FROM sys.services WITH (NOLOCK) WHERE service_queue_id = @queue_id AND [ssbroker_internal].[is_reserved](name) = 0;
+    INSERT INTO @services SELECT name FROM sys.services WITH (NOLOCK) WHERE service_queue_id = @queue_id;
+    -- Beside an activation procedure, a record would stop the keys that an upgrade has kept.
     DELETE FROM @services WHERE name IN (
-        SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE setting <> 'recorded' OR queue_id = @queue_id);
+        SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK)
+        WHERE setting = 'separate'
+            OR setting IN ('recorded', 'shared', 'exempt') AND queue_id = @queue_id
+            OR setting = 'keys' AND EXISTS (
+                SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue_id AND activation_procedure IS NOT NULL));
     IF NOT EXISTS (SELECT 1 FROM @services) RETURN;
 
-    UPDATE t SET queue_id = @queue_id
-    FROM @services AS s JOIN [ssbroker_internal].[targets] AS t WITH (ROWLOCK, FORCESEEK) ON t.service_name = s.name;
+    -- A target that is shared for another reason keeps that reason. It gets the record too, which marked_text needs.
+    UPDATE t SET setting = IIF(t.setting = 'keys', 'recorded', t.setting), queue_id = @queue_id
+    FROM @services AS s JOIN [ssbroker_internal].[targets] AS t WITH (ROWLOCK, FORCESEEK) ON t.service_name = s.name
+    WHERE t.setting <> 'separate';
     INSERT INTO [ssbroker_internal].[targets] WITH (ROWLOCK) (service_name, setting, queue_id)
     SELECT name, 'recorded', @queue_id FROM @services WHERE name NOT IN (SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK));
+
+    DECLARE recorded CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT name FROM @services;
+    OPEN recorded;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM recorded INTO @service;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        EXEC [ssbroker_internal].[retry_lanes_to] @service;
+    END;
 END;
-GO
--- For programs that were written for version 5. They treat an unknown target as shared.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_target] @service nvarchar(256), @rule varchar(30) OUTPUT WITH EXECUTE AS 'ssbroker_pump' AS
-    SET @rule = [ssbroker_internal].[target_rule](@service);
 GO
 -- Hands a dialog to the pump before its only message is sent. The names come from its endpoint, so that a caller cannot make the
 -- pump resend from another service. @has_options says that the dialog has a lifetime or, with @is_encrypted, requires encryption.
@@ -329,40 +357,32 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.read_rule') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[read_rule] TO [public];
 GO
--- Tells a consumer to store a dead letter if it ends this conversation with an error. The sender on one of the pump's separate
--- dialogs keeps no copy. The error reaches nobody if the conversation has failed, or if either side has ended it.
+-- Tells a consumer to store a dead letter if it ends this conversation with an error. Only the caller of a request has a copy,
+-- and it gets the error only while the conversation is open. Returns 1, whereas before version 12 it knew no requests.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[keeps_rejected] @handle uniqueidentifier, @keeps bit OUTPUT
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier, @far_broker uniqueidentifier;
-    SELECT @conversation = conversation_id, @far_broker = TRY_CAST(far_broker_instance AS uniqueidentifier),
-        @initiator = CASE WHEN is_initiator = 1 THEN conversation_handle END
-    FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE conversation_handle = @handle AND state IN ('SO', 'SI', 'CO');
     SET @keeps = 1;
-    IF @conversation IS NULL RETURN;
 
-    -- A dialog from another broker is not the pump's, which saves two scans.
-    IF @initiator IS NULL
-        AND @far_broker <> (SELECT service_broker_guid FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID())
-    BEGIN
-        SET @keeps = 0;
-        RETURN;
-    END;
+    -- The initiator of a dialog from another broker is not here, which saves a scan.
+    DECLARE @conversation uniqueidentifier;
+    SELECT @conversation = conversation_id
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle
+        AND is_initiator = 0
+        AND state = 'CO'
+        AND TRY_CAST(far_broker_instance AS uniqueidentifier)
+            = (SELECT service_broker_guid FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());
+    IF @conversation IS NULL RETURN 1;
 
-    IF @initiator IS NULL
-        SELECT @initiator = conversation_handle
-        FROM sys.conversation_endpoints WITH (NOLOCK)
-        WHERE conversation_id = @conversation AND is_initiator = 1;
-    -- The initiator's side vanishes if it ends WITH CLEANUP. The table is scanned only without it.
-    IF @initiator IS NULL
-        SELECT @initiator = conversation_handle
-        FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
-        WHERE conversation_id = @conversation;
-    SELECT @keeps = COUNT(*)
-    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
-    WHERE conversation_handle = @initiator;
+    -- These marks in the group are for requests.
+    SELECT @keeps = 0
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_id = @conversation
+        AND is_initiator = 1
+        AND CAST(conversation_group_id AS nchar(36)) LIKE N'55B0C0DE-000[1235]-%';
+    RETURN 1;
 END;
 GO
 IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
@@ -591,9 +611,8 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[announce_end] @handle uniqueidentifier WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @is_shared bit, @is_initiator bit, @conversation uniqueidentifier, @group nchar(36);
-    SELECT @conversation = conversation_id, @is_initiator = is_initiator,
-        @group = CASE WHEN is_initiator = 1 THEN conversation_group_id END
+    DECLARE @is_shared bit, @is_initiator bit, @conversation uniqueidentifier;
+    SELECT @conversation = conversation_id, @is_initiator = is_initiator
     FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_handle = @handle;
     -- No reader has taken an Error message that this end deletes, so the pump must keep its rejection.
@@ -602,15 +621,15 @@ BEGIN
     WHERE conversation_handle = @handle;
 
     IF @is_initiator = 0
-        SELECT @handle = conversation_handle, @is_initiator = is_initiator, @group = conversation_group_id
+        SELECT @handle = conversation_handle, @is_initiator = is_initiator
         FROM sys.conversation_endpoints WITH (NOLOCK)
         WHERE conversation_id = @conversation AND is_initiator = 1;
     IF ISNULL(@is_initiator, 0) = 0 RETURN;
 
     -- With the initiator's handle, this searches nothing.
     EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
-    -- That mark in the group is for the dialog of `ssbroker send --lines`.
-    IF @is_shared = 1 OR @group LIKE N'55B0C0DF-%' EXEC [ssbroker_internal].[explain_end] @handle;
+    IF @is_shared = 1 OR EXISTS (SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        EXEC [ssbroker_internal].[explain_end] @handle;
 END;
 GO
 -- For `doctor` and `setup upgrade`: the targets about which something is known, and the pump's dialogs for each pair of services.
@@ -629,17 +648,23 @@ BEGIN
         SELECT s.name COLLATE Latin1_General_BIN2
         FROM sys.services AS s WITH (NOLOCK) JOIN sys.service_queues AS q WITH (NOLOCK) ON q.object_id = s.service_queue_id
         WHERE q.activation_procedure IS NOT NULL AND s.service_id IN (SELECT service_id FROM sys.service_contract_usages WITH (NOLOCK))
-    ) AS t (service) WHERE [ssbroker_internal].[is_reserved](t.service) = 0 ORDER BY t.service;
+    ) AS t (service) WHERE t.service <> N'//ssbroker/pump' ORDER BY t.service;
     SELECT from_service, service, SUM(shared) AS shared, SUM(keyed) AS keyed, SUM(separate) AS separate FROM (
         SELECT d.from_service_name, d.to_service_name, 1, CASE WHEN d.lane >= 0 AND d.lane < c.unordered_lane THEN 1 ELSE 0 END, 0
         FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) CROSS JOIN [ssbroker_internal].[codes] AS c WHERE d.lane >= 0 OR d.lane <= c.unkeyed_lane
         UNION ALL
         SELECT from_service_name, to_service_name, 1, CAST(had_keys AS int), 0 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK)
+        WHERE from_service_name <> N''
         UNION ALL
         SELECT TOP (100000) from_service_name, to_service_name, 0, 0, 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
     ) AS used (from_service, service, shared, keyed, separate)
     GROUP BY from_service, service HAVING [ssbroker_internal].[is_reserved](service) = 0;
 END;
+GO
+-- The procedures above no longer call these objects of earlier versions.
+DROP FUNCTION IF EXISTS [ssbroker_internal].[key_problem];
+DROP FUNCTION IF EXISTS [ssbroker_internal].[needs_own_dialog];
+DROP PROCEDURE IF EXISTS [ssbroker_internal].[read_target];
 GO
 -- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
 CREATE OR ALTER PROCEDURE [ssbroker].[send]
@@ -655,7 +680,7 @@ CREATE OR ALTER PROCEDURE [ssbroker].[send]
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     SET ROWCOUNT 0;
     -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
     SET CONCAT_NULL_YIELDS_NULL ON;
@@ -678,7 +703,8 @@ BEGIN
     END;
 
     SET XACT_ABORT ON;
-    IF @body IS NULL SET @body = ISNULL(CAST(@text AS varbinary(max)), 0x);
+    IF @body IS NULL
+        SET @body = CASE WHEN UNICODE(@text) > 127 THEN [ssbroker_internal].[marked_text](@text, @to) ELSE ISNULL(CAST(@text AS varbinary(max)), 0x) END;
     DECLARE @is_sent bit = 0, @is_new bit = 0, @number bigint, @handle uniqueidentifier;
     BEGIN TRANSACTION;
     IF @after_seconds > 0

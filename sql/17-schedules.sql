@@ -14,7 +14,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.schedule')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/17-schedules.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -582,8 +582,16 @@ BEGIN
         EXEC [ssbroker_internal].[check_dialog] @handle, @conversation, @is_busy OUTPUT, @target;
     END;
     IF @is_busy = 1 RETURN;
-    SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
-        WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract AND lane = @lane AND is_retired = 0);
+    -- To any other target than a shared one, each run takes a new dialog.
+    IF [ssbroker_internal].[destination_rule](@to, NULL) LIKE 'shared%'
+        SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+            WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract AND lane = @lane AND is_retired = 0);
+    ELSE
+    BEGIN
+        DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[target_problem](@to, NULL, 0), N'%', N'%%');
+        IF @problem IS NOT NULL THROW 50000, @problem, 1;
+        SET @handle = NULL;
+    END;
     IF @handle IS NOT NULL
         SET @handle = (SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
@@ -1134,7 +1142,7 @@ CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     SET ROWCOUNT 0;
     -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
     SET CONCAT_NULL_YIELDS_NULL ON;
@@ -1201,10 +1209,10 @@ BEGIN
             WHEN [ssbroker_internal].[cron_text](@cron) = [ssbroker_internal].[cron_text](@old_cron) THEN 1 ELSE 0 END;
         -- What has become of the earlier runs says nothing about another target.
         DECLARE @keeps_runs bit = IIF(@cron IS NULL, 0, @keeps_target);
-        -- Programs register their recurring schedules at every start, which must not end an operator's pause.
+        -- A program cannot know of an operator's pause, so saving a schedule again keeps it.
         UPDATE s SET to_service_name = @to, contract_name = @contract, message_type_name = @type, order_key = @key, message_body = @body,
             cron = @cron, time_zone = @zone, due = IIF(@keeps_time = 1, due, @due), attempt_at = IIF(@keeps_time = 1, attempt_at, @due),
-            is_paused = IIF(@old_cron IS NULL, is_paused & @keeps_time, is_paused), skipped = IIF(@keeps_runs = 1, skipped, 0),
+            skipped = IIF(@keeps_runs = 1, skipped, 0),
             last_target = IIF(@keeps_runs = 1, last_target, NULL), rejection = IIF(@keeps_runs = 1, rejection, NULL),
             last_error = CASE WHEN 1 = IIF(rejection IS NULL, @keeps_time & @keeps_target, @keeps_runs) THEN last_error END
         FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;

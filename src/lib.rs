@@ -54,6 +54,8 @@
 //! #     CREATE QUEUE AccountQueue WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
 //! #     CREATE SERVICE accounts ON QUEUE AccountQueue ([DEFAULT]);").await?;
 //! # static SEEN: std::sync::Mutex<Vec<String>> = std::sync::Mutex::new(Vec::new());
+//! // A key needs a shared dialog. This call is needless once a worker is recorded as the target's reader.
+//! broker.share_dialogs("accounts");
 //! let account = broker.sender("web", "accounts").key("account 7");
 //! account.send("DEFAULT", "opened").await?;
 //! account.send("DEFAULT", "closed").await?;
@@ -121,10 +123,10 @@
 pub mod client;
 
 pub use client::{
-    Batch, Body, Broker, BrokerOptions, ContractName, ConversationHandle, DeliveryRef, Dialog, Error,
-    ErrorKind, Executor, Handler, HandlerContext, HandlerError, HandlerResult, JobQueue, Launch, Message,
-    MessageKind, MessageTypeName, OutgoingMessage, OwnedDelivery as Delivery, QueueName, Receiver, Reply,
-    Request, Result, Sender, ServiceName, StopReason, Table, Transaction, Worker, try_handler, with_state,
+    Batch, Body, Broker, BrokerOptions, ContractName, ConversationHandle, Delivery, DeliveryRef, Dialog,
+    Error, ErrorKind, Executor, Handler, HandlerContext, HandlerError, HandlerResult, JobQueue, Launch,
+    Message, MessageKind, MessageTypeName, OutgoingMessage, QueueName, Receiver, Reply, Request, Result,
+    Sender, ServiceName, StopReason, Table, Transaction, Worker, try_handler, with_state,
 };
 #[cfg(feature = "json")]
 pub use client::{with_json, with_json_and_state};
@@ -182,6 +184,10 @@ mod pages {
     struct Launching;
     #[doc = include_str!("../docs/getting-started.md")]
     struct GettingStarted;
+    #[doc = include_str!("../docs/logins.md")]
+    struct Logins;
+    #[doc = include_str!("../docs/activator/migration.md")]
+    struct Migration;
     #[doc = include_str!("../docs/reference/conversations.md")]
     struct Conversations;
     #[doc = include_str!("../docs/library/other-database.md")]

@@ -1,11 +1,14 @@
 //! The integration tests, except the client's, which are in `client_main.rs`. Each folder covers one subject, and
 //! `support` has the shared helpers.
 //!
-//! Tests that start shell scripts, read `/proc` or create Unix sockets run only on Unix. Each folder's module marks
-//! those files.
+//! Tests that start shell scripts or create Unix sockets run only on Unix. Each folder's module marks those files. Tests
+//! that read `/proc` run only on Linux.
 
 #![allow(clippy::disallowed_methods, reason = "tests act as users, who may end any conversation")]
-#![cfg_attr(windows, allow(dead_code, unused_imports, reason = "what only tests for Unix need"))]
+#![cfg_attr(
+    not(target_os = "linux"),
+    allow(dead_code, unused_imports, reason = "what only tests for Linux need")
+)]
 
 #[cfg(test)]
 mod activator;

@@ -90,7 +90,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.app }} has stopped at a message that it cannot dead-letter."
+          summary: "{{ $labels.app }} cannot dead-letter a message, so its conversation waits."
           description: Create the dead-letter table with sql/05-dead-letters.sql in the database of the queue.
 
       - alert: JobsFailing

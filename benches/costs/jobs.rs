@@ -98,6 +98,10 @@ pub(crate) async fn count_backlogs(server: &Server, title: &str, option: &str) -
             .batch(&format!("CREATE SERVICE [//mail/{number}] ON QUEUE mail_queue ([DEFAULT]);"))
             .await?;
     }
+    // Otherwise each message with a key would wait until the previous one is received.
+    if option.starts_with("@key") {
+        installer.batch("EXEC ssbroker_internal.record_reader N'dbo.mail_queue';").await?;
+    }
     let set_pump = async |status: &str| {
         let options = format!("ACTIVATION (STATUS = {status}), POISON_MESSAGE_HANDLING (STATUS = OFF)");
         installer.batch(&format!("ALTER QUEUE ssbroker_internal.pump_queue WITH {options};")).await

@@ -61,9 +61,15 @@ async fn set_up(to: &str) -> Outcome {
     Ok(())
 }
 
+async fn connect_to_send(to: &str) -> Outcome<Broker> {
+    let broker = Broker::connect(to).await?;
+    broker.share_dialogs("//b/t");
+    Ok(broker)
+}
+
 /// Sends in requests of `each` messages, `abreast` of them at a time on one thread.
 async fn send(to: &str, count: usize, each: usize, abreast: usize) -> Outcome {
-    let broker = Broker::connect(to).await?;
+    let broker = connect_to_send(to).await?;
     let pool = broker.dialog_pool(PoolOptions::default().width(abreast))?;
     let sender = pool.sender("//b/i", "//b/t").contract("//b/c");
     let message = (MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; BODY]));
@@ -120,7 +126,7 @@ async fn drain(from: &str, count: usize) -> Outcome {
 
 /// Alternately sends and receives a hundred messages, so that the queue's depth stays constant.
 async fn cycle(to: &str, count: usize) -> Outcome {
-    let broker = Broker::connect(to).await?;
+    let broker = connect_to_send(to).await?;
     let pool = broker.dialog_pool(PoolOptions::default().width(1))?;
     let sender = pool.sender("//b/i", "//b/t").contract("//b/c");
     let messages = vec![(MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; BODY])); EACH];
@@ -140,7 +146,7 @@ async fn cycle(to: &str, count: usize) -> Outcome {
 
 /// Measures the time from the call of `send` to the handler of an idle worker, one message at a time.
 async fn wake(to: &str, count: usize) -> Outcome {
-    let broker = Broker::connect(to).await?;
+    let broker = connect_to_send(to).await?;
     let sender = broker.sender("//b/i", "//b/t").contract("//b/c");
     let (told, mut heard) = tokio::sync::mpsc::unbounded_channel();
     let worker = broker.worker("bt", move |_delivery: Delivery| {
@@ -169,7 +175,7 @@ async fn wake(to: &str, count: usize) -> Outcome {
 async fn waiting(to: &str, body: usize) -> Outcome {
     const SENDERS: usize = 10_000;
     let in_use = || ALLOCATOR.stats().bytes_allocated - ALLOCATOR.stats().bytes_deallocated;
-    let sender = Broker::connect(to).await?.sender("//b/i", "//b/t").contract("//b/c");
+    let sender = connect_to_send(to).await?.sender("//b/i", "//b/t").contract("//b/c");
     let (before, mut sends) = (in_use(), Vec::with_capacity(SENDERS));
     for _ in 0..SENDERS {
         let mut send = Box::pin(sender.send("//b/m", vec![7u8; body]));

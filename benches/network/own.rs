@@ -57,6 +57,7 @@ impl Library {
             Setting::Readers(count) => worker.readers(count),
             Setting::Jobs(count) => worker.jobs(count),
             Setting::Launched => with_launch_defaults(worker),
+            Setting::LaunchedBatches(count) => with_launch_defaults(worker).max_messages(count),
             Setting::Default | Setting::Replicas(_) => worker,
         }))
     }

@@ -56,6 +56,8 @@ pub(super) enum Setting {
     Jobs(usize),
     /// The defaults of `Launch`, which count each attempt in advance.
     Launched,
+    /// The same, with `max_messages`.
+    LaunchedBatches(u32),
 }
 
 /// How a peer's code is written.
@@ -165,6 +167,15 @@ const BATCHES: &[Row] = &[
         description: "the same, [deferred](../library/workers.md#deferred-statements)",
         task: Task::Deferred,
         setting: Setting::MaxMessages(100),
+        connections: 1,
+        styles: &[Style::Batched],
+        backlog_per_second: 25_000,
+    },
+    Row {
+        name: "launched-deferred",
+        description: "the same in a worker from `Launch`",
+        task: Task::Deferred,
+        setting: Setting::LaunchedBatches(100),
         connections: 1,
         styles: &[Style::Batched],
         backlog_per_second: 25_000,

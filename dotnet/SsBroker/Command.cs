@@ -9,7 +9,6 @@ namespace SsBroker;
 internal sealed class Command(string text, CommandType type = CommandType.StoredProcedure)
 {
     private readonly List<(string Name, object Value)> inputs = [];
-    private bool hasQueue;
 
     /// <summary>The name of an output parameter of the type <c>bit</c>. Running the command returns its value.</summary>
     public string? Output { get; init; }
@@ -29,8 +28,14 @@ internal sealed class Command(string text, CommandType type = CommandType.Stored
     {
         ArgumentNullException.ThrowIfNull(destination);
         var json = JobJson.Write(job);
-        hasQueue = destination.Queue is not null;
-        With("@from", destination.From).With("@to", destination.To).With("@queue", destination.Queue);
+        if (destination.Queue is null)
+        {
+            With("@from", destination.From).With("@to", destination.To);
+        }
+        else
+        {
+            With("@queue", destination.Queue);
+        }
         With("@contract", destination.Contract).With("@type", destination.MessageType).With("@key", destination.Key);
         return mayUseEnvelope && destination.UseEnvelope
             ? With("@body", Envelope.Wrap(json, Guid.NewGuid(), Activity.Current))
@@ -105,33 +110,15 @@ internal sealed class Command(string text, CommandType type = CommandType.Stored
     private async Task<bool> ExecuteAsync(DbConnection connection, DbTransaction? transaction, CancellationToken cancellationToken)
     {
         using var command = connection.CreateCommand();
-        (command.CommandText, command.CommandType) = hasQueue ? (CallWithQueue(), CommandType.Text) : (text, type);
+        (command.CommandText, command.CommandType) = (text, type);
         command.Transaction = transaction;
         foreach (var (name, value) in inputs)
         {
-            var parameter = Add(command, name, value, ParameterDirection.Input);
-            if (hasQueue && (value is string or byte[]))
-            {
-                // The server would otherwise cache a plan for each length.
-                parameter.Size = -1;
-            }
+            Add(command, name, value, ParameterDirection.Input);
         }
         var output = Output is null ? null : Add(command, Output, false, ParameterDirection.Output);
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
         return output is not null && (bool)output.Value!;
-    }
-
-    /// <summary>Before schema version 7, the procedures take only the names of services.</summary>
-    private string CallWithQueue()
-    {
-        var names = inputs.Select(input => input.Name).Where(name => name is not ("@from" or "@to" or "@queue"));
-        var others = string.Join(", ", names.Select(name => $"{name} = {name}"));
-        return $"""
-            IF EXISTS (SELECT 1 FROM sys.parameters WHERE object_id = OBJECT_ID(N'{text}') AND name = N'@queue')
-                EXEC {text} @queue = @queue, {others};
-            ELSE
-                EXEC {text} @from = @from, @to = @to, {others};
-            """;
     }
 
     private static DbParameter Add(DbCommand command, string name, object value, ParameterDirection direction)

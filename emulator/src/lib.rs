@@ -33,8 +33,6 @@
 extern crate self as ssbroker_emulator;
 
 pub mod clock;
-#[doc(hidden)]
-pub mod engine;
 pub mod error;
 pub mod faults;
 pub mod instance;
@@ -54,6 +52,7 @@ mod cipher;
 mod counting_ids;
 mod date_format;
 mod emulator;
+mod engine;
 mod error_log;
 mod event_types;
 mod interpreter;
@@ -78,6 +77,6 @@ mod xquery;
 pub use acceptor::Acceptor;
 pub use clock::{Clock, ManualClock};
 pub use emulator::{Emulator, EmulatorBuilder, StartError};
-pub use engine::{BrokerCounters, CoreOptions, IdSource, LoginId};
+pub use engine::{BrokerCounters, CoreOptions, ErrorRemoval, IdSource, LoginId, RecordedError};
 pub use faults::{Fault, Faults, PlannedFault, Trigger};
 pub use tokens::AccessTokens;

@@ -68,6 +68,8 @@ async fn run_sample() -> Result<(), Box<dyn Error>> {
 /// The sending side. It returns when every message has been handled.
 async fn run_sales(broker: &Broker) -> Result<(), Box<dyn Error>> {
     let stored_before = count_invoices(broker).await?;
+    // No worker has run yet that could have recorded itself as the reader.
+    broker.share_dialogs(INVOICES);
     let pool = broker.dialog_pool(PoolOptions::default().width(32))?;
     let invoices = pool.sender(SALES, INVOICES);
 

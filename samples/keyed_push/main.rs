@@ -57,6 +57,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
 /// The source: in each round every record changes once. The pool puts the same id on the same dialog.
 async fn push(broker: &Broker) -> Result<(), Box<dyn Error>> {
+    // Keys need a reader that keeps its dialogs open.
+    broker.share_dialogs("//push/copy");
     let pool = broker.dialog_pool(PoolOptions::default().width(DIALOGS))?;
     let copy = pool.sender("//push/source", "//push/copy").contract("//push/contract");
     for version in 1..=CHANGES {

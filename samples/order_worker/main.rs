@@ -66,6 +66,7 @@ async fn place_orders(broker: &Broker) -> Result<(), Box<dyn Error>> {
     let order = |number: i32, item: &str| Body::json(&Order { number, item: item.to_owned() });
     let bodies =
         [order(1, "teapot")?, Body::utf8("a teapot, please"), order(2, "unicorn")?, order(3, "cup")?];
+    broker.share_dialogs("//orders/shop");
     let shop = broker.sender("//orders/customer", "//orders/shop").contract("//orders/contract");
     for body in &bodies {
         shop.send("//orders/order", body.clone()).await?;

@@ -50,6 +50,8 @@ async fn main() -> Result<()> {
     let server = Server::from_arguments().await?;
     let broker = server.prepare(include_str!("objects.sql")).await?;
     broker.install().await?.into_result()?;
+    // The outbox needs a reader that keeps its dialogs open.
+    broker.share_dialogs("//outbox/dispatch");
     let shop = Shop {
         pool: broker.dialog_pool(PoolOptions::default())?,
         dispatch: Destination::new("//outbox/shop", "//outbox/dispatch")?.contract("//outbox/contract")?,

@@ -52,6 +52,9 @@ BEGIN
     COMMIT;
 END;
 GO
+-- These procedures never end a conversation, so many events can travel on each.
+EXEC ssbroker.set_target N'//ssbroker/watch/orders', N'shared';
+EXEC ssbroker.set_target N'//ssbroker/watch/order_lines', N'shared';
 -- The server starts a procedure again for as long as its queue has messages.
 ALTER QUEUE ssbroker_watch.orders WITH ACTIVATION (STATUS = ON, PROCEDURE_NAME = warehouse.load_orders,
     MAX_QUEUE_READERS = 1, EXECUTE AS OWNER);

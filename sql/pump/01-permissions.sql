@@ -1,6 +1,6 @@
 -- The pump: an activated procedure that sends the rows of a log in order, and repairs and recycles its dialogs. ssbroker.send
 -- and watches write that log, because a SEND locks its dialog until the commit and would make their callers wait for each other.
--- A target is shared, separate or unknown (see destination_rule). That decides whether a message gets a dialog of its own.
+-- A target is shared or separate (see rule_with_queue). That decides whether a message gets a dialog of its own.
 --
 -- 15-pump.sql consists of the files in sql/pump, one for each job. Read and edit those; they cannot be run alone.
 --
@@ -13,7 +13,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/15-pump.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;

@@ -128,7 +128,7 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[separate_dialogs] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
--- Shared dialogs that other code has ended, with one example of each kind. Rows are never updated, so that senders cannot wait
+-- Dialogs that other code has ended, with one example of each kind. Rows are never updated, so that senders cannot wait
 -- for each other here.
 IF OBJECT_ID(N'ssbroker_internal.foreign_ends', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[foreign_ends] (
@@ -141,14 +141,15 @@ IF OBJECT_ID(N'ssbroker_internal.foreign_ends', N'U') IS NULL
         CONSTRAINT [pk_foreign_ends] PRIMARY KEY (to_service_name, id)
     );
 GO
--- The initiators of shared dialogs whose end says nothing new about their target.
+-- The initiators of dialogs whose end says nothing new about their target.
 IF OBJECT_ID(N'ssbroker_internal.explained_ends', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[explained_ends] (
         conversation_handle uniqueidentifier NOT NULL CONSTRAINT [pk_explained_ends] PRIMARY KEY,
         noted datetime2(3) NOT NULL
     );
 GO
--- `setting` is 'shared' or 'separate' from ssbroker.set_target, 'exempt' from the upgrade to version 5, or 'recorded'.
+-- `setting` is 'shared' or 'separate' from ssbroker.set_target, or 'recorded' from a consumer. An upgrade sets 'exempt' for a target
+-- that stays shared, and 'keys' for one that keeps only its keys.
 IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[targets] (
         service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL CONSTRAINT [pk_targets] PRIMARY KEY,

@@ -53,31 +53,6 @@ BEGIN
     END;
 END;
 GO
--- The upgrade to version 6 records the services that were shared by default, so that running programs keep their order and speed.
-IF OBJECT_ID(N'ssbroker_internal.destination_rule', N'FN') IS NULL AND EXISTS (
-    SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-        AND ISNULL(TRY_CAST(SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0) + 27, 3) AS int), 1) < 6)
-BEGIN TRY
-    DECLARE @service nvarchar(256), @queue_id int;
-    DECLARE shared_so_far CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT s.name, q.object_id FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
-        WHERE q.activation_procedure IS NULL AND q.is_ms_shipped = 0 AND [ssbroker_internal].[is_reserved](s.name) = 0 ORDER BY s.name;
-    OPEN shared_so_far;
-    WHILE 1 = 1
-    BEGIN
-        FETCH NEXT FROM shared_so_far INTO @service, @queue_id;
-        IF @@FETCH_STATUS <> 0 BREAK;
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = @service)
-            OR EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service) CONTINUE;
-        INSERT INTO [ssbroker_internal].[targets] (service_name, setting, queue_id) VALUES (@service, 'recorded', @queue_id);
-        PRINT CONCAT(N'The service ', @service, N' stays shared. If its reader ends conversations, make it separate with ssbroker.set_target.');
-    END;
-END TRY
-BEGIN CATCH
-    -- A lock timeout would end only its statement, and the loop would skip that service.
-    THROW;
-END CATCH;
-GO
 -- Whether dialogs to this service stay in this database, where the pump can see their target.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[is_local] (@service nvarchar(256), @instance nvarchar(128)) RETURNS bit AS
 BEGIN
@@ -94,6 +69,86 @@ BEGIN
     RETURN (SELECT activation_procedure FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue);
 END;
 GO
+-- The upgrade to version 12 stops no sender that is running. Before it, keys shared dialogs to every target, and so did all messages
+-- to a watch or to a service elsewhere. Such a service stays shared if it is in use. A local target keeps only its keys.
+IF EXISTS (
+    SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
+        AND ISNULL(TRY_CAST(SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0) + 27, 3) AS int), 1) < 12)
+BEGIN TRY
+    DECLARE @used TABLE (
+        service nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        instance nvarchar(128) NULL,
+        is_open bit NOT NULL
+    );
+    DECLARE @kept TABLE (service nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL PRIMARY KEY, setting varchar(10) NOT NULL);
+
+    -- The first mark in the group is for the dialogs of a pool, and the second for those of `ssbroker send --lines`.
+    INSERT INTO @used
+    SELECT DISTINCT far_service COLLATE Latin1_General_BIN2, far_broker_instance, 1
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE is_initiator = 1 AND state IN ('SO', 'CO') AND (
+        CAST(conversation_group_id AS nchar(36)) LIKE N'55B0C0DE-0004-%'
+        OR conversation_handle IN (
+            SELECT d.conversation_handle
+            FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+            JOIN [ssbroker_internal].[codes] AS c ON d.lane <> c.schedule_lane));
+    INSERT INTO @used
+    SELECT DISTINCT far_service COLLATE Latin1_General_BIN2, far_broker_instance, 0
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE is_initiator = 1 AND state = 'CO' AND CAST(conversation_group_id AS nchar(36)) LIKE N'55B0C0DF-%';
+
+    INSERT INTO @used SELECT DISTINCT to_service_name, broker_instance, 0 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK);
+    INSERT INTO @used SELECT DISTINCT to_service_name, NULL, 0 FROM [ssbroker_internal].[scheduled] WITH (NOLOCK);
+    INSERT INTO @used
+    SELECT DISTINCT to_service_name COLLATE Latin1_General_BIN2, broker_instance, 0 FROM [ssbroker].[delayed_messages] WITH (NOLOCK);
+    IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NOT NULL
+        INSERT INTO @used SELECT DISTINCT to_service_name, NULL, 0 FROM [ssbroker_internal].[schedules] WITH (NOLOCK);
+    INSERT INTO @used SELECT name, NULL, 0 FROM sys.services WITH (NOLOCK) WHERE name LIKE N'//ssbroker/watch/%';
+
+    DELETE FROM @used
+    WHERE service = N'//ssbroker/pump'
+        OR service IN (SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE setting IN ('shared', 'separate'));
+    INSERT INTO @kept
+    SELECT DISTINCT service, 'exempt'
+    FROM @used
+    WHERE ([ssbroker_internal].[is_reserved](service) = 1 OR [ssbroker_internal].[is_local](service, instance) = 0)
+        AND service NOT IN (SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK));
+    INSERT INTO @kept
+    SELECT DISTINCT service, 'keys'
+    FROM @used
+    WHERE is_open = 1
+        AND service NOT IN (SELECT service FROM @kept)
+        AND service NOT IN (
+            -- A record decides nothing while its queue has an activation procedure.
+            SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK)
+            WHERE setting <> 'recorded' OR [ssbroker_internal].[activation_procedure](service_name) IS NULL);
+
+    UPDATE t SET setting = k.setting FROM @kept AS k JOIN [ssbroker_internal].[targets] AS t ON t.service_name = k.service;
+    INSERT INTO [ssbroker_internal].[targets] (service_name, setting)
+    SELECT service, setting FROM @kept WHERE service NOT IN (SELECT service_name FROM [ssbroker_internal].[targets]);
+    -- The ends so far have not stopped the keys, so they count as one wave.
+    UPDATE [ssbroker_internal].[foreign_ends] SET is_repeat = 0
+    WHERE is_repeat = 1 AND to_service_name IN (SELECT service FROM @used WHERE is_open = 1);
+
+    DECLARE @notice nvarchar(1000);
+    DECLARE notices CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT CONCAT(N'The service ', service, N' stays shared', IIF(setting = 'keys', N' for the keys of Rust senders', N''),
+            N'. If its reader ends conversations, run: EXEC ssbroker.set_target N''', REPLACE(service, N'''', N''''''), N''', N''separate'';')
+        FROM @kept
+        ORDER BY service;
+    OPEN notices;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM notices INTO @notice;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        PRINT @notice;
+    END;
+END TRY
+BEGIN CATCH
+    -- A lock timeout would end only its statement, and the upgrade would go on without those services.
+    THROW;
+END CATCH;
+GO
 -- The quoted name of a service's queue, or NULL.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[queue_of_service] (@service nvarchar(256)) RETURNS nvarchar(600) AS
 BEGIN
@@ -101,9 +156,15 @@ BEGIN
     RETURN QUOTENAME(OBJECT_SCHEMA_NAME(@queue)) + N'.' + QUOTENAME(OBJECT_NAME(@queue));
 END;
 GO
--- Whether a target is shared, separate or unknown, and why. Many hand-written targets end the conversation after each message, which
--- deletes the rest of a shared dialog. The first line that applies decides. It takes no locks, because every sender calls it.
--- @queue is the id of the service's queue, or NULL if this database has no such service.
+-- Whether a target is shared, and why. Many hand-written targets end the conversation after each message, which deletes the rest of a
+-- shared dialog. So a target is shared only by a setting or a record. The first line that applies decides. It takes no locks, because
+-- every sender calls it. @queue is the id of the service's queue, or NULL if this database has no such service.
+--
+-- Programs read these texts, so they must not change. Three of them need an explanation:
+--
+--   separate for now  The library's keys still share dialogs, because they cannot do without.
+--   unknown           It is separate by default.
+--   undecided         It is elsewhere, where the pump could not close separate dialogs. The user has to choose.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[rule_with_queue] (
     @service nvarchar(256), @instance nvarchar(128), @queue int
 ) RETURNS varchar(30) AS
@@ -111,21 +172,23 @@ BEGIN
     DECLARE @rule varchar(30) = (
         SELECT CASE
             WHEN t.setting IN ('shared', 'separate') THEN t.setting + ' by setting'
-            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service)
-                THEN 'separate by end'
-            WHEN t.setting = 'exempt' THEN 'shared by upgrade'
+            WHEN e.waves = 2 OR e.waves = 1 AND t.setting IS NULL THEN 'separate by end'
+            WHEN t.setting = 'exempt' AND e.waves IS NULL THEN 'shared by upgrade'
+            WHEN t.setting IN ('exempt', 'keys') THEN 'separate for now'
             WHEN EXISTS (SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue AND activation_procedure IS NOT NULL)
                 THEN 'separate by procedure'
-            -- A service that has moved to another queue has another reader.
-            WHEN t.setting = 'recorded' AND t.queue_id = @queue THEN 'shared by record'
+            -- A deployment can drop a service for a moment.
+            WHEN t.setting = 'recorded' AND e.waves IS NULL AND t.queue_id = ISNULL(@queue, t.queue_id) THEN 'shared by record'
+            -- One wave of ends, or another queue, can mean another reader. But an operator or a deployment causes the same.
+            WHEN t.setting = 'recorded' THEN 'separate for now'
             END
-        FROM (VALUES (1)) AS one (n)
+        FROM (
+            SELECT MAX(IIF(is_repeat = 1, 2, 1)) FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service
+        ) AS e (waves)
         LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = @service);
     IF @rule IS NOT NULL RETURN @rule;
 
-    -- The pump could not close separate dialogs to these.
-    IF [ssbroker_internal].[is_local](@service, @instance) = 0 OR [ssbroker_internal].[is_reserved](@service) = 1 RETURN 'shared by default';
-    RETURN 'unknown';
+    RETURN IIF([ssbroker_internal].[is_local](@service, @instance) = 1, 'unknown', 'undecided');
 END;
 GO
 -- The rule for a caller that has not looked up the service.
@@ -141,30 +204,34 @@ BEGIN
     RETURN [ssbroker_internal].[destination_rule](@service, NULL);
 END;
 GO
--- Chooses the dialog for a row of the log. Separate dialogs make the messages of a key wait for each other, so a key
--- shares its dialog to an unknown target.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[needs_own_dialog] (@to nvarchar(256), @instance nvarchar(128), @has_key bit) RETURNS bit AS
-BEGIN
-    DECLARE @rule varchar(30) = [ssbroker_internal].[destination_rule](@to, @instance);
-    RETURN CASE WHEN @rule LIKE 'separate%' OR @rule = 'unknown' AND @has_key = 0 THEN 1 ELSE 0 END;
-END;
-GO
--- The rule does not apply to watches, or to recurring schedules, which have routes of their own.
+-- The rule does not apply to the pump's own dialogs. Recurring schedules have routes of their own, and send_run follows it for them.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[follows_rule] (
     @route binary(32), @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128)
 ) RETURNS bit AS
 BEGIN
-    RETURN CASE WHEN [ssbroker_internal].[is_reserved](@to) = 0 AND @route = [ssbroker_internal].[route_of](@from, @to, @contract, @instance)
+    RETURN CASE WHEN @to <> N'//ssbroker/pump' AND @route = [ssbroker_internal].[route_of](@from, @to, @contract, @instance)
         THEN 1 ELSE 0 END;
 END;
 GO
--- Why a message with a key cannot be sent to this target, or NULL.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[key_problem] (@to nvarchar(256), @instance nvarchar(128)) RETURNS nvarchar(600) AS
+-- Why a message cannot be sent to this target, and how to fix that. It is NULL if the message can be sent.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[target_problem] (@to nvarchar(256), @instance nvarchar(128), @has_key bit)
+RETURNS nvarchar(1500) AS
 BEGIN
-    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @to AND setting = 'separate') RETURN NULL;
-    IF [ssbroker_internal].[is_local](@to, @instance) = 1 RETURN NULL;
-    RETURN CONCAT(N'a key cannot keep its order, because "', @to, N'" is set to separate dialogs and is outside this database; ',
-        N'send without a key, or change that with ssbroker.set_target');
+    DECLARE @rule varchar(30) = [ssbroker_internal].[destination_rule](@to, @instance);
+    IF @rule LIKE 'shared%' OR @rule IN ('separate for now', 'unknown') RETURN NULL;
+    IF @rule <> 'undecided'
+        IF @has_key = 0 OR [ssbroker_internal].[is_local](@to, @instance) = 1 RETURN NULL;
+
+    RETURN CONCAT(
+        CASE @rule
+            WHEN 'undecided' THEN N'the service "' + @to + N'" is outside this database or does not exist, so check its name'
+            WHEN 'separate by end' THEN N'other code has ended the dialogs to "' + @to + N'", which is outside this database'
+            ELSE N'the service "' + @to + N'" is separate and outside this database'
+            END,
+        N'. If its reader never ends a conversation first, run EXEC ssbroker.set_target N''', REPLACE(@to, N'''', N''''''), N''', N''shared''. ',
+        IIF(@has_key = 1,
+            N'Otherwise send without a key, whose order needs a shared dialog there',
+            N'Choose N''separate'' instead only if it ends each conversation, because nothing else would close those dialogs'));
 END;
 GO
 -- The handle of the target's side of a dialog, or NULL if this database has none. A search by the conversation's id is assumed to
@@ -189,7 +256,7 @@ BEGIN
         INSERT INTO [ssbroker_internal].[explained_ends] WITH (ROWLOCK) (conversation_handle, noted) VALUES (@handle, SYSUTCDATETIME());
 END;
 GO
--- Makes a target separate if other code has ended this shared dialog, which is over. @is_foreign_error says whether its Error
+-- Records it if other code has ended this shared dialog, which is over. @is_foreign_error says whether its Error
 -- message is an application's or -8462, and is NULL without one. @may_have_lost stays NULL if the end does not count.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_end]
     @handle uniqueidentifier, @conversation uniqueidentifier, @from nvarchar(256), @to nvarchar(256), @is_foreign_error bit,
@@ -228,5 +295,28 @@ BEGIN
         AND may_have_lost = @may_have_lost AND had_keys = @had_keys AND ISNULL(is_repeat, 0) = @is_repeat)
         INSERT INTO [ssbroker_internal].[foreign_ends] WITH (ROWLOCK) (to_service_name, id, from_service_name, may_have_lost, had_keys, is_repeat, noted)
         VALUES (@to, NEWID(), @from, @may_have_lost, @had_keys, @is_repeat, @now);
+END;
+GO
+-- Learns that a reader has ended this dialog, if it is a separate one. That has cost no message, but a worker that is tried on the
+-- queue later must not make the target shared. ssbroker's consumers may end separate dialogs, so a recorded target learns nothing.
+--
+-- The row has no sending service, which distinguishes it from the end of a shared dialog. It counts as the first wave for a target
+-- whose keys an upgrade has kept, and as the second for any other.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_separate] @handle uniqueidentifier AS
+BEGIN
+    SET NOCOUNT ON;
+    INSERT INTO [ssbroker_internal].[foreign_ends] WITH (ROWLOCK)
+        (to_service_name, id, from_service_name, may_have_lost, had_keys, is_repeat, noted)
+    SELECT s.to_service_name, NEWID(), N'', 0, 0, IIF(t.setting IS NULL, 1, 0), SYSUTCDATETIME()
+    FROM [ssbroker_internal].[separate_dialogs] AS s WITH (NOLOCK)
+    LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = s.to_service_name
+    WHERE s.conversation_handle = @handle
+        -- The pump itself ends only quiet dialogs.
+        AND s.quiet_since IS NULL
+        AND ISNULL(t.setting, 'keys') = 'keys'
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = s.to_service_name)
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        -- An activation procedure keeps the target separate for as long as it exists, and a worker may replace it.
+        AND [ssbroker_internal].[destination_rule](s.to_service_name, s.broker_instance) IN ('unknown', 'separate for now');
 END;
 GO

@@ -325,6 +325,8 @@ BEGIN
     IF @error IS NOT NULL
         SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
             @reason = [ssbroker_internal].[error_part](@error, N'Description');
+    -- In the state CO, the target's side has vanished WITH CLEANUP.
+    IF @state IN ('DI', 'CO') OR @code > 0 EXEC [ssbroker_internal].[learn_from_separate] @handle;
     -- The pump discards the replies to its own service.
     IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @is_own_queue = 1, @has_unread = 0, @has_timer = 0;
 

@@ -28,19 +28,31 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[await_receive] @route binary(32),
 BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME();
-    DECLARE @since datetime2(3) = @now;
-    EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to,
-        N'A message with a key waits until a separate target has received the previous one; see ssbroker.set_target.', N'receive';
+    DECLARE @since datetime2(3) = @now, @reason nvarchar(2048) = IIF(@to LIKE N'//ssbroker/watch/%',
+        N'The events wait for a consumer. Until the watch is shared, each is sent only when the previous one was received.',
+        N'A message with a key waits until a separate target has received the previous one; see ssbroker.set_target.');
+    EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, N'receive';
     IF @has_sent = 0 SELECT @since = since FROM [ssbroker_internal].[held_lanes] WHERE route = @route AND lane = @lane;
     UPDATE [ssbroker_internal].[held_lanes] SET since = @since, retry_at = DATEADD(millisecond,
         CASE WHEN @since < DATEADD(second, -20, @now) THEN 5000 ELSE 5 + DATEDIFF(millisecond, @since, @now) / 4 END, @now)
     WHERE route = @route AND lane = @lane;
 END;
 GO
+-- Has the pump try the held lanes of a target at once, because its rule has changed.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[retry_lanes_to] @to nvarchar(256) AS
+BEGIN
+    SET NOCOUNT ON;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    UPDATE [ssbroker_internal].[held_lanes] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    SET since = SYSUTCDATETIME(), retry_at = SYSUTCDATETIME()
+    WHERE to_service_name = @to AND cause IN (N'receive', N'key');
+    IF @@ROWCOUNT > 0 EXEC [ssbroker].[wake_pump];
+END;
+GO
 -- Decides how the pump sends on a lane: 'shared', 'separate', 'one' for a single message on a separate dialog, or 'wait'.
 --
 -- Only a dialog keeps messages in order. So a message with a key waits for the lane's last separate dialog, and also for its
--- shared dialogs if it is not going to use them. Error 51002 says that the target cannot keep that order.
+-- shared dialogs if it is not going to use them. Error 51002 says that the target needs a setting first.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[plan_lane]
     @route binary(32), @lane int, @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128),
     @plan varchar(10) OUTPUT
@@ -51,14 +63,15 @@ BEGIN
     IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 0 RETURN;
     DECLARE @has_key bit, @separate_lane int;
     SELECT @has_key = IIF(@lane < unordered_lane, 1, 0), @separate_lane = separate_lane FROM [ssbroker_internal].[codes];
-    IF @lane = @separate_lane OR [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key) = 1 SET @plan = 'separate';
-    IF @has_key = 0 RETURN;
-    IF @plan = 'separate'
+    IF @lane = @separate_lane SET @plan = 'separate';
+    ELSE IF [ssbroker_internal].[destination_rule](@to, @instance) NOT LIKE 'shared%'
     BEGIN
-        DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[key_problem](@to, @instance), N'%', N'%%');
+        DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[target_problem](@to, @instance, @has_key), N'%', N'%%');
         IF @problem IS NOT NULL THROW 51002, @problem, 1;
-        SET @plan = CASE WHEN [ssbroker_internal].[is_local](@to, @instance) = 1 THEN 'one' ELSE 'shared' END;
+        -- The pump cannot see a RECEIVE elsewhere. A key gets this far only if its target is separate for now.
+        SET @plan = CASE WHEN @has_key = 0 THEN 'separate' WHEN [ssbroker_internal].[is_local](@to, @instance) = 1 THEN 'one' ELSE 'shared' END;
     END;
+    IF @has_key = 0 RETURN;
     DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
     DECLARE predecessors CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
@@ -91,12 +104,12 @@ AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @has_key bit = (SELECT IIF(@first_lane < unordered_lane, 1, 0) FROM [ssbroker_internal].[codes]),
-        @is_separate bit = 0;
+        @rule varchar(30) = 'shared';
     SET @plan = NULL;
 
     IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 1
-        SET @is_separate = [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key);
-    IF @is_separate = 1 AND @has_key = 1 RETURN;
+        SET @rule = [ssbroker_internal].[destination_rule](@to, @instance);
+    IF @rule = 'undecided' OR @rule NOT LIKE 'shared%' AND @has_key = 1 RETURN;
 
     -- A dialog must work if it is in use, and must be over if it is retired.
     IF EXISTS (
@@ -114,7 +127,7 @@ BEGIN
         WHERE is_awaited = 1 AND route = @route AND lane BETWEEN @first_lane AND @last_lane)
         RETURN;
 
-    SET @plan = IIF(@is_separate = 1, 'separate', 'shared');
+    SET @plan = IIF(@rule LIKE 'shared%', 'shared', 'separate');
 END;
 GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_lane_if_empty] @hold bigint AS

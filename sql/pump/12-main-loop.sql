@@ -26,7 +26,7 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
     SET TEXTSIZE 2147483647;

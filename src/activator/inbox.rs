@@ -6,7 +6,7 @@
 
 use crate::activator::launch::Target;
 use crate::activator::notification::Notice;
-use crate::activator::supervisor::{AnyEvent, Event};
+use crate::activator::supervisor::Event;
 use std::error::Error;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -63,12 +63,12 @@ impl EventSender {
         until: Until,
     ) -> Result<impl Future<Output = Result<(), NotHandled>> + use<>, NotHandled> {
         let (receipt, given) = Receipt::new(until);
-        self.inputs.send(Input { event: event.into(), receipt }).await.map_err(|_gone| NotHandled)?;
+        self.inputs.send(Input { event, receipt }).await.map_err(|_gone| NotHandled)?;
         Ok(async move { given.await.map_err(|_refused| NotHandled) })
     }
 
     /// Sends an event, and waits until all work that it causes is done.
-    pub(crate) async fn act(&self, event: impl Into<AnyEvent>) -> Result<(), NotHandled> {
+    pub(crate) async fn act(&self, event: impl Into<Event>) -> Result<(), NotHandled> {
         let (receipt, given) = Receipt::new(Until::Done);
         self.report(event, receipt).await;
         given.await.map_err(|_refused| NotHandled)
@@ -83,7 +83,7 @@ impl EventSender {
     }
 
     /// Reports the outcome of an earlier event, whose receipt is passed on.
-    pub(crate) async fn report(&self, event: impl Into<AnyEvent>, receipt: Receipt) {
+    pub(crate) async fn report(&self, event: impl Into<Event>, receipt: Receipt) {
         // After the loop has ended, the next daemon learns this from the journal.
         let _ = self.inputs.send(Input { event: event.into(), receipt }).await;
     }
@@ -101,13 +101,13 @@ pub(crate) enum Until {
 /// One event on its way to the loop.
 #[derive(Debug)]
 pub(crate) struct Input {
-    pub(crate) event: AnyEvent,
+    pub(crate) event: Event,
     pub(crate) receipt: Receipt,
 }
 
 impl From<Event> for Input {
     fn from(event: Event) -> Self {
-        Self { event: event.into(), receipt: Receipt::none() }
+        Self { event, receipt: Receipt::none() }
     }
 }
 

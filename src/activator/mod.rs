@@ -64,8 +64,7 @@ mod process;
 #[cfg(feature = "scaler")]
 pub mod scaler;
 mod state;
-#[doc(hidden)]
-pub mod supervisor;
+mod supervisor;
 mod tasks;
 #[doc(hidden)]
 pub mod test_hooks;
@@ -95,5 +94,4 @@ pub use state::history::Run;
 pub use state::journal;
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use state::state_file::replace as replace_private_file;
-#[doc(hidden)]
-pub use supervisor::{ProcessRecord, Record, slots};
+pub use supervisor::{OperatorRecord, ProcessRecord, Record};

@@ -9,6 +9,7 @@
 use crate::activator::launch::Target;
 use crate::activator::text::file::{NotText, decode};
 use crate::activator::text::xml_tree;
+use crate::client::Charset;
 use std::error::Error;
 use std::fmt;
 
@@ -86,7 +87,7 @@ impl Notice {
     /// [`NoticeError`] says what is wrong with the body.
     pub fn parse(body: Option<&[u8]>) -> Result<Self, NoticeError> {
         let body = body.filter(|body| !body.is_empty()).ok_or(NoticeError::Empty)?;
-        let text = decode(body, None).map_err(NoticeError::NotText)?.text;
+        let text = decode(body, Charset::shown_by_document(body)).map_err(NoticeError::NotText)?.text;
         let document = xml_tree::parse(&text).map_err(|error| NoticeError::NotXml(error.message))?;
         if document.root.name != "EVENT_INSTANCE" {
             return Err(NoticeError::NotAnEvent(document.root.name));

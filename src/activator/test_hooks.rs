@@ -4,10 +4,13 @@
 
 pub use super::platform::SimulatedProcesses;
 
-use super::Activator;
+use super::config::Config;
+use super::inbox::NotHandled;
 use super::launch::Outcome;
 use super::monitoring::status::{AppStatus, Board, Status, Warning};
 use super::platform::Environment;
+use super::supervisor::Event;
+use super::{Activator, EventSender};
 use crate::client::{self, BrokerOptions, Launch};
 use std::ffi::{OsStr, OsString};
 use std::sync::Arc;
@@ -50,6 +53,14 @@ where
 pub fn status_reader(activator: &Activator) -> impl Fn() -> Option<Status> + use<> {
     let board = Arc::clone(&activator.board);
     move || board.get().map(Board::status)
+}
+
+/// Applies a configuration as a reload does. Reading and watching a file would take real time.
+///
+/// # Errors
+/// The activator has stopped.
+pub async fn reload(events: &EventSender, config: Config) -> Result<(), NotHandled> {
+    events.act(Event::Reconfigured { config: Arc::new(config) }).await
 }
 
 /// Whether a warning says that its application can handle no message.

@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::Admin;
 use super::statements::queues::{disabled_conversations, pending_to_service, queued_error, unread_counts};
+use crate::client::Batch;
 use crate::client::connect::Session;
 use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::guard::{self, EndRule, Ending};
@@ -18,6 +19,11 @@ use crate::client::statements::{self, Scope, Statement};
 use crate::client::values::{
     Body, ConversationHandle, ConversationState, ErrorBody, Message, MessageKind, QueueName, ServiceName,
 };
+
+/// Records that a command has ended this conversation in a batch, so that the pump does not learn from that end.
+pub(crate) async fn announce_in(batch: &mut Batch, conversation: ConversationHandle) -> Result<()> {
+    batch.run(announce_end(conversation)).await.map(drop)
+}
 
 /// The Error messages that ending a conversation has deleted.
 #[derive(Debug)]
@@ -53,6 +59,16 @@ impl Admin<'_> {
     /// The status of a conversation, counting only the application's messages as pending.
     pub(crate) async fn undelivered(self, conversation: ConversationHandle) -> Result<DeliveryStatus> {
         delivery_status::undelivered(&mut *self.session().await?, conversation).await
+    }
+
+    /// How many messages of the application are pending on each of these conversations. A count is `None` if this login
+    /// cannot know it.
+    pub(crate) async fn pending_counts(
+        self,
+        conversations: &[ConversationHandle],
+    ) -> Result<BTreeMap<ConversationHandle, Option<u64>>> {
+        let found = delivery_status::of_each(&mut *self.session().await?, conversations, false).await?;
+        Ok(found.into_iter().map(|one| (one.dialog, one.status.pending)).collect())
     }
 
     /// How many messages of the application are on the queue of a service, for each conversation or for one.

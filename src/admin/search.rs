@@ -84,7 +84,10 @@ impl FoundMessage {
 
     /// The number and the message of a dead letter.
     fn letter(&self) -> Option<(i64, WebhookId)> {
-        let number = self.number().filter(|_| self.source == Place::DeadLetters)?;
+        if self.source != Place::DeadLetters {
+            return None;
+        }
+        let number = self.number()?;
         Some((number, WebhookId { conversation: self.conversation?, sequence: self.sequence? }))
     }
 
@@ -162,13 +165,7 @@ impl Admin<'_> {
     }
 
     async fn search_in(self, place: &Place, text: &str, rows: i32) -> Result<Results> {
-        let mut further_error = place.further_error();
-        if let Some(column) = further_error
-            && self.rows(&texts::has_column(place, column)).await?.is_empty()
-        {
-            further_error = None;
-        }
-        let statement = texts::search(place, text, further_error, rows, i32::from(MAX_MATCHES) + 1);
+        let statement = texts::search(place, text, rows, i32::from(MAX_MATCHES) + 1);
         self.session().await?.execute(&statement).await
     }
 

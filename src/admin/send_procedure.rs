@@ -71,24 +71,28 @@ impl Admin<'_> {
     }
 
     pub(crate) async fn reader_of_service(self, service: &str) -> Result<ServiceReader> {
-        let results = self.session().await?.execute(&rule::reader_of_service(service, None)).await?;
-        let Some(row) = results.first_row() else { return Ok(ServiceReader::default()) };
+        let row = self.only_row(&rule::reader_of_service(service, None)).await?;
         Ok(ServiceReader {
             procedure: row.get("activation_procedure")?,
-            rule: Rule::from_row(row)?,
+            rule: Rule::from_row(&row)?,
             basis: row.get("target_rule")?,
         })
     }
 }
 
 /// What this login can see of the reader of a service's queue.
-#[derive(Default)]
 pub(crate) struct ServiceReader {
     /// The activation procedure.
     pub(crate) procedure: Option<String>,
     pub(crate) rule: Rule,
     /// The rule with its cause, such as `shared by setting`. `None` without the pump.
     pub(crate) basis: Option<String>,
+}
+
+impl ServiceReader {
+    pub(crate) fn is_shared(&self) -> bool {
+        self.rule == Rule::Shared
+    }
 }
 
 #[cfg(test)]

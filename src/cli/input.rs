@@ -9,7 +9,8 @@ use std::path::Path;
 use super::exit::CliError;
 use crate::activator::config::{parse_size, write_size};
 use crate::activator::platform;
-use crate::activator::text::file::{self, CodePage, NotText};
+use crate::activator::text::file::{self, NotText};
+use crate::client::Charset;
 
 /// The default limit for scripts, snapshots and reports.
 pub(super) const TEXT_LIMIT: u64 = 64 << 20;
@@ -17,9 +18,9 @@ pub(super) const TEXT_LIMIT: u64 = 64 << 20;
 /// Options of a command that reads a file.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 pub(super) struct InputArguments {
-    /// Code page of text that is not UTF-8 or UTF-16, such as 1252 or cp932
+    /// Encoding of input that has no byte order mark and is not UTF-8, such as 1252, cp932 or utf-16le
     #[arg(long, value_name = "NAME")]
-    pub(super) code_page: Option<CodePage>,
+    pub(super) code_page: Option<Charset>,
     #[command(flatten)]
     pub(super) limit: InputLimit,
 }
@@ -94,7 +95,7 @@ pub(super) fn over_limit(limit: u64) -> String {
 
 /// Adds a hint about `--code-page` to the error.
 pub(super) fn suggest_code_page(error: NotText) -> NotText {
-    error.suggesting("save it as UTF-8, or name its encoding with --code-page, such as --code-page 1252")
+    error.suggesting("save it as UTF-8, or name its encoding with --code-page, such as --code-page 1252 or --code-page utf-16le")
 }
 
 /// The start of a user's text, short enough to quote.

@@ -70,7 +70,7 @@ pub struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Write the files for a queue: its SQL script, a configuration and a first handler
-    Init(activator::InitArguments),
+    Init(Box<activator::InitArguments>),
     /// Run an end-to-end demo on the emulator: send, activate, receive, reply, verify
     #[command(after_help = "Example:\n  ssbroker demo --messages 100")]
     Demo(demo::Arguments),
@@ -230,11 +230,11 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
     match command {
         Command::Demo(arguments) => {
             crate::logging::start_warnings_except(demo::MUTED_MODULE);
-            block_on(demo::run(arguments))
+            block_on(|| demo::run(arguments))
         }
         Command::Emulator(arguments) => {
             log_warnings();
-            block_on(emulator::run(arguments, environment))
+            block_on(|| emulator::run(arguments, environment))
         }
         Command::Init(arguments) => activator::run(activator::Command::Init(arguments), environment),
         Command::Activator(command) => activator::run(command, environment),
@@ -242,61 +242,67 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         Command::Scaler(arguments) => {
             // Without a log the scaler still works.
             let _log = crate::logging::start_in_background(&LogSettings::default());
-            block_on(scaler::run(arguments, environment))
+            block_on(|| scaler::run(arguments, environment))
         }
-        Command::Doctor(arguments) => block_on_until_interrupted(doctor::run(&arguments, environment)),
-        Command::Verify(arguments) => block_on(verify::run(&arguments, environment)),
-        Command::Schedule(command) => block_on_until_interrupted(schedule::run(command, environment)),
-        Command::Watch(command) => block_on_until_interrupted(watch::run(command, environment)),
+        Command::Doctor(arguments) => block_on_until_interrupted(|| doctor::run(&arguments, environment)),
+        Command::Verify(arguments) => block_on(|| verify::run(&arguments, environment)),
+        Command::Schedule(command) => block_on_until_interrupted(|| schedule::run(command, environment)),
+        Command::Watch(command) => block_on_until_interrupted(|| watch::run(command, environment)),
         // Like `send`, it handles the signals itself.
-        Command::Jobs(command @ jobs::Command::Add(_)) => block_on(jobs::run(command, environment)),
-        Command::Jobs(command) => block_on_until_interrupted(jobs::run(command, environment)),
-        Command::Dlq(command) => block_on_until_interrupted(stored::dead_letters(command, environment)),
-        Command::Unsent(command) => block_on_until_interrupted(stored::unsent(command, environment)),
-        Command::Retries(arguments) => block_on_until_interrupted(stored::retries(&arguments, environment)),
-        Command::Requests(arguments) => block_on_until_interrupted(stored::requests(&arguments, environment)),
-        Command::Drain(arguments) => block_on_until_interrupted(stored::drain(&arguments, environment)),
+        Command::Jobs(command @ jobs::Command::Add(_)) => block_on(|| jobs::run(command, environment)),
+        Command::Jobs(command) => block_on_until_interrupted(|| jobs::run(command, environment)),
+        Command::Dlq(command) => block_on_until_interrupted(|| stored::dead_letters(command, environment)),
+        Command::Unsent(command) => block_on_until_interrupted(|| stored::unsent(command, environment)),
+        Command::Retries(arguments) => {
+            block_on_until_interrupted(|| stored::retries(&arguments, environment))
+        }
+        Command::Requests(arguments) => {
+            block_on_until_interrupted(|| stored::requests(&arguments, environment))
+        }
+        Command::Drain(arguments) => block_on_until_interrupted(|| stored::drain(&arguments, environment)),
         Command::Queues(arguments) => {
-            block_on_until_interrupted(inspect::queues::run(&arguments, environment))
+            block_on_until_interrupted(|| inspect::queues::run(&arguments, environment))
         }
         Command::Dialogs(arguments) => {
-            block_on_until_interrupted(inspect::dialogs::run(&arguments, environment))
+            block_on_until_interrupted(|| inspect::dialogs::run(&arguments, environment))
         }
         Command::Outbox(arguments) => {
-            block_on_until_interrupted(inspect::outbox::run(&arguments, environment))
+            block_on_until_interrupted(|| inspect::outbox::run(&arguments, environment))
         }
-        Command::Waits(arguments) => block_on_until_interrupted(inspect::waits::run(&arguments, environment)),
-        Command::Top(arguments) => block_on(inspect::top::run(&arguments, environment)),
+        Command::Waits(arguments) => {
+            block_on_until_interrupted(|| inspect::waits::run(&arguments, environment))
+        }
+        Command::Top(arguments) => block_on(|| inspect::top::run(&arguments, environment)),
         #[cfg(feature = "console")]
-        Command::Console(arguments) => block_on(console::run(arguments, environment)),
-        Command::Reroute(arguments) => block_on_until_interrupted(reroute::run(&arguments, environment)),
-        Command::Routes(command) => block_on_until_interrupted(routes::run(&command, environment)),
-        Command::Send(arguments) => block_on(messages::send(&arguments, environment)),
-        Command::Request(arguments) => block_on(messages::request(&arguments, environment)),
-        Command::Receive(arguments) => block_on(messages::receive(&arguments, environment)),
-        Command::Peek(arguments) => block_on_until_interrupted(messages::peek(&arguments, environment)),
-        Command::Tail(arguments) => block_on_until_interrupted(messages::tail(&arguments, environment)),
-        Command::Find(arguments) => block_on_until_interrupted(find::run(&arguments, environment)),
-        Command::End(arguments) => block_on_until_interrupted(messages::end(&arguments, environment)),
-        Command::Timer(arguments) => block_on_until_interrupted(messages::timer(&arguments, environment)),
-        Command::Bench(command) => block_on(bench::run(command, environment)),
+        Command::Console(arguments) => block_on(|| console::run(arguments, environment)),
+        Command::Reroute(arguments) => block_on_until_interrupted(|| reroute::run(&arguments, environment)),
+        Command::Routes(command) => block_on_until_interrupted(|| routes::run(&command, environment)),
+        Command::Send(arguments) => block_on(|| messages::send(&arguments, environment)),
+        Command::Request(arguments) => block_on(|| messages::request(&arguments, environment)),
+        Command::Receive(arguments) => block_on(|| messages::receive(&arguments, environment)),
+        Command::Peek(arguments) => block_on_until_interrupted(|| messages::peek(&arguments, environment)),
+        Command::Tail(arguments) => block_on_until_interrupted(|| messages::tail(&arguments, environment)),
+        Command::Find(arguments) => block_on_until_interrupted(|| find::run(&arguments, environment)),
+        Command::End(arguments) => block_on_until_interrupted(|| messages::end(&arguments, environment)),
+        Command::Timer(arguments) => block_on_until_interrupted(|| messages::timer(&arguments, environment)),
+        Command::Bench(command) => block_on(|| bench::run(command, environment)),
         Command::Setup(setup::Command::Print(arguments)) => setup::print(&arguments),
         Command::Setup(setup::Command::Run(arguments)) => {
-            block_on_until_interrupted(setup::run(&arguments, environment))
+            block_on_until_interrupted(|| setup::run(&arguments, environment))
         }
         Command::Setup(setup::Command::Upgrade(arguments)) => {
-            block_on_until_interrupted(setup::upgrade(&arguments, environment))
+            block_on_until_interrupted(|| setup::upgrade(&arguments, environment))
         }
         Command::Completions(arguments) => Ok(manual::completions(&arguments)),
         Command::Manual(arguments) => manual::manual(&arguments),
         Command::DigestHandler(arguments) => {
             log_warnings();
-            block_on(digest_handler::run(arguments, environment))
+            block_on(|| digest_handler::run(arguments, environment))
         }
         #[cfg(feature = "console")]
         Command::DemoWorker => {
             log_warnings();
-            block_on(demo::invoices::work())
+            block_on(demo::invoices::work)
         }
         Command::LaunchHandler(arguments) => Ok(activator::launch(arguments)),
         Command::GuardHandlers(arguments) => Ok(activator::guard(&arguments)),
@@ -315,8 +321,11 @@ fn log_warnings() {
 type Work<'a, T> = LocalBoxFuture<'a, Result<T, CliError>>;
 
 /// Like `block_on`, but a stop signal cancels the work immediately.
-fn block_on_until_interrupted<T>(work: impl Future<Output = Result<T, CliError>>) -> Result<T, CliError> {
-    block_on(until_interrupted(Box::pin(work)))
+fn block_on_until_interrupted<T, F>(start: impl FnOnce() -> F) -> Result<T, CliError>
+where
+    F: Future<Output = Result<T, CliError>>,
+{
+    block_on(|| until_interrupted(Box::pin(start())))
 }
 
 async fn until_interrupted<T>(work: Work<'_, T>) -> Result<T, CliError> {
@@ -327,8 +336,12 @@ async fn until_interrupted<T>(work: Work<'_, T>) -> Result<T, CliError> {
     }
 }
 
-fn block_on<T>(work: impl Future<Output = Result<T, CliError>>) -> Result<T, CliError> {
-    run_in_runtime(Box::pin(work))
+/// It takes a function, because an unoptimised `execute` would otherwise have the futures of all commands in its frame.
+fn block_on<T, F>(start: impl FnOnce() -> F) -> Result<T, CliError>
+where
+    F: Future<Output = Result<T, CliError>>,
+{
+    run_in_runtime(Box::pin(start()))
 }
 
 fn run_in_runtime<T>(work: Work<'_, T>) -> Result<T, CliError> {

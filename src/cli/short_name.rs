@@ -13,9 +13,6 @@ use crate::diagnosis::nearest::nearest;
 use crate::printable::{shell_command, shell_word};
 
 const PUMP_SERVICE: &str = "//ssbroker/pump";
-/// Returns a row from schema version 7 on, unless the login is denied VIEW DEFINITION.
-const TAKES_QUEUE: &str =
-    "SELECT 1 FROM sys.parameters WHERE object_id = OBJECT_ID(N'ssbroker.send') AND name = N'@queue';";
 
 /// The queue to which a command adds jobs.
 #[derive(Clone, Debug)]
@@ -79,7 +76,7 @@ impl ShortName {
     ) -> Result<Option<&str>, CliError> {
         // The procedure would read the short name `mail_queue` as the queue of `mail`.
         let is_ambiguous = self.full_name.is_none() && self.name.to_lowercase().ends_with("_queue");
-        if !is_ambiguous && broker.execute(TAKES_QUEUE, &[]).await?.first_row().is_some() {
+        if !is_ambiguous {
             return Ok(Some(self.full_name.as_ref().unwrap_or(&self.name)));
         }
 

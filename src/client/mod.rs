@@ -67,7 +67,10 @@ pub(crate) use values::quote;
 #[cfg(feature = "json")]
 pub(crate) use values::without_stack_trace;
 #[cfg(feature = "activator")]
-pub(crate) use values::{MessageKey, Text, detect, redeclare_encoding, retry_after, split_stack_trace};
+pub(crate) use values::{
+    MessageKey, SentAs, Text, checked_xml_depth, declared_charset, detect, redeclare_encoding, retry_after,
+    split_stack_trace,
+};
 #[cfg(feature = "emulator")]
 pub(crate) use work::AnyHandler;
 #[cfg(all(test, feature = "activator"))]
@@ -83,6 +86,19 @@ pub mod test_hooks {
     /// Makes a worker handle failures as one of `Launch` does, without variables or signals.
     pub fn with_launch_defaults<H: super::Handler>(worker: super::Worker<H>) -> super::Worker<H> {
         worker.with_launch_defaults()
+    }
+
+    /// Checks many queues for ready messages in one request, as the activator does.
+    pub async fn ready_queues(
+        broker: &super::Broker,
+        locations: &[super::QueueLocation],
+    ) -> super::Result<Vec<bool>> {
+        broker.ready_queues(locations).await
+    }
+
+    /// Notifies a pool that the peer has ended a dialog, without a request. Returns whether the dialog was the pool's.
+    pub fn on_end_dialog(pool: &super::DialogPool, dialog: super::ConversationHandle) -> bool {
+        pool.on_end_dialog(dialog)
     }
 
     /// Runs the batches of a script on one session, so that a batch's settings reach the next one.
@@ -125,21 +141,10 @@ pub mod workers {
     pub use super::conversation::Ending;
     pub use super::engine::{WorkerHealth, WorkerStats};
     pub use super::receive::{BatchStream, Connectivity, Receive};
-    #[doc(hidden)]
-    pub use super::values::HandlerRun;
     pub use super::values::{ConversationGroup, ErrorBody};
-    /// The earlier form of a closure as a handler.
-    #[doc(hidden)]
-    #[allow(deprecated, reason = "released programs use this path")]
-    pub use super::work::{HandlerFn, Handling, handler_fn};
     pub use super::work::{
         LongHandler, LongWorker, UnknownType, WhenBrokerChanges, WhenUnavailable, WorkItem, WorkerHandle,
     };
-
-    /// The earlier name of `DeliveryRef`.
-    #[deprecated(since = "0.6.0", note = "use `ssbroker::DeliveryRef`")]
-    #[doc(hidden)]
-    pub type Delivery<'a> = super::engine::DeliveryRef<'a>;
 }
 
 /// Failure handling: attempts, retries and dead letters.
@@ -171,12 +176,6 @@ pub mod changes {
 #[doc(hidden)]
 pub use changes::Change;
 
-/// Leases, by which one of several programs becomes the active one.
-#[doc(hidden)]
-pub mod leases {
-    pub use super::values::{Lease, NewHolder};
-}
-
 /// The parameters and results of statements.
 ///
 #[doc = include_str!("values/sql/reference.md")]
@@ -202,14 +201,13 @@ pub use self::{
         Body, ContractName, ConversationHandle, Message, MessageKind, MessageTypeName, OutgoingMessage,
         QueueName, ServiceName,
     },
-    work::{Handler, HandlerResult, OwnedDelivery, StopReason, Worker, try_handler, with_state},
+    work::{Delivery, Handler, HandlerResult, StopReason, Worker, try_handler, with_state},
 };
 #[cfg(feature = "json")]
 #[doc(hidden)]
 pub use work::{with_json, with_json_and_state};
 
 // Documented in the subject modules above.
-#[allow(deprecated, reason = "released programs use this path")]
 #[doc(hidden)]
 pub use self::{
     connection::{Backoff, BrokerInstance, DEFAULT_PORT, Encryption, Limits, ServerError, TokenProvider},
@@ -231,8 +229,7 @@ pub use self::{
     setup::{Finding, QueueSettings, RouteSettings, SentBy, Topology, Validation, Verification},
     sql::{ColumnIndex, FromSqlValue, ResultSet, Results, Row, SqlDateTime, SqlType, SqlValue},
     workers::{
-        BatchStream, Connectivity, ConversationGroup, Delivery, Ending, ErrorBody, HandlerFn, HandlerRun,
-        Handling, LongHandler, LongWorker, Receive, UnknownType, WhenBrokerChanges, WhenUnavailable,
-        WorkItem, WorkerHandle, WorkerStats, handler_fn,
+        BatchStream, Connectivity, ConversationGroup, Ending, ErrorBody, LongHandler, LongWorker, Receive,
+        UnknownType, WhenBrokerChanges, WhenUnavailable, WorkItem, WorkerHandle, WorkerStats,
     },
 };

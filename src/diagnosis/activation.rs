@@ -70,7 +70,11 @@ pub(super) fn no_readers(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn user_missing(facts: &Facts<'_>, found: &mut Sightings) {
-    for (queue, _) in activated(facts).filter(|_| facts.sees_all()) {
+    if !facts.sees_all() {
+        return;
+    }
+
+    for (queue, _) in activated(facts) {
         let Some(user) = queue.execute_as.filter(|user| *user != OWNER) else { continue };
         if !facts.seen.principals.iter().any(|it| it.id == user) {
             found.add(

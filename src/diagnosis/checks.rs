@@ -35,7 +35,7 @@ pub struct Check {
 pub(crate) enum InActivator {
     /// It is a warning of an application.
     Raised,
-    /// The same under another id, which was released and which alerts match on.
+    /// The same under another id, which users' alerts match on.
     RaisedAs(&'static str),
     /// It is a warning of a notification service, under this id.
     OfService(&'static str),
@@ -1166,19 +1166,11 @@ pub const CHECKS: &[Check] = &[
         AT_SENDER,
     ),
     check(
-        "target-keys-shared",
-        Warning,
-        "Keys share dialogs to a separate target",
-        "sql/15-pump.sql",
-        targets::keys_shared,
-        AT_SENDER,
-    ),
-    check(
         "target-unknown",
         Warning,
-        "An unknown target leaves a dialog open for each message",
+        "An unset target leaves a dialog open for each message",
         "sql/15-pump.sql",
-        targets::unknown,
+        targets::separate_by_default,
         HARMLESS,
     ),
     check(

@@ -29,7 +29,7 @@ pub(crate) enum Progress {
     Idle,
     /// Its consumer has not been seen for this many seconds.
     Absent(i64),
-    /// No job is running, and no consumer of jobs has reported. Those of version 0.2.0 never do.
+    /// No job is running, and no consumer of jobs has reported.
     Unknown,
 }
 

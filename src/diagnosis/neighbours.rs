@@ -87,7 +87,10 @@ pub(super) fn peer_off(facts: &Facts<'_>, found: &mut Sightings) {
 
 pub(super) fn peer_gone(facts: &Facts<'_>, found: &mut Sightings) {
     for pair in &facts.pairs {
-        let Some(broker) = pair.broker.filter(|_| facts.is_stranded(pair)) else { continue };
+        if !facts.is_stranded(pair) {
+            continue;
+        }
+        let Some(broker) = pair.broker else { continue };
         let cure = match facts.has_pooled_dialogs(pair.to, broker) {
             true => fix::command(
                 &fix::reroute(pair.to),

@@ -221,7 +221,11 @@ fn lists_every_conversation(facts: &Facts<'_>) -> bool {
 
 /// Skips a notification with the wrong broker, which has its own check. Recreating it unchanged would not help.
 pub(super) fn dead(facts: &Facts<'_>, found: &mut Sightings) {
-    for (it, queue) in all(facts).into_iter().filter(|_| lists_every_conversation(facts)) {
+    if !lists_every_conversation(facts) {
+        return;
+    }
+
+    for (it, queue) in all(facts) {
         let has_conversation = facts.seen.conversations.iter().any(|conversation| {
             let is_open = matches!(conversation.state.as_str(), "SO" | "CO");
             conversation.is_initiator && is_open && conversation.far_service == it.service
@@ -404,7 +408,11 @@ pub(super) fn untaken(facts: &Facts<'_>, found: &mut Sightings) {
 
 /// Without VIEW DEFINITION, even the default route is hidden.
 pub(super) fn no_way(facts: &Facts<'_>, found: &mut Sightings) {
-    for (it, queue) in all(facts).into_iter().filter(|_| facts.sees_all()) {
+    if !facts.sees_all() {
+        return;
+    }
+
+    for (it, queue) in all(facts) {
         let way = facts.way_to(&it.service, Some(&it.broker));
         if way.choices.iter().all(|choice| choice.end == RouteEnd::Waits(9750)) {
             found.add(

@@ -161,7 +161,11 @@ fn unanswered_seconds(monitor: &Monitor) -> Option<i64> {
 
 pub(super) fn without_service(facts: &Facts<'_>, found: &mut Sightings) {
     let lists_services = facts.sees_all() && facts.seen.unread.iter().all(|it| it.part != "services");
-    for queue in facts.queues().filter(|_| lists_services) {
+    if !lists_services {
+        return;
+    }
+
+    for queue in facts.queues() {
         if facts.services_on(queue.id).next().is_none() {
             found.add(
                 facts.queue(queue),
@@ -248,7 +252,10 @@ pub(super) fn too_many_readers(facts: &Facts<'_>, found: &mut Sightings) {
 
 pub(super) fn readers_at_limit(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues().filter(|queue| queue.is_activation_enabled && queue.max_readers > 0) {
-        let Some(monitor) = facts.monitor(queue).filter(|_| !is_stalled(facts, queue)) else { continue };
+        if is_stalled(facts, queue) {
+            continue;
+        }
+        let Some(monitor) = facts.monitor(queue) else { continue };
         let contents = facts.contents(queue);
         let is_late = contents.seconds.is_some_and(|seconds| seconds >= 60);
         if monitor.tasks >= queue.max_readers && is_late && contents.groups > i64::from(monitor.tasks) {

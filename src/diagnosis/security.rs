@@ -117,7 +117,11 @@ pub(super) fn key_locked(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn user_without_certificate(facts: &Facts<'_>, found: &mut Sightings) {
-    for it in facts.seen.bindings.iter().filter(|_| facts.sees_all()) {
+    if !facts.sees_all() {
+        return;
+    }
+
+    for it in &facts.seen.bindings {
         if !facts.seen.certificates.iter().any(|certificate| certificate.owner == it.user) {
             let user = facts.user(it.user);
             found.add(

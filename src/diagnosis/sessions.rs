@@ -66,7 +66,10 @@ fn stalls<'a>(facts: &Facts<'a>, queue: &Queue) -> Vec<Stall<'a>> {
             return Some(Stall::Blocked(reader));
         }
         let holds_lock = on_queue().any(|it| it.session == reader.id && it.holds_lock);
-        let open_for = reader.uncommitted_seconds.filter(|_| holds_lock)?;
+        if !holds_lock {
+            return None;
+        }
+        let open_for = reader.uncommitted_seconds?;
         let is_handler = |it: &&Session| {
             let began_later = it.wait_seconds <= open_for + 1;
             reader.command.is_none()

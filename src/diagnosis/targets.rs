@@ -8,14 +8,12 @@ use super::finding::{Sightings, Subject};
 use super::{fix, wrong_targets};
 use crate::client::inspect::snapshot::{Backlog, Conversations, PumpPair, Service, Target};
 
-/// Before this schema version, a target without a setting was shared.
-const UNKNOWN_SINCE: i32 = 6;
+/// What follows from the first wave of ends.
+const FOR_NOW: &str = ". The keys of Rust senders still share dialogs, but fail after the next such end";
 
 pub(super) fn ended_shared(facts: &Facts<'_>, found: &mut Sightings) {
     ended_with_backlog(facts, found);
     ended_despite_setting(facts, found);
-    ended_without_pump(facts, found);
-    ended_lines(facts, found);
 }
 
 fn ended_with_backlog(facts: &Facts<'_>, found: &mut Sightings) {
@@ -29,10 +27,12 @@ fn ended_with_backlog(facts: &Facts<'_>, found: &mut Sightings) {
             continue;
         }
         let when = target.and_then(|it| it.loss_seconds).map(|seconds| format!(" {} ago", age(seconds)));
+        let outlook = if target.is_some_and(Target::is_separate_for_now) { FOR_NOW } else { "" };
         found.add(
             Subject::service(service),
             format!(
-                "other code ended a shared dialog to {service}{}; that deleted its unread messages, so some may be lost",
+                "other code ended a shared dialog to {service}{}; that deleted its unread messages, so some may be \
+                 lost{outlook}",
                 when.unwrap_or_default()
             ),
             "ssbroker_internal.foreign_ends, or an ended dialog of a pool with send_sequence > 1",
@@ -67,73 +67,16 @@ fn ended_despite_setting(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// A first trial has no backlog and loses nothing. But without the pump, senders do not learn from it.
-fn ended_without_pump(facts: &Facts<'_>, found: &mut Sightings) {
-    if !facts.seen.pumps.is_empty() {
-        return;
-    }
-    let dialogs = &facts.seen.slot_dialogs;
-    let at_risk: BTreeSet<_> =
-        dialogs.iter().filter(|it| it.ended_single > 0).map(|it| &it.far_service).collect();
-    let reported: BTreeSet<_> = dialogs.iter().filter(|it| it.ended > 0).map(|it| &it.far_service).collect();
-    for &service in at_risk.difference(&reported) {
-        found.add(
-            Subject::service(service),
-            format!(
-                "other code ended a shared dialog to {service} after one message; with a backlog, the dialog's other \
-                 messages would be lost"
-            ),
-            "an ended dialog of a pool with send_sequence = 1",
-            separate(facts, service, "Or install the pump, with the script of `ssbroker setup print tables`."),
-        );
-    }
-}
-
-/// No sender learns from these ends, so each run loses messages until the target has a setting.
-fn ended_lines(facts: &Facts<'_>, found: &mut Sightings) {
-    const ADVICE: &str =
-        "Check what the target has handled, and send the rest again with --dialog-per-message.";
-    for service in facts.seen.ended_lines.iter().map(|it| &it.far_service) {
-        if find(facts, service).is_some_and(|it| it.is_chosen() || it.has_safe_reader()) {
-            continue;
-        }
-        found.add(
-            Subject::service(service),
-            format!(
-                "{service} ended a dialog of `ssbroker send --lines`; that deleted its unread messages, so some may be lost"
-            ),
-            "an ended dialog of that command with send_sequence > 1",
-            if facts.seen.pumps.is_empty() { ADVICE.to_owned() } else { separate(facts, service, ADVICE) },
-        );
-    }
-}
-
-pub(super) fn keys_shared(facts: &Facts<'_>, found: &mut Sightings) {
-    for target in facts.seen.targets.iter().filter(|it| it.is_separate() && !it.is_local && !it.is_chosen()) {
-        if facts.seen.pump_pairs.iter().any(|it| it.service == target.service && it.keyed > 0) {
-            found.add(
-                Subject::service(&target.service),
-                "the target is separate but outside this database, so messages with a key still use shared dialogs \
-                 and can be lost",
-                "the pump cannot see when the target has received a message",
-                separate(facts, &target.service, "Send without a key first, because a key then becomes an error."),
-            );
-        }
-    }
-}
-
-pub(super) fn unknown(facts: &Facts<'_>, found: &mut Sightings) {
-    if facts.seen.installed.iter().map(|it| it.version).max().is_some_and(|version| version < UNKNOWN_SINCE) {
-        return;
-    }
-
-    for service in facts.services().filter(|it| find(facts, &it.name).is_none_or(Target::is_unknown)) {
+pub(super) fn separate_by_default(facts: &Facts<'_>, found: &mut Sightings) {
+    for service in
+        facts.services().filter(|it| find(facts, &it.name).is_none_or(Target::is_separate_by_default))
+    {
         let Some(count) = read_and_open(facts, service).filter(|count| *count >= MANY) else { continue };
         let name = &service.name;
         found.add(
             Subject::service(name),
             format!(
-                "{count} dialogs to {name} were read and not ended; the target is unknown, so each message without a key \
+                "{count} dialogs to {name} were read and not ended; the target is separate by default, so each message \
                  costs a dialog and a RECEIVE of its own"
             ),
             "ssbroker_internal.separate_dialogs whose target is in state CO, less the unread messages",
@@ -202,11 +145,11 @@ pub(super) fn sender_has_procedure(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// The fix for messages with a key that wait because their target is separate.
+/// The fix for messages that wait because their target is not shared.
 pub(super) fn fix_backlog(facts: &Facts<'_>, service: &str) -> String {
     fix::after_note(
-        "Check that the target reads its queue. Run this only if it keeps its dialogs open, because ending a shared \
-         dialog deletes messages.",
+        "Check that a consumer reads the target's queue. Run this only if it keeps its dialogs open, because ending a \
+         shared dialog deletes messages.",
         &set_target(facts, service, "shared"),
     )
 }
@@ -232,7 +175,7 @@ fn find<'a>(facts: &Facts<'a>, service: &str) -> Option<&'a Target> {
 /// The fix that gives each message a dialog of its own.
 fn separate(facts: &Facts<'_>, service: &str, advice: &str) -> String {
     if facts.seen.pumps.is_empty() {
-        return format!("Give each message its own dialog with Sender::dialog_per_message. {advice}");
+        return format!("Replace share_dialogs by Sender::dialog_per_message. {advice}");
     }
     let note = format!("{advice} Choose N'shared' instead if the dialogs normally stay open.");
     fix::with_note(&set_target(facts, service, "separate"), &note)

@@ -8,6 +8,7 @@ use std::time::SystemTime;
 use tracing_appender::rolling::{InitError, RollingFileAppender, Rotation};
 
 use crate::activator::config::LogRotation;
+use crate::activator::platform::{for_own_group, hide_from_others};
 use crate::activator::set_log_failure;
 use crate::activator::text::moments::rfc3339;
 
@@ -29,6 +30,7 @@ impl LogFile {
         // The reader of a named pipe would see its end if this were closed first.
         let _created = log.rotate()?;
         log.file = append_to(&log.path).ok();
+        log.restrict_readers();
         Ok(log)
     }
 
@@ -50,7 +52,8 @@ impl LogFile {
     /// Opens the file that has the log's name now, unless it is open. After an error the earlier file stays in use.
     fn follow_name(&mut self) -> io::Result<()> {
         let path = dated(&self.base, self.rotation, SystemTime::now());
-        if path != self.path {
+        let is_new_period = path != self.path;
+        if is_new_period {
             self.path = path;
             // Opening the file below reports the same error.
             drop(self.rotate());
@@ -59,7 +62,18 @@ impl LogFile {
         if !self.file.as_ref().is_some_and(|file| is_named(file, &self.path)) {
             self.file = Some(append_to(&self.path)?);
         }
+        if is_new_period {
+            self.restrict_readers();
+        }
         Ok(())
+    }
+
+    /// The log holds the output of handlers, but the appender creates its file for every account to read.
+    fn restrict_readers(&self) {
+        if let Some(file) = &self.file {
+            // This fails if another user owns the file, and that user has chosen its permissions.
+            let _ = hide_from_others(file);
+        }
     }
 
     /// Reports a new failure where it can still be seen: in the status and on stderr.
@@ -106,7 +120,7 @@ fn append_to(path: &Path) -> io::Result<File> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder)?;
     }
-    File::options().append(true).create(true).open(path)
+    for_own_group(&mut File::options()).append(true).create(true).open(path)
 }
 
 /// Whether `path` still names this file. Size and times show that on every system, and a false alarm costs one open.
@@ -120,7 +134,7 @@ fn is_named(file: &File, path: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{LogFile, LogRotation};
-    use crate::activator::platform::testing::replaces_open_files;
+    use crate::activator::platform::testing::{has_mode, replaces_open_files, set_mode};
     use std::fs;
     use std::io::Write;
 
@@ -143,6 +157,23 @@ mod tests {
         log.write_all(b"three").unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"three");
         assert_eq!(fs::read(&copy).unwrap(), b"one");
+    }
+
+    #[test]
+    fn a_file_that_every_account_can_read_is_restricted_at_the_start_and_in_a_new_period() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || LogFile::open(&folder.path().join("a.log"), LogRotation::Daily, 7).unwrap();
+        let mut log = open();
+        let path = log.path.clone();
+
+        set_mode(&path, 0o644);
+        log.path = folder.path().join("a.log.2020-01-01");
+        log.write_all(b"new period").unwrap();
+        assert!(has_mode(&path, 0o640));
+
+        set_mode(&path, 0o644);
+        open();
+        assert!(has_mode(&path, 0o640));
     }
 
     #[test]

@@ -122,7 +122,7 @@ impl TestBroker {
         message_type: &str,
         body: impl Into<Body>,
     ) -> Result<Handled> {
-        self.run(handler, (service, message_type, body.into()), None).await
+        self.run(handler, service, message_type, body.into(), None).await
     }
 
     /// Like [`handle`](Self::handle), but runs the handler as a [job](crate::Worker::jobs) with the default retries.
@@ -141,13 +141,15 @@ impl TestBroker {
         if attempt == 0 {
             return Err(Error::config("the first attempt of a job is 1, not 0"));
         }
-        self.run(handler, (service, message_type, body.into()), Some(attempt)).await
+        self.run(handler, service, message_type, body.into(), Some(attempt)).await
     }
 
     async fn run(
         &self,
         handler: impl Handler,
-        (service, message_type, body): (&str, &str, Body),
+        service: &str,
+        message_type: &str,
+        body: Body,
         job_attempt: Option<u32>,
     ) -> Result<Handled> {
         let queue = self.queue_of(service).await?;
@@ -157,7 +159,7 @@ impl TestBroker {
 
         let decision = match job_attempt {
             Some(attempt) => {
-                Box::pin(single_message::handle_job(self, queue, (sides.target, attempt), Box::new(handler)))
+                Box::pin(single_message::handle_job(self, queue, sides.target, attempt, Box::new(handler)))
                     .await?
             }
             None => single_message::handle(self, queue, sides.target, Box::new(handler)).await?,

@@ -6,8 +6,9 @@ use crate::support::require;
 use ssbroker::client::{Broker, Message};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Output;
 use tempfile::TempDir;
+use tokio::process::Command;
 
 /// The server port on the page. It may be in use on this machine, so the test replaces it.
 const PORT: &str = "14330";
@@ -42,7 +43,7 @@ impl Place {
     }
 
     /// Runs a block in the folder of the page; it must succeed.
-    fn run(&mut self, block: &str) -> (String, String) {
+    async fn run(&mut self, block: &str) -> (String, String) {
         let path = format!("{}:{}", program().parent().unwrap().display(), std::env::var("PATH").unwrap());
         let folder = self.folder();
         let mut command = Command::new("sh");
@@ -51,7 +52,7 @@ impl Place {
         // Processes that a block leaves running must not hold up the test.
         let (out, err) = (folder.join("out"), folder.join("err"));
         command.stdout(fs::File::create(&out).unwrap()).stderr(fs::File::create(&err).unwrap());
-        let status = command.status().unwrap();
+        let status = within(command.kill_on_drop(true).status()).await.unwrap();
         let output = Output { status, stdout: fs::read(out).unwrap(), stderr: fs::read(err).unwrap() };
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         assert!(output.status.success(), "{block}\n{}\n{}", text(&output.stdout), text(&output.stderr));
@@ -100,24 +101,24 @@ async fn the_commands_of_the_page_lead_to_a_running_daemon() {
     let [look, convert, server, check, start, stop, clean] = &blocks[..] else {
         panic!("the page has other blocks")
     };
-    let (said, warnings) = place.run(look);
+    let (said, warnings) = place.run(look).await;
     assert!(said.contains("valid") && warnings.matches("warning").count() == 4, "{said}{warnings}");
-    let (said, _) = place.run(convert);
+    let (said, _) = place.run(convert).await;
     assert!(said.contains("converted.toml: valid"), "{said}");
-    assert!(place.run(server).0.contains("listening on 127.0.0.1"));
-    let (said, _) = place.run(check);
+    assert!(place.run(server).await.0.contains("listening on 127.0.0.1"));
+    let (said, _) = place.run(check).await;
     let warned = said.lines().filter(|line| line.starts_with("warning: ")).collect::<Vec<_>>();
     assert!(matches!(warned[..], [one] if one.ends_with("[disabled-unheard]")), "{said}");
-    let (said, _) = place.run(start);
+    let (said, _) = place.run(start).await;
     for line in ["listening on //orders/Notifications", "launched OrderHandler", "handling ten chairs"] {
         assert!(said.contains(line), "{line} is missing in\n{said}");
     }
     assert_eq!(receipt(&place.port).await, "TEN CHAIRS");
-    let (said, _) = place.run(stop);
+    let (said, _) = place.run(stop).await;
     for line in ["OrderQueueActivation", "listening", "stopped", "exit code 3"] {
         assert!(said.contains(line), "{line} is missing in\n{said}");
     }
-    place.run(clean);
+    place.run(clean).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -126,20 +127,20 @@ async fn the_day_of_moving_goes_as_its_page_says_and_back() {
     let mut place = Place::new();
     let setting = place.blocks();
     // Sets up the existing server and the activator's login.
-    place.run(&setting[2]);
-    place.run(setting[3].lines().next().unwrap());
+    place.run(&setting[2]).await;
+    place.run(setting[3].lines().next().unwrap()).await;
     let day: Vec<_> = blocks("docs/activator/migration.md", "sh").collect();
     let [look, convert, ask, start, see, stop, _, _, _] = &day[..] else {
         panic!("the page has other blocks")
     };
-    assert!(place.run(look).0.contains("valid"));
-    place.run(convert);
-    place.run(ask);
-    place.run(start);
-    let (said, _) = place.run(see);
+    assert!(place.run(look).await.0.contains("valid"));
+    place.run(convert).await;
+    place.run(ask).await;
+    place.run(start).await;
+    let (said, _) = place.run(see).await;
     assert!(said.contains("//orders/Notifications") && said.contains("listening"), "{said}");
     assert_eq!(receipt(&place.port).await, "TEN CHAIRS");
-    place.run(stop);
+    place.run(stop).await;
     // An order arrives while no activator listens. The test receives its notification, as the new activator would have,
     // so the notification is lost.
     let server = connect(&place.port).await;

@@ -42,16 +42,18 @@ async fn what_a_handler_has_started_ends_with_it() {
     let ready = folder.path().join("ready.pem");
     let reserved = ReservedPort::new();
     let address = reserved.address();
-    let child = [
-        program().display().to_string(),
-        format!("emulator --listen {address} --certificate {}", ready.display()),
-    ]
-    .join(" ");
+    let certificate =
+        if cfg!(windows) { ready.display().to_string() } else { crate::support::quoted(&ready) };
+    let arguments = format!("emulator --listen {address} --certificate {certificate}");
     let grace = "stop_grace = \"100ms\"";
     let apps = if cfg!(windows) {
-        app("cmd.exe", &["/d", "/c", &child], grace)
+        app("cmd.exe", &["/d", "/c", &format!("{} {arguments}", program().display())], grace)
     } else {
-        app("sh", &["-c", &format!("trap '' TERM; {child}; sleep 300")], grace)
+        app(
+            "sh",
+            &["-c", &format!("trap '' TERM; {} {arguments}; sleep 300", crate::support::quoted_program())],
+            grace,
+        )
     };
     let daemon = Daemon::start(config(&folder.path().join("state"), &apps));
     daemon.notify("orders").await.unwrap();

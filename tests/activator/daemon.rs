@@ -237,6 +237,13 @@ pub(crate) fn signal(to: &str, name: &str) {
 
 /// Whether a process is running. A zombie (exited but not yet reaped) does not count.
 pub(crate) fn is_running(pid: u32) -> bool {
+    // macOS has no `/proc`, and a small Linux has no `ps`.
+    if cfg!(target_os = "macos") {
+        let ps =
+            std::process::Command::new("ps").args(["-o", "stat=", "-p", &pid.to_string()]).output().unwrap();
+        return ps.status.success() && !ps.stdout.trim_ascii().starts_with(b"Z");
+    }
+
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(')').is_some_and(|(_, fields)| !fields.trim_start().starts_with(['Z', 'X']))
 }

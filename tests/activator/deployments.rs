@@ -118,6 +118,21 @@ async fn a_missing_program_or_a_rejected_file_fails_the_restart_and_stops_nothin
 }
 
 #[tokio::test]
+async fn a_script_with_windows_line_ends_fails_the_restart_and_stops_nothing() {
+    let (deployment, daemon, pid) = Deployment::start().await;
+    deployment.copy("second");
+    let script = deployment.script("second");
+    fs::write(&script, fs::read_to_string(&script).unwrap().replace('\n', "\r\n")).unwrap();
+    deployment.configure("second", RESIDENT);
+
+    let error = deployment.failed_restart(Some("orders")).await;
+
+    assert!(error.contains("has a Windows line end (CRLF), so it cannot run"), "{error}");
+    assert!(is_running(pid));
+    daemon.stop().await;
+}
+
+#[tokio::test]
 async fn a_paused_application_is_stopped_although_its_program_is_gone() {
     let (deployment, daemon, pid) = Deployment::start().await;
     order(&deployment.at("state"), Request::Pause { app: None }).await;

@@ -191,6 +191,12 @@ async fn stop(mut consumer: Child) {
     within(consumer.wait()).await.unwrap();
 }
 
+/// The text that `dbo.initiate` sends. Its `varchar` has no accent.
+fn sent_text(number: u32) -> String {
+    let word = if number % 3 == 2 { "cafe" } else { "café" };
+    format!("<m>{number} {word}</m>")
+}
+
 async fn serves_every_initiator(consumer: Consumer) {
     let single = ["leaves", "forgets", "cleans up", "self", "expires"];
     let all = [&single[..], &["streams"]].concat();
@@ -200,7 +206,7 @@ async fn serves_every_initiator(consumer: Consumer) {
         let mut expected = Vec::new();
         for style in styles {
             peers.site.run(&format!("EXEC dbo.initiate '{style}', 20")).await;
-            expected.extend((0..20).map(|number| format!("<m>{number} café</m>")));
+            expected.extend((0..20).map(sent_text));
             expected.sort();
             if let End::Never = end {
                 let work = || peers.handled().into_iter().filter(|text| !text.is_empty());

@@ -47,6 +47,26 @@ async fn the_silence_of_an_adopted_handler_proves_nothing_while_the_disk_is_full
     assert_only_silent_is_stopped(&site, &mut activator).await;
 }
 
+#[cfg(target_os = "linux")]
+#[tokio::test(flavor = "multi_thread")]
+async fn the_control_commands_name_the_full_disk() {
+    let site = Site::new(&["Orders"]).await;
+    let fills_journal = "kind = \"resident\"\nbackoff = { first = \"10ms\", max = \"10ms\" }";
+    let app = shell("Orders", "exit 0", fills_journal);
+    let mut activator = Process::configured(&site.embedded.emulator.connection_string("Sales"), &app);
+    activator.start_after(SMALL_FILES);
+    super::site::warning(activator.state(), "Orders", "cannot-launch").await;
+
+    for command in ["pause", "resume", "restart"] {
+        let output = super::operation::cli(activator.state(), &[command, "Orders"]).await;
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(
+            said.contains("the disk of the state folder") && said.contains("is full"),
+            "{command}: {said}"
+        );
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_guard_kills_the_handlers_although_the_journal_cannot_be_rewritten() {
     let site = Site::new(&["Orders"]).await;

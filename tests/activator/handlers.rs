@@ -116,6 +116,7 @@ async fn the_connection_string_is_passed_only_on_request() {
     assert_eq!(fs::read_to_string(place.file("connection")).unwrap(), CONNECTION);
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_handler_runs_in_its_folder_in_its_own_session_with_nothing_to_read() {
     let place = Place::new();
@@ -134,6 +135,7 @@ async fn a_handler_runs_in_its_folder_in_its_own_session_with_nothing_to_read() 
 }
 
 /// The helper's path does not exist, so a handler that runs must have been started without the helper.
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_handler_for_which_nothing_is_set_up_is_started_without_a_helper_and_finds_the_same() {
     let place = Place::new();
@@ -152,8 +154,10 @@ async fn a_handler_for_which_nothing_is_set_up_is_started_without_a_helper_and_f
 
 /// A file lease that blocks programs from opening a file, as an unresponsive network drive does. The kernel blocks them
 /// for at most 45 seconds.
+#[cfg(target_os = "linux")]
 struct Lease(fs::File);
 
+#[cfg(target_os = "linux")]
 impl Lease {
     fn take(path: &Path) -> Self {
         /// The same number on every kind of Linux.
@@ -192,6 +196,7 @@ fn runs(script: &Path) -> bool {
 
 /// While a start hangs, the new process holds a copy of every file descriptor of this process, including descriptors
 /// that another test is waiting to see closed. So the test runs in a separate process.
+#[cfg(target_os = "linux")]
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_program_whose_start_does_not_come_back_is_given_up_and_ended_when_it_does() {
@@ -202,6 +207,7 @@ async fn a_program_whose_start_does_not_come_back_is_given_up_and_ended_when_it_
     assert!(ended.status.success() && said.contains("1 passed"), "{said}");
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 #[ignore = "runs as a process of another test"]
 async fn on_a_drive_that_does_not_answer() {

@@ -1,8 +1,9 @@
 //! Handlers that hang while messages wait are reported with their process id, and stopped if the configuration asks for
 //! it.
 
-use super::daemon::{program, shell};
+use super::daemon::shell;
 use super::site::{Site, cured, until, warning};
+use crate::support::{quoted, quoted_program};
 use ssbroker::activator::{ProcessRecord, Record};
 use ssbroker_emulator::{Fault, Trigger};
 use std::path::Path;
@@ -11,11 +12,11 @@ use tempfile::TempDir;
 
 /// A script that does nothing when it is run first, and reads the queue `Orders` from then on.
 fn hanging_once(state: &Path) -> String {
-    let (first, handler) = (state.join("first"), program());
+    let first = state.join("first");
     format!(
         "mkdir {} 2> /dev/null && exec sleep 300; exec {} digest-handler x Sales dbo Orders",
-        first.display(),
-        handler.display()
+        quoted(first),
+        quoted_program()
     )
 }
 

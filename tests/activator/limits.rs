@@ -1,11 +1,11 @@
 //! The settings and limits that the activator applies to a process: account, resource limits, run time and output.
 
 use super::daemon::{Daemon, config, eventually, is_running, number_in, outcomes, program, shell};
-use crate::support::require;
+use crate::support::{quoted, require};
 use ssbroker::activator::launch::Outcome;
 use ssbroker::activator::{ActivatorError, ProcessRecord, Record};
 use std::fs;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -52,13 +52,14 @@ impl Place {
 }
 
 fn is_root() -> bool {
-    let is_root = fs::metadata("/proc/self").unwrap().uid() == 0;
+    let is_root = rustix::process::geteuid().is_root();
     if !is_root {
         crate::support::skip("another user can be had by root only");
     }
     is_root
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn limits_and_mask_hold_for_the_handler() {
     let script = "ulimit -n > $OUT; ulimit -t >> $OUT; ulimit -d >> $OUT; umask >> $OUT";
@@ -67,12 +68,23 @@ async fn limits_and_mask_hold_for_the_handler() {
     assert_eq!((outcome, told.as_str()), (Outcome::Code(0), "64\n7\n65536\n0027\n"));
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_handler_that_wants_more_memory_than_it_may_have_fails_by_itself() {
     require!("python3");
     let script = "exec python3 -c 'x = bytearray(256 * 1024 * 1024)'";
     let (outcome, _) = Place::new().run(script, "limits = { memory = \"64MiB\" }").await;
     assert_eq!(outcome, Outcome::Code(1));
+}
+
+#[cfg(target_os = "macos")]
+#[tokio::test]
+async fn macos_rejects_a_limit_for_memory_and_names_the_key() {
+    let place = Place::new();
+    let daemon = place.daemon("exit 0", "limits = { memory = \"64MiB\" }");
+    daemon.notify("orders").await.unwrap();
+    let (_, reason) = daemon.failure().await;
+    assert!(reason.contains("remove 'limits.memory'"), "{reason}");
 }
 
 #[tokio::test]
@@ -106,7 +118,7 @@ async fn an_account_that_cannot_be_had_keeps_the_daemon_from_starting() {
 #[tokio::test]
 async fn c075_a_run_that_takes_too_long_is_ended_and_its_slot_used_again() {
     let place = Place::new();
-    let ready = place.file("ready").display().to_string();
+    let ready = quoted(place.file("ready"));
     let script = format!("trap '' TERM; echo $$ > {ready}; while :; do sleep 1; done");
     let keys = "timeout = \"500ms\"\nstop_grace = \"200ms\"\nbackoff = { first = \"10ms\", max = \"20ms\" }";
     let daemon = place.daemon(&script, keys);
@@ -124,9 +136,9 @@ async fn a_kill_finds_what_left_the_group_and_even_the_session() {
     let (stayed, left) = (place.file("stayed"), place.file("left"));
     let script = format!(
         "trap '' TERM; set -m; (trap '' TERM; echo $(sh -c 'echo $PPID') > {}; sleep 300) & setsid sh -c \
-         'trap \"\" TERM; echo $$ > {}; sleep 300' & while :; do sleep 1; done",
-        stayed.display(),
-        left.display()
+         'trap \"\" TERM; echo $$ > \"$0\"; sleep 300' {} & while :; do sleep 1; done",
+        quoted(&stayed),
+        quoted(&left)
     );
     let daemon = place.daemon(&script, "timeout = \"1s\"\nstop_grace = \"100ms\"");
     daemon.notify("orders").await.unwrap();
@@ -211,12 +223,13 @@ async fn as_process_one_it_reaps_orphans_and_keeps_the_status_of_its_own_childre
         return;
     }
     let place = Place::new();
-    let zombies = place.file("zombies").display().to_string();
+    let zombies = place.file("zombies");
     // The script creates orphans that exit almost immediately. The resident handler waits until they are gone, and then
     // counts the unreaped zombies.
     let script = format!(
         "for i in 1 2 3 4 5; do setsid sh -c '(sleep 0.2) &' ; done; sleep 7; ps -eo stat= | grep -c ^Z > \
-         {zombies}.tmp; mv {zombies}.tmp {zombies}; exit 5"
+         {0}.tmp; mv {0}.tmp {0}; exit 5",
+        quoted(&zombies)
     );
     let text = format!(
         "[state]\ndir = {:?}\n[log]\nlevel = \"info\"\n[[notification]]\nname = \"//n\"\nenabled = \

@@ -3,7 +3,7 @@
 use super::daemon::shell;
 use super::process::{FINISH_ALL, Process};
 use super::site::Site;
-use crate::support::until;
+use crate::support::{Ended, until, within, without_server};
 use std::fs;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -21,7 +21,7 @@ async fn a_full_log_disk_is_named_on_stderr_and_raises_a_warning() {
 #[tokio::test(flavor = "multi_thread")]
 async fn references_in_env_are_resolved_and_hide_no_variable() {
     let site = Site::new(&["Orders"]).await;
-    let keys = "env = { A = '${file:secret}:${env:TOKEN}', B = 'x${y}${env:NOT_SET}' }";
+    let keys = "env = { A = '${file:secret}:${env:TOKEN}', B = 'x${y}' }";
     let app = shell("Orders", "echo $A $B $TOKEN > new; mv new seen # ${env:TOKEN}", keys);
     let mut activator = Process::configured(&site.embedded.emulator.connection_string("Sales"), &app);
     activator.replace("secret", "hunter-1\n");
@@ -30,13 +30,25 @@ async fn references_in_env_are_resolved_and_hide_no_variable() {
 
     until("the handler", || activator.file("seen").exists()).await;
     activator.terminate().await;
-    assert_eq!(
-        fs::read_to_string(activator.file("seen")).unwrap(),
-        "hunter-1:hunter-2 x${y}${env:NOT_SET} hunter-2\n"
-    );
+    assert_eq!(fs::read_to_string(activator.file("seen")).unwrap(), "hunter-1:hunter-2 x${y} hunter-2\n");
     let log = activator.log();
-    assert!(log.contains("env.B: environment variable 'NOT_SET' is not set"), "{log}");
     assert!(log.contains("reference in args") && !log.contains("hunter-"), "{log}");
+}
+
+#[tokio::test]
+async fn a_reference_in_env_that_cannot_be_resolved_fails_the_check_and_the_start() {
+    for (reference, cause) in
+        [("${file:signing.key}", "signing.key"), ("${env:NOT_SET}", "'NOT_SET' is not set")]
+    {
+        let app = shell("Orders", "exit 0", &format!("env = {{ KEY = '{reference}' }}"));
+        let activator = Process::configured("Server=127.0.0.1,1;Database=Sales;User ID=a;Password=b", &app);
+        let file = activator.file("activator.toml");
+        for command in [&["activator", "check"][..], &["activator", "run", "--config"]] {
+            let ended: Ended = within(without_server(command).arg(&file).output()).await.unwrap().into();
+            let said = ended.out + &ended.err;
+            assert!(ended.code != Some(0) && said.contains("env.KEY: ") && said.contains(cause), "{said}");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,7 +74,7 @@ async fn a_secret_file_of_env_that_disappears_leaves_the_running_configuration_i
     activator.ready().await;
 
     fs::remove_file(activator.file("secret")).unwrap();
-    until("the rejection", || activator.log().contains("env.A no longer has a value")).await;
+    until("the rejection", || activator.log().contains("env.A: cannot read secret file")).await;
     site.send("Orders", 1).await;
     until("the handler", || activator.file("seen").exists()).await;
     activator.terminate().await;

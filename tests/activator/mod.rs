@@ -1,7 +1,8 @@
 //! The activator with real processes: what handlers receive, how many run, how they end, and what survives the daemon.
 //!
 //! Tests that need no server pass notifications to the daemon directly, as a listener would. The others use `site`, an
-//! emulator with queues and event notifications. Tests that need a shell, signals or `/proc` run only on Unix.
+//! emulator with queues and event notifications. Tests that need a shell or signals run only on Unix, and those that read
+//! `/proc` only on Linux.
 
 #[cfg(unix)]
 mod activated;
@@ -74,7 +75,7 @@ mod run_table;
 mod scaler;
 mod shared_queue;
 pub(crate) mod site;
-#[cfg(unix)]
+#[cfg(target_os = "linux")]
 mod soak;
 #[cfg(unix)]
 mod stalls;

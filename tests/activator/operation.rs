@@ -3,6 +3,7 @@
 use super::daemon::{Daemon, NO_RELAUNCH, config, outcomes, parse, pids, program, shell, within};
 use super::site::{order, status, until};
 use crate::activator::endpoint::ReservedPort;
+use crate::support::quoted;
 use ssbroker::activator::control::{self, Answer, Request, socket_path};
 use ssbroker::activator::launch::Outcome;
 use ssbroker::activator::{Activator, Milestone, Record};
@@ -140,7 +141,7 @@ async fn the_history_tells_how_each_run_ended_and_survives_a_restart() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_socket_is_private_goes_with_the_daemon_and_survives_nonsense() {
-    let state = TempDir::new().unwrap();
+    let state = crate::support::folder_for_socket();
     let daemon = Daemon::start(config(state.path(), &shell("orders", "exit 0", "")));
     within(until(state.path(), "orders", |_| Some(()))).await;
     let socket = socket_path(state.path());
@@ -252,7 +253,7 @@ async fn a_service_manager_is_told_ready_alive_and_stopping() {
 /// With one thread, no other task can open the socket in the meantime.
 #[tokio::test]
 async fn the_control_socket_listens_when_the_activator_reports_that_it_is_ready() {
-    let state = TempDir::new().unwrap();
+    let state = crate::support::folder_for_socket();
     let socket = socket_path(state.path());
     let (stop, shutdown) = tokio::sync::mpsc::channel(1);
     let on_milestone = move |milestone: Milestone| {
@@ -269,7 +270,7 @@ async fn the_control_socket_listens_when_the_activator_reports_that_it_is_ready(
 /// Runs the whole program with a service manager's notification socket.
 #[tokio::test(flavor = "multi_thread")]
 async fn systemd_is_told_over_its_socket_and_handlers_do_not_inherit_it() {
-    let state = TempDir::new().unwrap();
+    let state = crate::support::folder_for_socket();
     let (socket, file, seen) =
         (state.path().join("notify"), state.path().join("activator.toml"), state.path().join("seen"));
     let receiver = tokio::net::UnixDatagram::bind(&socket).unwrap();
@@ -277,7 +278,7 @@ async fn systemd_is_told_over_its_socket_and_handlers_do_not_inherit_it() {
         "[state]\ndir = {:?}\n[[notification]]\nname = \"//n\"\nenabled = false\n\
          connection = \"server=x;user id=a;password=b\"\n{}",
         state.path().display().to_string(),
-        shell("orders", &format!("env > {}.new; mv {0}.new {0}", seen.display()), "")
+        shell("orders", &format!("env > {}.new; mv {0}.new {0}", quoted(&seen)), "")
     );
     std::fs::write(&file, text).unwrap();
     let mut daemon = Command::new(program())

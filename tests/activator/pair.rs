@@ -105,7 +105,7 @@ async fn one_that_stands_by_says_so_everywhere_starts_nothing_and_takes_over_wha
     assert!(!log().contains("starting"), "{}", log());
 
     // The other activator releases the lease.
-    assert!(site.owner.release_lease("//notify", other).await.unwrap());
+    site.owner.batch("UPDATE ssbroker.leases SET holder = NULL, beat = beat + 1;").await.unwrap();
     says(port, "/metrics", "ssbroker_activator_pair_active 1").await;
     says(port, "/metrics", "ssbroker_activator_handlers{app=\"Orders\"} 1").await;
     says(port, "/readyz", "ready").await;

@@ -128,7 +128,7 @@ impl Shop {
         let open = "far_service = '//orders/Shop' AND state NOT IN ('DO', 'CD')";
         self.has(1, &format!("sys.conversation_endpoints WITH (NOLOCK) WHERE {open}")).await;
         daemon.stop().await;
-        self.has(1, "ssbroker.dead_letters").await;
+        self.has(2, "ssbroker.dead_letters").await;
     }
 
     /// A handler of kind `launch` or `resident` that receives and replies with its own connection.
@@ -265,14 +265,40 @@ async fn the_login_of_a_launched_handler_reads_only_its_own_dead_letters() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn check_live_warns_if_the_role_hides_the_dead_letters_of_a_launched_handler() {
+async fn check_live_warns_if_the_activator_cannot_see_the_requeued_messages_of_a_launched_handler() {
     let shop = Shop::as_printed("--to-user desk --to-login desk").await;
     let config = shop.config("command = \"sh\"");
-    let warning = async || check_live(&config).await.into_iter().find(|it| it.id == "right-receive");
-    assert_eq!(warning().await, None);
-    shop.owner.batch("ALTER ROLE ssbroker_consumer ADD MEMBER ea;").await.unwrap();
-    assert_eq!(warning().await, None, "the procedure counts them");
-    shop.owner.batch("REVOKE EXECUTE ON ssbroker_internal.dead_letter_state FROM ea;").await.unwrap();
-    shop.owner.batch(&warning().await.unwrap().cure).await.unwrap();
-    assert_eq!(warning().await, None);
+    let warnings = async || {
+        let mut found = check_live(&config).await;
+        found.retain(|it| it.text.contains("requeued dead letters"));
+        found
+    };
+    assert_eq!(warnings().await, []);
+
+    let only_counting = "REVOKE RECEIVE ON OrderQueue FROM ea; ALTER ROLE ssbroker_consumer DROP MEMBER ea;";
+    shop.owner.batch(only_counting).await.unwrap();
+    let found = warnings().await;
+    assert_eq!(Vec::from_iter(found.iter().map(|it| it.id)), ["right-receive", "table-unseen"]);
+
+    for warning in found {
+        shop.owner.batch(&warning.cure).await.unwrap();
+    }
+    assert_eq!(warnings().await, []);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_live_asks_for_each_grant_once() {
+    let as_for_microsofts = "CREATE QUEUE Bills; CREATE USER ea FOR LOGIN ea; GRANT RECEIVE ON NotificationQueue TO ea;
+        GRANT VIEW DEFINITION ON SERVICE::[//orders/Notifications] TO ea; GRANT REFERENCES ON SCHEMA::dbo TO ea;
+        GRANT RECEIVE ON OrderQueue TO ea; GRANT RECEIVE ON Bills TO ea;";
+    let shop = Shop::new(&[OBJECTS, LOGIN, as_for_microsofts]).await;
+    let two =
+        "command = 'sh'\n[[app]]\nname = 'bills'\ncommand = 'sh'\non = { schema = 'dbo', queue = 'Bills' }";
+
+    let found = check_live(&shop.config(two)).await;
+
+    let asking_for = |grant: &str| Vec::from_iter(found.iter().filter(|it| it.cure.contains(grant)));
+    let [once] = asking_for("GRANT VIEW DEFINITION TO")[..] else { panic!("{found:#?}") };
+    assert!(once.text.contains("the same grant is missing for bills"), "{once}");
+    assert!(asking_for("VIEW SERVER STATE").is_empty(), "{found:#?}");
 }

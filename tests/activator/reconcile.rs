@@ -3,7 +3,7 @@
 use super::daemon::{pids, shell};
 use super::site::{Site, cured, login, reader, until, warning};
 use ssbroker::activator::Record;
-use ssbroker::client::{MonitorState, QueueLocation, QueueName, Visible};
+use ssbroker::client::{MonitorState, QueueLocation, QueueName, Visible, test_hooks};
 use ssbroker_emulator::{Fault, Trigger};
 use tempfile::TempDir;
 
@@ -13,11 +13,10 @@ use tempfile::TempDir;
 async fn c051_a_handler_that_exits_without_receive_is_started_again_and_named() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
     let switch = state.path().join("switch");
-    let handler = super::daemon::program();
     let script = format!(
         "[ -e {} ] || exit 0; exec {} digest-handler x Sales dbo Orders",
-        switch.display(),
-        handler.display()
+        crate::support::quoted(&switch),
+        crate::support::quoted_program()
     );
     let daemon = site.daemon(state.path(), &shell("Orders", &script, "pass_connection = true"));
     site.send("Orders", 3).await;
@@ -38,7 +37,7 @@ async fn c051_a_handler_that_exits_without_receive_is_started_again_and_named() 
 async fn a_handler_whose_receive_fails_is_started_again_and_named() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
     let go = state.path().join("go");
-    let script = format!("while [ ! -e {} ]; do sleep 0.02; done", go.display());
+    let script = format!("while [ ! -e {} ]; do sleep 0.02; done", crate::support::quoted(&go));
     let daemon = site.daemon(state.path(), &shell("Orders", &script, ""));
     site.send("Orders", 1).await;
     daemon.launched(1).await;
@@ -237,7 +236,10 @@ async fn c052_no_look_of_ours_changes_a_monitor_or_takes_a_message() {
         assert_eq!(state.ready, Visible::Known(true));
         let monitor = state.monitor.known().flatten().unwrap();
         assert_eq!(monitor.state, MonitorState::Notified);
-        assert_eq!(site.owner.ready_queues(std::slice::from_ref(&queue)).await.unwrap(), [true]);
+        assert_eq!(
+            test_hooks::ready_queues(&site.owner, std::slice::from_ref(&queue)).await.unwrap(),
+            [true]
+        );
         assert!(site.owner.has_ready_messages(&queue).await.unwrap());
     }
     assert_eq!((site.waiting("Orders").await, site.waiting("Notifications").await), (1, 1));
@@ -247,7 +249,7 @@ async fn c052_no_look_of_ours_changes_a_monitor_or_takes_a_message() {
 async fn a_message_that_arrives_while_a_handler_exits_is_not_blamed_on_that_handler() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
     let exit = state.path().join("exit");
-    let script = format!("until rm {} 2> /dev/null; do sleep 0.05; done", exit.display());
+    let script = format!("until rm {} 2> /dev/null; do sleep 0.05; done", crate::support::quoted(&exit));
     let daemon = site.daemon(state.path(), &shell("Orders", &script, ""));
     site.send("Orders", 1).await;
     until(state.path(), "Orders", |app| (app.launches == 1).then_some(())).await;

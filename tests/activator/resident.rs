@@ -1,6 +1,7 @@
 //! Resident handlers always run, regardless of notifications, and the next daemon adopts them.
 
 use super::daemon::{Daemon, config, eventually, pids, program, shell, signal, text, within};
+use crate::support::quoted;
 use ssbroker::activator::Record;
 use std::fs::{File, read_to_string, write};
 use std::process::Stdio;
@@ -55,7 +56,7 @@ async fn resident_processes_survive_the_daemon_and_are_not_doubled() {
 async fn a_log_that_cannot_be_written_costs_its_lines_and_nothing_else() {
     let state = TempDir::new().unwrap();
     let (file, runs) = (state.path().join("activator.toml"), state.path().join("runs.txt"));
-    let script = format!("echo said; echo run >> {}; exit 0", runs.display());
+    let script = format!("echo said; echo run >> {}; exit 0", quoted(&runs));
     write(&file, text(state.path(), &shell("orders", &script, KEYS))).unwrap();
     let mut command = Command::new(program());
     command.args(["activator", "run", "--config"]).arg(&file).stderr(Stdio::from(full_disk()));

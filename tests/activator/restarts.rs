@@ -2,6 +2,7 @@
 
 use super::daemon::{Daemon, config, eventually, is_running, pids, program, shell, signal, text, within};
 use super::site::{order, until};
+use crate::support::quoted;
 use ssbroker::activator::control::Request;
 use ssbroker::activator::journal::{Entry, Journal, JournalError, Process, Replay};
 use ssbroker::activator::launch::{LaunchId, Outcome, Target};
@@ -217,11 +218,12 @@ async fn two_daemons_do_not_share_a_state_folder() {
 
 /// Kills the whole program with SIGKILL. The next daemon leaves alone a process that merely has the id of an earlier
 /// handler.
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn c077_after_kill_9_its_handlers_are_taken_up_and_no_stranger_is_signalled() {
     let state = TempDir::new().unwrap();
     let (file, log) = (state.path().join("activator.toml"), state.path().join("pids"));
-    let script = format!("echo $$ >> {}; {SLEEPER}", log.display());
+    let script = format!("echo $$ >> {}; {SLEEPER}", quoted(&log));
     std::fs::write(&file, text(state.path(), &shell("orders", &script, "max = 3"))).unwrap();
     let started = || {
         let text = std::fs::read_to_string(&log).unwrap_or_default();

@@ -2,6 +2,7 @@
 //! processes.
 
 use super::daemon::{Daemon, config, eventually, is_running, number_in, outcomes, parse, shell};
+use crate::support::quoted;
 use ssbroker::activator::launch::Outcome;
 use ssbroker::activator::{ActivatorError, Record};
 use std::time::{Duration, Instant};
@@ -9,7 +10,7 @@ use tempfile::TempDir;
 
 /// A handler script that writes its process id to `ready` once it has set up `trap`.
 fn prepared(folder: &TempDir, trap: &str) -> String {
-    let ready = folder.path().join("ready").display().to_string();
+    let ready = quoted(folder.path().join("ready"));
     format!("{trap}; echo $$ > {ready}; while :; do sleep 1; done")
 }
 
@@ -40,7 +41,7 @@ async fn a_handler_that_ends_when_asked_is_not_killed() {
 async fn after_the_grace_a_handler_is_killed_with_everything_it_started() {
     let folder = TempDir::new().unwrap();
     let grandchild = folder.path().join("grandchild");
-    let trap = format!("trap '' TERM; sleep 300 & echo $! > {}", grandchild.display());
+    let trap = format!("trap '' TERM; sleep 300 & echo $! > {}", quoted(&grandchild));
     let daemon = start(&folder, &prepared(&folder, &trap), "stop_grace = \"200ms\"").await;
     let grandchild = number_in(&grandchild).await;
     assert!(is_running(grandchild));
@@ -65,7 +66,7 @@ async fn a_second_request_kills_without_waiting_for_the_grace() {
 async fn a_legacy_handler_finishes_its_work_without_a_signal() {
     let folder = TempDir::new().unwrap();
     let script =
-        format!("cd {}; echo $$ > ready; until [ -e go ]; do sleep 0.05; done", folder.path().display());
+        format!("cd {}; echo $$ > ready; until [ -e go ]; do sleep 0.05; done", quoted(folder.path()));
     let daemon = start(&folder, &script, "legacy = true").await;
 
     daemon.request_stop().await;
@@ -81,7 +82,7 @@ async fn a_legacy_handler_finishes_its_work_without_a_signal() {
 async fn the_child_of_a_legacy_handler_outlives_it_and_the_daemon() {
     let folder = TempDir::new().unwrap();
     let child = "while [ -e ready ]; do sleep 0.05; done; echo output; echo 1 > finished";
-    let script = format!("cd {}; echo $$ > ready; ({child}) &", folder.path().display());
+    let script = format!("cd {}; echo $$ > ready; ({child}) &", quoted(folder.path()));
     let daemon = start(&folder, &script, "legacy = true").await;
     daemon.outcomes(1).await;
     daemon.stop().await;
@@ -95,7 +96,7 @@ async fn the_child_of_a_legacy_handler_that_was_killed_is_stopped() {
     let folder = TempDir::new().unwrap();
     let child = folder.path().join("child");
     let script =
-        format!("cd {}; sleep 300 & echo $! > child; echo $$ > ready; kill -9 $$", folder.path().display());
+        format!("cd {}; sleep 300 & echo $! > child; echo $$ > ready; kill -9 $$", quoted(folder.path()));
     let daemon = start(&folder, &script, "legacy = true\nbackoff = { first = \"5m\" }").await;
 
     let child = number_in(&child).await;

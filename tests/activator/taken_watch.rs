@@ -42,7 +42,7 @@ async fn an_added_application_waits_until_the_other_activator_is_replaced() {
     std::fs::write(&file, first + &posting_to(&endpoint)).unwrap();
     reload.reload().await;
     let found = warning(&state, "billing", TAKEN).await;
-    assert!(found.text.contains("billing waits") && found.text.contains("a restart"), "{found:?}");
+    assert!(found.text.contains("billing waits"), "{found:?}");
     assert!(found.cure.contains("`ssbroker watch subscribe Parcels billing --yes`"), "{found:?}");
     assert_eq!(endpoint.texts(), [""; 0]);
 
@@ -53,12 +53,16 @@ async fn an_added_application_waits_until_the_other_activator_is_replaced() {
 }
 
 #[tokio::test]
-async fn an_application_of_the_first_configuration_only_warns() {
+async fn an_application_of_the_first_configuration_waits_too() {
     let (site, state) = (site().await, tempfile::tempdir().unwrap());
     let endpoint = Endpoint::start(|_| Answer::status(204));
     let daemon = site.daemon(state.path(), &posting_to(&endpoint));
 
-    assert!(warning(state.path(), "billing", TAKEN).await.text.contains("each miss the events"));
+    let found = warning(state.path(), "billing", TAKEN).await;
+    assert!(found.text.contains("billing waits"), "{found:?}");
+    assert_eq!(endpoint.texts(), [""; 0]);
+
+    site.run(found.cure.rsplit(": ").next().unwrap()).await;
     endpoint.requests(1).await;
     daemon.stop().await;
 }
@@ -67,13 +71,6 @@ async fn an_application_of_the_first_configuration_only_warns() {
 async fn no_other_warning_completes_the_wrong_set_up() {
     let (site, state) = (site().await, tempfile::tempdir().unwrap());
     let app = billing("kind = 'launch'\ncommand = 'none'\nreenable = {}");
-    let daemon = site.daemon(state.path(), &app);
-    for id in ["notification-missing", "disabled-unheard"] {
-        let cure = warning(state.path(), "billing", id).await.cure;
-        assert!(cure.contains(TAKEN) && !cure.contains("CREATE"), "{cure}");
-    }
-    daemon.stop().await;
-
     let text = config_text(state.path(), &site.embedded.emulator.connection_string("Sales"), &app);
     let live = check_live(&parse(&text)).await;
     assert!(live.iter().any(|it| it.id == TAKEN), "{live:#?}");

@@ -120,7 +120,8 @@ def a_dead_letter_is_found_edited_requeued_and_handled(page, demo):
 
 def an_update_keeps_a_half_filled_form_and_a_selection(page, demo):
     open_section(page, "Overview")
-    page.get_by_role("heading", level=1).select_text()
+    # The selection lies in the part that changes.
+    page.locator("#queues").get_by_role("link", name="Oldest").select_text()
     selected = page.evaluate("getSelection().toString()")
     demo.sql("CREATE QUEUE dbo.Arrived;")
     expect(page.get_by_role("link", name="dbo.Arrived")).to_be_visible()
@@ -196,10 +197,10 @@ def a_stopped_console_is_reported(page, demo):
 
 
 def save_pictures(page, folder):
-    # The charts need some history. This ends near the peak of the demo's second burst.
+    # The charts need some history. This ends after the demo's second burst.
     open_invoices(page)
-    page.wait_for_timeout(79_000)
-    page.screenshot(path=Path(folder, "scaling.png"), clip={"x": 0, "y": 0, "width": 1280, "height": 756})
+    page.wait_for_timeout(93_000)
+    page.screenshot(path=Path(folder, "scaling.png"), clip=page.get_by_role("figure").bounding_box())
     for name in ("Map", "Jobs and retries", "Schedules", "Dead letters", "Watches", "Applications", "Overview"):
         open_section(page, name)
         page.wait_for_load_state()

@@ -2,16 +2,32 @@
 """Causes incidents, and handles them in Chromium from the console's overview, as an operator on call would.
 
 usage: incidents.py PROGRAM CHROMIUM [PART OF A TEST'S NAME]
+
+If the variable PICTURES names a folder, some tests save pictures of their pages there.
 """
 
+import os
 import re
 import sys
+from pathlib import Path
 
 from playwright.sync_api import Locator, Page, expect, sync_playwright
 from stage import PASSWORD, TIMEOUT_SECONDS, Stage, dead_letters, dialogs, until
 
 GREEN = "Everything is flowing"
 MAX_CLICKS = 3
+
+# Its processes run until the stage removes its folder.
+RESIDENT = """
+[[app]]
+name = "billing"
+kind = "resident"
+on = {{ database = "Shop", schema = "dbo", queue = "Replies" }}
+min = {count}
+max = {count}
+command = "sh"
+args = ["-c", "while [ -d {folder} ]; do sleep 1; done"]
+"""
 
 
 def headline(page: Page) -> Locator:
@@ -31,6 +47,15 @@ def solve(page: Page, outcome: str, *clicks: Locator) -> None:
     for target in clicks:
         target.click()
     expect(page.get_by_role("status")).to_contain_text(outcome)
+
+
+def tile(page: Page, label: str) -> Locator:
+    return page.locator(".tiles div", has=page.get_by_text(label, exact=True)).locator("dd")
+
+
+def save_picture(page: Page, name: str) -> None:
+    if folder := os.environ.get("PICTURES"):
+        page.screenshot(path=Path(folder, f"{name}.png"), full_page=True)
 
 
 def turns_green(page: Page) -> None:
@@ -116,7 +141,7 @@ def a_mailing_is_cancelled_and_the_search_is_kept_at_every_step(page: Page, stag
     expect(page.get_by_role("searchbox")).to_have_value("spring")
     until("the invoices arrive", lambda: stage.delivered == [b"invoice"] * 2)
     turns_green(page)
-    expect(page.locator(".tiles div", has_text="Dead letters").locator("dd")).to_have_text("0")
+    expect(tile(page, "Dead letters")).to_have_text("0")
 
 
 def dead_letters_of_one_cause_among_three_are_requeued(page: Page, stage: Stage) -> None:
@@ -198,6 +223,47 @@ def a_stale_watch_and_a_killed_activator_are_named(page: Page, stage: Stage) -> 
     expect(headline(page)).to_have_text("The current state is unknown")
 
 
+def an_open_page_follows_the_stop_and_the_return_of_the_activator(page: Page, stage: Stage) -> None:
+    activator = stage.start_activator(other_applications=RESIDENT.format(count=4, folder=stage.folder))
+    page.goto(stage.start_console().replace("/?", "/application?name=billing&"))
+    expect(tile(page, "Running")).to_contain_text("4 of 4")
+    page.evaluate("window.isFirstLoad = true")
+    headline(page).select_text()
+    save_picture(page, "activator-running")
+
+    activator.terminate()
+    activator.wait()
+    expect(tile(page, "Running")).to_have_text("unknown")
+    expect(page.locator("header.page")).to_contain_text("Activator does not answer")
+    expect(page.get_by_role("figure")).to_contain_text("max 4")
+    save_picture(page, "activator-stopped")
+
+    stage.start_activator(other_applications=RESIDENT.format(count=2, folder=stage.folder))
+    expect(tile(page, "Running")).to_contain_text("2 of 2")
+    expect(page.get_by_role("figure")).to_contain_text("max 2")
+    expect(page.locator("#application")).not_to_contain_text("does not answer")
+    expect(page.locator(".runs tbody tr")).to_have_count(4)
+    assert page.evaluate("window.isFirstLoad")
+    save_picture(page, "activator-back")
+
+
+def an_open_page_follows_a_dropped_queue_and_reports_a_failed_refresh(page: Page, stage: Stage) -> None:
+    stage.sql("CREATE QUEUE dbo.Brief;")
+    page.goto(stage.start_console().replace("/?", "/queue?name=%5Bdbo%5D.%5BBrief%5D&"))
+    expect(page.locator("header.page")).to_contain_text("Healthy")
+    stage.sql("DROP QUEUE dbo.Brief;")
+    expect(headline(page)).to_have_text("No such queue")
+    stage.sql("CREATE QUEUE dbo.Brief;")
+    expect(page.get_by_text("No message is waiting")).to_be_visible()
+
+    page.route("**/queue?*", lambda route: route.fulfill(status=502, body="<h1>Bad Gateway</h1>"))
+    expect(page.get_by_role("alert")).to_contain_text("this page is out of date")
+    expect(page.locator("#queue")).to_have_css("filter", "grayscale(1)")
+    save_picture(page, "refresh-failed")
+    page.unroute("**/queue?*")
+    expect(page.get_by_role("alert")).to_be_hidden()
+
+
 def another_database_is_named_and_its_queue_is_enabled(page: Page, stage: Stage) -> None:
     stage.sql(*(f"CREATE QUEUE dbo.Region{number:03};" for number in range(200)))
     stage.sql("ALTER QUEUE dbo.Region171 WITH STATUS = OFF;")
@@ -233,6 +299,8 @@ TESTS = (
     a_list_is_reloaded_when_a_slow_action_ends,
     undeliverable_messages_and_leaked_conversations_are_named,
     a_stale_watch_and_a_killed_activator_are_named,
+    an_open_page_follows_the_stop_and_the_return_of_the_activator,
+    an_open_page_follows_a_dropped_queue_and_reports_a_failed_refresh,
     another_database_is_named_and_its_queue_is_enabled,
     a_backlog_without_a_consumer_is_named_and_is_seen_to_drain,
 )

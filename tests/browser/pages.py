@@ -114,7 +114,8 @@ def cause_trouble(stage: Stage) -> None:
             message_type_name, validation, priority)
         SELECT N'[dbo].[Replies]', SYSUTCDATETIME(), later, 0, NEWID(), later, 0, NEWID(), NEWID(), 0, N'web',
             N'DEFAULT', N'DEFAULT', N'N', 5 FROM (VALUES (DATEADD(hour, 1, SYSUTCDATETIME()))) AS lease (later);""",
-        """EXEC ssbroker.schedule N'web', N'ordres', N'invoices', @cron = N'0 18 L * *';
+        """EXEC ssbroker.set_target N'ordres', N'shared';
+        EXEC ssbroker.schedule N'web', N'ordres', N'invoices', @cron = N'0 18 L * *';
         EXEC ssbroker_internal.change_schedule N'web', N'invoices', 'run';""",
         "EXEC ssbroker.set_jobs N'dbo.Replies', @paused = 1, @rate = N'100/m', @reason = N'migration';",
         """INSERT INTO ssbroker.unsent (noted, from_service_name, to_service_name, contract_name, message_type_name, error_code, reason)

@@ -135,22 +135,33 @@ fn a_program_that_cannot_be_started_here_is_named_with_what_to_do() {
 
 #[cfg(unix)]
 #[test]
-fn windows_line_ends_in_a_script_are_a_warning() {
+fn windows_line_ends_are_an_error_if_they_keep_the_script_from_running() {
+    const ERROR: (Option<i32>, bool) = (Some(1), true);
+    const WARNING: (Option<i32>, bool) = (Some(0), true);
+    const NOTHING: (Option<i32>, bool) = (Some(0), false);
+    const DIRECT: &str = "command = './reader'";
+
     let folder = tempfile::tempdir().unwrap();
-    for (name, content, app, is_warned) in [
-        ("reader", "#!/bin/sh\r\nexit\r\n", "command = './reader'", true),
-        ("reader", "#!/bin/sh -e\r\n", "command = './reader'", true),
-        ("reader", "#!/bin/sh\necho '\r\n'", "command = './reader'", false),
-        ("reader.sh", "exit\r\n", "command = 'sh'\nargs = ['./reader.sh']\nwork_dir = '.'", true),
-        ("reader.py", "pass\r\n", "command = 'python3'\nargs = ['reader.py']\nwork_dir = '.'", false),
+    for (name, content, app, expected) in [
+        ("reader", "#!/bin/sh\r\nexit\r\n", DIRECT, ERROR),
+        ("reader", "#!/bin/sh -e\r\n", DIRECT, ERROR),
+        ("reader", "#!/usr/bin/perl\r\n", DIRECT, ERROR),
+        ("reader", "#! /usr/bin/env node\r\n", DIRECT, ERROR),
+        ("reader", "#!/usr/bin/env -S bash -e\r\n", DIRECT, ERROR),
+        ("reader", "#!/usr/bin/python3 -u\r\n", DIRECT, ERROR),
+        ("reader", "#!/usr/bin/perl -w\r\n", DIRECT, WARNING),
+        ("reader", "#!/usr/bin/env -S python3 -u\r\n", DIRECT, WARNING),
+        ("reader", "#!/bin/sh\necho '\r\n'", DIRECT, NOTHING),
+        ("reader.sh", "exit\r\n", "command = 'sh'\nargs = ['./reader.sh']\nwork_dir = '.'", ERROR),
+        ("reader.py", "pass\r\n", "command = 'python3'\nargs = ['reader.py']\nwork_dir = '.'", NOTHING),
     ] {
         std::fs::write(folder.path().join(name), content).unwrap();
         let output = check(&written(folder.path(), CONNECTION, app));
         let said = String::from_utf8_lossy(&output.stderr);
         assert_eq!(
             (output.status.code(), said.contains("Windows line end")),
-            (Some(0), is_warned),
-            "{app}: {said}"
+            expected,
+            "{content:?}: {said}"
         );
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! `activator_check`, `activator_live`, `activator_convert` and `activator_run` beside this file cover the rest.
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
@@ -62,7 +63,7 @@ async fn a_look_that_the_server_refuses_exits_4() {
 /// Exit code 4: the socket belongs to another user's daemon.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_daemon_of_another_user_cannot_be_asked_which_exits_4() {
-    let folder = TempDir::new().unwrap();
+    let folder = crate::support::folder_for_socket();
     let state = folder.path().join("state");
     std::fs::create_dir(&state).unwrap();
     let _daemon = UnixListener::bind(state.join("activator.sock")).unwrap();
@@ -80,6 +81,7 @@ async fn a_state_folder_that_the_system_refuses_exits_4() {
     let folder = TempDir::new().unwrap();
     let (file, state) = (folder.path().join("activator.toml"), folder.path().join("state"));
     config(&file, "server=x;user id=a;password=b", false);
+    std::fs::set_permissions(&file, PermissionsExt::from_mode(0o644)).unwrap();
     std::fs::create_dir(&state).unwrap();
     deny(&state);
     let program = Unprivileged::new();
@@ -93,7 +95,7 @@ async fn a_state_folder_that_the_system_refuses_exits_4() {
 /// Exit code 5: a signal arrives while the command waits for an answer.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signal_while_a_command_waits_for_an_answer_exits_5() {
-    let folder = TempDir::new().unwrap();
+    let folder = crate::support::folder_for_socket();
     let socket = UnixListener::bind(folder.path().join("activator.sock")).unwrap();
     for arguments in
         [&["status"][..], &["kick", "orders"], &["pause"], &["resume"], &["restart"], &["reload"]]
@@ -154,7 +156,6 @@ async fn interrupted<T>(mut command: Command, connected: impl Future<Output = T>
 
 /// Makes a folder unusable for an unprivileged command, but leaves its parent readable.
 fn deny(folder: &Path) {
-    use std::os::unix::fs::PermissionsExt;
     std::fs::set_permissions(folder.parent().unwrap(), PermissionsExt::from_mode(0o755)).unwrap();
     std::fs::set_permissions(folder, PermissionsExt::from_mode(0o000)).unwrap();
 }

@@ -320,7 +320,7 @@ async fn what_a_fed_handler_takes_is_checked_where_there_is_one() {
     assert!(cure(&text, "feed-tables").contains("05-dead-letters.sql"), "{text}");
     let ends = format!("{fed}\nfeed = {{ dead_letter = \"end\" }}");
     let (code, text) = place.check(&ends).await;
-    assert!(code == 0 && text.contains("without it the feed stops"), "{code}\n{text}");
+    assert!(code == 0 && text.contains("can stay in the queue"), "{code}\n{text}");
     assert!(cure(&text, "feed-tables").contains("05-dead-letters.sql"), "{text}");
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let script = std::fs::read_to_string(root.join("sql/05-dead-letters.sql")).unwrap();

@@ -201,6 +201,7 @@ async fn new_folders_get_their_mode_under_a_strict_umask_even_if_the_log_is_in_t
     daemon.stop().await;
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn an_inherited_ignored_sigchld_hides_no_exit_code() {
     let embedded = Embedded::start().await;
@@ -290,6 +291,7 @@ async fn what_a_handler_complains_of_is_in_the_log_once_with_its_application() {
     assert!(complaints.len() == 1 && complaints[0].contains("worker"), "{said}");
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn c065_a_password_from_environment_file_or_text_logs_in_and_shows_up_nowhere() {
     let embedded = Embedded::start().await;

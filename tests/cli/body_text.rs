@@ -10,7 +10,7 @@ use super::stored::start_with_tables;
 use crate::support::Ended;
 
 const TO_ORDERS: [&str; 4] = ["//shop/web", "//shop/orders", "--contract=//shop/order", "--type=//shop/new"];
-const WORDS: &str = include_str!("../../src/client/values/body/detect/tests/words.txt");
+const WORDS: &str = include_str!("words.txt");
 
 fn lines(ended: &Ended) -> Vec<Value> {
     assert_eq!(ended.code, Some(0), "{ended:?}");
@@ -26,8 +26,12 @@ fn text(text: &str, encoding: &str) -> Value {
 }
 
 async fn send_lines(server: &AtServer, input: &str, options: &[&str]) {
-    let sent =
-        server.run_with(&[&["send", "--lines"], &TO_ORDERS[..], options].concat(), input.as_bytes()).await;
+    let sent = server
+        .run_with(
+            &[&["send", "--lines", "--share-dialog"], &TO_ORDERS[..], options].concat(),
+            input.as_bytes(),
+        )
+        .await;
     assert_eq!(sent.code, Some(0), "{sent:?}");
 }
 
@@ -47,18 +51,21 @@ async fn receive(server: &AtServer, count: usize, options: &[&str]) -> Ended {
 async fn words_in_many_scripts_come_back_with_and_without_the_option() {
     let server = AtServer::start(SHOP).await;
     let languages = WORDS.lines().filter(|line| !line.starts_with('#'));
-    let words: Vec<&str> = languages.flat_map(|line| line.split(' ').skip(2).take(3)).collect();
-    for charset in [Charset::Utf16, Charset::Utf8, Charset::Windows1252] {
-        let words: Vec<_> = words.iter().filter(|word| Body::text_in(word, charset).is_ok()).collect();
-        let option = format!("--encoding={charset}");
-        let input: Vec<_> = words.iter().map(|word| json!({"body": {"text": word}}).to_string()).collect();
-        send_lines(&server, &input.join("\n"), &[&option]).await;
-        let detected = bodies(&server.run(&["peek", "dbo.OrderQueue", "--max=1000"]).await);
-        assert_eq!(detected.len(), words.len());
-        for (body, word) in detected.iter().zip(&words) {
-            assert_eq!(body["text"], **word, "{charset}");
-        }
-        let expected: Vec<_> = words.iter().map(|word| text(word, charset.name())).collect();
+    let words: Vec<&str> = languages.flat_map(|line| line.split(' ').skip(1)).collect();
+    let as_lines =
+        |words: &[&str]| String::from_iter(words.iter().map(|word| format!("{}\n", json!({"body": word}))));
+
+    send_lines(&server, &as_lines(&words), &[]).await;
+    let received = bodies(&receive(&server, words.len(), &[]).await);
+    assert_eq!(Vec::from_iter(received.iter().map(|body| body["text"].as_str().unwrap())), words);
+
+    for name in ["utf-16", "utf-8", "windows-1252", "windows-1250", "Shift_JIS"] {
+        let charset: Charset = name.parse().unwrap();
+        let words: Vec<_> =
+            words.iter().copied().filter(|word| Body::text_in(word, charset).is_ok()).collect();
+        let option = format!("--encoding={name}");
+        send_lines(&server, &as_lines(&words), &[&option]).await;
+        let expected: Vec<_> = words.iter().map(|word| text(word, name)).collect();
         assert_eq!(bodies(&receive(&server, words.len(), &[&option]).await), expected);
     }
 }
@@ -80,14 +87,15 @@ async fn what_tsql_sends_is_its_text_or_base64() {
     assert_eq!(
         peek(&[]).await[..5],
         [
-            text("{\"city\": \"Köln\"}", "windows-1252"),
-            text("Müller", "windows-1252"),
+            json!({"base64": "eyJjaXR5IjogIkv2bG4ifQ=="}),
+            json!({"base64": "TfxsbGVy"}),
             text("دمشق", "utf-16"),
             json!({"text": "<a>я</a>", "encoding": "utf-16", "bom": true}),
             json!({"base64": "AAAAKg=="}),
         ]
     );
     assert_eq!(peek(&["--encoding=utf-16"]).await[5], text("歯", "utf-16"));
+    assert_eq!(peek(&["--encoding=1252"]).await[1], text("Müller", "windows-1252"));
     assert_eq!(peek(&["--encoding=utf-8"]).await[1], json!({"base64": "TfxsbGVy"}));
     assert_eq!(peek(&["--encoding=bytes"]).await[5], json!({"base64": "b2s="}));
     let unknown = server.run(&["tail", "dbo.OrderQueue", "--encoding=ebcdic"]).await;

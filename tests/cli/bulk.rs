@@ -76,6 +76,28 @@ async fn retries_in_order(server: &AtServer) -> Vec<i64> {
 }
 
 #[tokio::test]
+async fn the_pending_messages_of_many_conversations_are_counted_together() {
+    let count = 600;
+    let server = start_with_tables().await;
+    let dialogs = format!(
+        "ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF;
+         DECLARE @dialog uniqueidentifier, @n int = 0;
+         WHILE @n < {count}
+         BEGIN
+             BEGIN DIALOG @dialog FROM SERVICE [//shop/web] TO SERVICE '//shop/orders' ON CONTRACT [//shop/order]
+                 WITH ENCRYPTION = OFF;
+             SEND ON CONVERSATION @dialog MESSAGE TYPE [//shop/new] (N'order');
+             SET @n += 1;
+         END;"
+    );
+    server.batch(&dialogs).await;
+
+    let preview = run_in_batches(&server, &["end", "--service=//shop/web"], count).await;
+
+    assert!(preview.err.contains(&format!("{count} pending messages")), "{}", preview.err);
+}
+
+#[tokio::test]
 async fn letters_are_requeued_and_run_in_batches_and_in_order() {
     // That is more than one request takes.
     let count = 1_100;

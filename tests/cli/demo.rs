@@ -207,7 +207,7 @@ fn an_unreadable_file_is_named_and_skipped_and_the_rest_goes_on() {
 /// files.
 #[test]
 fn a_busy_folder_is_sent_as_far_as_it_can_be_and_nothing_panics() {
-    let tree = tempfile::tempdir().unwrap();
+    let tree = crate::support::folder_for_socket();
     let root = tree.path().to_owned();
     for number in 0..200 {
         fs::write(root.join(format!("file {number}")), vec![1; number * 50]).unwrap();
@@ -249,6 +249,7 @@ fn handlers_grow_with_the_backlog_each_step_after_a_notification() {
     println!("{}", demo.numbers);
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn an_interruption_kills_no_busy_handler_and_cuts_no_connection() {
     let child = command(&["--messages", "8", "--work", "5m", "--min", "2"]).spawn().unwrap();
@@ -261,6 +262,7 @@ fn an_interruption_kills_no_busy_handler_and_cuts_no_connection() {
 
 /// When a handler is killed by SIGKILL mid-run, its messages return to the queue. Another handler answers each exactly
 /// once.
+#[cfg(target_os = "linux")]
 #[test]
 fn a_killed_handler_leaves_every_message_verified_once() {
     let child =

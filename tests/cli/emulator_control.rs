@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use ssbroker::client::{Broker, QueueLocation, QueueName};
+use ssbroker::client::{Broker, QueueLocation, QueueName, test_hooks};
 
 use super::emulator::{Running, start};
 use crate::support::blocking_command;
@@ -47,6 +47,7 @@ async fn faults_spare_the_scripts_and_begin_anew_with_the_data_after_a_reset() {
 #[tokio::test]
 async fn a_sender_goes_on_after_a_reset_has_removed_its_dialog() {
     let (_running, broker) = started("CREATE QUEUE q; CREATE SERVICE s ON QUEUE q ([DEFAULT])", &[]).await;
+    broker.share_dialogs("s");
     let sender = broker.sender("s", "s");
     for _ in 0..2 {
         sender.send("DEFAULT", ssbroker::Body::utf8("x")).await.unwrap();
@@ -60,10 +61,11 @@ async fn a_sender_goes_on_after_a_reset_has_removed_its_dialog() {
 async fn more_queues_are_polled_than_one_query_can_name() {
     let script: String = (0..550).map(|n| format!("CREATE QUEUE q{n};")).collect();
     let (_running, broker) = started(&(script + "CREATE SERVICE s ON QUEUE q543 ([DEFAULT])"), &[]).await;
+    broker.share_dialogs("s");
     let sender = broker.sender("s", "s");
     sender.send("DEFAULT", ssbroker::Body::utf8("x")).await.unwrap();
     let queue = |n| QueueLocation::from(QueueName::in_schema("dbo", format!("q{n}")).unwrap());
-    let ready = broker.ready_queues(&(0..550).map(queue).collect::<Vec<_>>()).await.unwrap();
+    let ready = test_hooks::ready_queues(&broker, &(0..550).map(queue).collect::<Vec<_>>()).await.unwrap();
     assert_eq!((0..550).filter(|n| ready[*n]).collect::<Vec<_>>(), [543]);
 }
 

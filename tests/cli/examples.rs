@@ -11,7 +11,7 @@ use super::at_server::AtServer;
 use super::jobs::add_jobs;
 use super::messages::SHOP;
 use super::stored::start_with_tables;
-use crate::support::{Ended, ResultTypes, path_with_program, without_server};
+use crate::support::{Ended, ResultTypes, path_with_program, with_small_stack, without_server};
 
 const SENDS: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; GRANT SEND ON SERVICE::[//shop/orders] TO u; \
                      GRANT REFERENCES ON CONTRACT::[//shop/order] TO u;";
@@ -31,8 +31,8 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("peek", &["GRANT SELECT ON dbo.OrderQueue TO u;"]),
     ("tail", &["GRANT SELECT ON dbo.OrderQueue TO u;"]),
     ("find", &["GRANT SELECT ON dbo.OrderQueue TO u;"]),
-    // The user that began a conversation owns it.
-    ("end", &[SENDS]),
+    // The user that began a conversation owns it. The role lets it count the pending messages.
+    ("end", &[SENDS, "ALTER ROLE ssbroker_sender ADD MEMBER u;"]),
     ("timer", &[SENDS, "GRANT SEND ON SERVICE::[//shop/web] TO u;"]),
     ("dlq list", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("dlq show", &["GRANT SELECT, UPDATE ON SCHEMA::ssbroker TO u;"]),
@@ -250,7 +250,8 @@ async fn every_command_has_an_example_that_a_test_runs() {
 fn shell(example: &str, folder: &Path, connection: &str) -> Command {
     let mut shell = Command::new("sh");
     shell
-        .args(["-c", example])
+        .args(["-c", &with_small_stack(example)])
+        .env_remove("CLICOLOR_FORCE")
         .env("PATH", path_with_program())
         .env("SSBROKER_CONNECTION", connection)
         .current_dir(folder);

@@ -52,6 +52,7 @@ pub(super) async fn start_with_messages() -> AtServer {
 }
 
 async fn send(server: &AtServer, bodies: impl IntoIterator<Item = Body>) {
+    server.owner.share_dialogs("//shop/orders");
     let sender = server.owner.sender("//shop/web", "//shop/orders").contract("//shop/order").key(1);
     let mut count = 0;
     for body in bodies {

@@ -109,19 +109,60 @@ async fn another_activator_of_an_existing_queue_is_named_and_kept() {
 }
 
 #[tokio::test]
-async fn a_launched_program_without_the_pump_gets_a_warning_of_lost_messages() {
-    let project = Project::new().await;
-    for (options, is_warned) in [
-        ("--queue Orders --kind launch", true),
-        ("--minimal --kind launch", true),
-        ("--queue Orders --minimal --kind launch", true),
-        ("--queue Orders", false),
-    ] {
-        let printed = project.run(&format!("init orders --force {options} -- reader"), 0).await;
-        for words in ["END CONVERSATION", "ssbroker.set_target"] {
-            assert_eq!(printed.contains(words), is_warned, "{options}: {printed}");
-        }
+async fn a_worker_is_recorded_as_the_reader_and_no_rollback_disables_its_queues() {
+    for (kind, is_worker) in [("worker", true), ("launch", false)] {
+        let project = Project::new().await;
+        project.run(&format!("init orders --kind {kind} -- sh"), 0).await;
+        project.run("setup run setup.sql", 0).await;
+
+        let unprotected = "sys.service_queues WHERE name IN (N'orders_queue', N'orders_replies') \
+            AND is_poison_message_handling_enabled = 0";
+        assert_eq!(project.count(unprotected).await, if is_worker { 2 } else { 0 });
+        let recorded =
+            "ssbroker_internal.targets WHERE service_name = N'//orders/service' AND setting = 'recorded'";
+        assert_eq!(project.count(recorded).await, i32::from(is_worker));
+
+        let configuration = project.read("activator.toml");
+        assert!(configuration.contains("kind = \"launch\"\npass_connection = true"), "{configuration}");
+        assert_eq!(configuration.contains("reenable"), !is_worker, "{configuration}");
+        project.run(&format!("init orders --add --force --kind {kind} -- sh"), 0).await;
     }
+}
+
+#[tokio::test]
+async fn every_script_with_dead_letters_has_the_table_of_unsent_messages() {
+    const TABLES: &str = "sys.tables WHERE name IN (N'dead_letters', N'unsent')";
+    for (options, has_owner) in [
+        ("--minimal", false),
+        ("--minimal --jobs", false),
+        ("--minimal --kind worker", false),
+        ("--queue Orders --minimal --kind worker", false),
+        ("--queue Orders --kind launch", false),
+        ("--queue Orders --kind worker", true),
+    ] {
+        let project = Project::new().await;
+        project.server.batch("CREATE QUEUE Orders").await;
+        project.run(&format!("init mail {options} -- sh"), 0).await;
+        project.run("setup run setup.sql", 0).await;
+
+        assert_eq!(project.count(TABLES).await, 2, "{options}");
+        let owners = project.count("sys.database_principals WHERE name = N'ssbroker_pump'").await;
+        assert_eq!(owners, i32::from(has_owner), "{options}");
+        assert!(project.run("setup upgrade", 0).await.contains("nothing is older"), "{options}");
+    }
+}
+
+#[tokio::test]
+async fn an_upgrade_adds_the_table_of_unsent_messages_to_the_dead_letters_and_nothing_else() {
+    let project = Project::new().await;
+    project.write("released.sql", include_str!("../../sql/05-dead-letters.sql"));
+    project.run("setup run released.sql", 0).await;
+
+    let said = project.run("setup upgrade --yes", 0).await;
+
+    assert!(said.contains("the table of unsent messages") && !said.contains("lost"), "{said}");
+    assert_eq!(project.count("sys.tables WHERE SCHEMA_NAME(schema_id) = N'ssbroker'").await, 3);
+    assert_eq!(project.count("sys.procedures WHERE SCHEMA_NAME(schema_id) = N'ssbroker'").await, 0);
 }
 
 #[tokio::test]
@@ -476,11 +517,10 @@ async fn jobs_for_a_launched_worker_change_only_the_script() {
 }
 
 #[tokio::test]
-async fn the_next_commands_come_before_the_warning_and_a_skipped_script_is_named() {
+async fn the_next_commands_are_printed_and_a_skipped_script_is_named() {
     let project = Project::new().await;
     let printed = project.run("init orders --queue Orders --kind launch -- sh", 0).await;
-    let (commands, _) = printed.split_once("END CONVERSATION").unwrap();
-    assert!(commands.contains("ssbroker activator run") && !printed.contains("pump"), "{printed}");
+    assert!(printed.contains("ssbroker activator run") && !printed.contains("pump"), "{printed}");
 
     let said = project.run("activator check --live", 1).await;
     for id in ["[service-missing]", "[queue-missing]"] {

@@ -56,6 +56,7 @@ async fn listed(server: &AtServer, words: &str) -> Vec<Value> {
 }
 
 async fn send(server: &AtServer, body: Body) {
+    server.owner.share_dialogs("//shop/orders");
     let sender = server.owner.sender("//shop/web", "//shop/orders").contract("//shop/order");
     sender.send("//shop/new", body).await.unwrap();
 }
@@ -298,23 +299,20 @@ async fn a_setting_is_changed_alone_and_a_wrong_one_is_rejected() {
 }
 
 #[tokio::test]
-async fn the_tables_of_version_3_have_jobs_but_no_settings() {
+async fn commands_name_the_upgrade_if_the_table_of_jobs_lacks_a_column() {
     let server = start_with_jobs().await;
+    add_jobs(&server, "VALUES (N'ann', N'no'), (N'bob', N'no')").await;
     server.batch(
         "DROP PROCEDURE ssbroker.set_jobs; DROP VIEW ssbroker.job_counts; DROP TABLE ssbroker.job_queues, \
          ssbroker.finished_jobs, ssbroker.retries; ALTER TABLE ssbroker.work_items DROP COLUMN postponements, started, \
          host, process_id, first_reason;",
     )
     .await;
-    assert_eq!(server.run(&["retries"]).await.code, Some(0));
-    add_jobs(&server, "VALUES (N'ann', N'no'), (N'bob', N'no')").await;
-    for words in ["list", "show 1", "run 1", "cancel --containing ann --yes"] {
-        jobs(&server, words, 0).await;
+
+    for words in ["list", "show 1", "pause OrderQueue", "set OrderQueue", "list --state finished"] {
+        assert!(jobs(&server, words, 1).await.err.contains("setup upgrade --yes"), "{words}");
     }
-    assert_eq!((number(&server, JOBS).await, number(&server, CANCELLED).await), (1, 1));
-    for words in ["pause OrderQueue", "resume OrderQueue", "set OrderQueue", "list --state finished"] {
-        assert!(jobs(&server, words, 1).await.err.contains("setup upgrade"), "{words}");
-    }
+    assert_eq!(number(&server, JOBS).await, 2);
 }
 
 #[tokio::test]

@@ -65,12 +65,14 @@ async fn a_dialog_is_gone_on_with_and_ended() {
 async fn lines_of_receive_are_lines_for_send() {
     let server = AtServer::start(SHOP).await;
     let lines = "{\"type\":\"//shop/new\",\"body\":{\"text\":\"a\"}}\n{\"type\":\"//none\"}\n{\"body\":{\"text\":\"c\"}}\n";
-    let sent = server.run_with(&[&["send", "--lines"], &TO_ORDERS[..]].concat(), lines.as_bytes()).await;
+    let sent = server
+        .run_with(&[&["send", "--lines", "--share-dialog"], &TO_ORDERS[..]].concat(), lines.as_bytes())
+        .await;
     assert_eq!(sent.code, Some(1), "one is refused: {sent:?}");
     assert!(sent.err.contains("line 2 is not sent") && sent.err.contains("//none"), "{sent:?}");
     let received = server.run(&["receive", "dbo.OrderQueue"]).await;
     assert_eq!(texts(&received), ["a", "c"]);
-    let arguments = [&["send", "--lines"], &TO_ORDERS[..]].concat();
+    let arguments = [&["send", "--lines", "--share-dialog"], &TO_ORDERS[..]].concat();
     let again = server.run_with(&arguments, received.out.as_bytes()).await;
     assert_eq!(again.code, Some(0), "{again:?}");
     assert_eq!(texts(&server.run(&["receive", "dbo.OrderQueue"]).await), ["a", "c"]);
@@ -217,7 +219,7 @@ async fn end_counts_the_pending_messages_of_the_other_side_while_our_queue_is_di
 }
 
 #[tokio::test]
-async fn end_only_warns_if_it_cannot_count_the_pending_messages_of_the_other_side() {
+async fn end_needs_yes_if_the_login_cannot_count_pending_messages() {
     const PASSWORD: &str = "Just-enough-1";
     let server = AtServer::start(SHOP).await;
     server.batch(&server.backend.create_user("app", PASSWORD)).await;
@@ -228,8 +230,9 @@ async fn end_only_warns_if_it_cannot_count_the_pending_messages_of_the_other_sid
     let target = lines(&server.run(&["receive", "dbo.OrderQueue"]).await).remove(0);
 
     server.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF").await;
-    let ended = server.run_as(&["end", target["conversation"].as_str().unwrap()], "app", PASSWORD).await;
-    assert!(ended.code == Some(0) && ended.err.contains("cannot count the messages"), "{ended:?}");
+    let kept = server.run_as(&["end", target["conversation"].as_str().unwrap()], "app", PASSWORD).await;
+    assert!(kept.code == Some(1) && kept.err.contains("this login cannot count"), "{kept:?}");
+    assert!(kept.err.contains("use a login that can") && !kept.err.contains("ssbroker receive"), "{kept:?}");
 }
 
 #[tokio::test]
@@ -250,11 +253,20 @@ async fn receive_warns_once_if_it_may_not_end_the_dialogs_that_their_peers_have_
 }
 
 #[tokio::test]
-async fn end_warns_of_messages_that_are_not_delivered_yet() {
+async fn end_needs_yes_to_give_up_messages_that_are_not_delivered_yet() {
     let server = AtServer::start(SHOP).await;
     server.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF").await;
-    let ended = server.run(&["end", &backlog(&server, 3).await]).await;
-    assert!(ended.code == Some(0) && ended.err.contains("3 messages"), "{ended:?}");
+    let handle = backlog(&server, 3).await;
+    let kept = server.run(&["end", &handle]).await;
+    assert_eq!(kept.code, Some(1), "{kept:?}");
+    assert!(kept.err.contains("3 pending messages") && kept.err.contains("ssbroker drain"), "{kept:?}");
+    let abrupt = server.run(&["end", &handle, "--error=1", "--text=no"]).await;
+    assert!(abrupt.code == Some(1) && abrupt.err.contains("ssbroker outbox"), "{abrupt:?}");
+    let preview = server.run(&["end", "--service=//shop/web"]).await;
+    assert!(preview.err.contains("3 pending messages"), "{preview:?}");
+
+    let ended = server.run(&["end", &handle, "--yes"]).await;
+    assert!(ended.code == Some(0) && ended.err.contains("still tries to deliver 3"), "{ended:?}");
     server.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = ON").await;
     assert_eq!(texts(&server.run(&["receive", "dbo.OrderQueue", "--max=3", "--wait=20s"]).await).len(), 3);
 }

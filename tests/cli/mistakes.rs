@@ -11,7 +11,8 @@ const OBJECTS: &str = "CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo
     CREATE QUEUE dbo.BillQueue; CREATE SERVICE bills ON QUEUE dbo.BillQueue (billing);";
 
 /// The forms of `send`. The first three begin their own dialogs.
-const FORMS: [&str; 5] = ["x", "--lines", "--lines --dialog-per-message", "x --key k", "x --delay 1h"];
+const FORMS: [&str; 5] =
+    ["x", "--lines --share-dialog", "--lines --dialog-per-message", "x --key k", "x --delay 1h"];
 
 async fn start() -> AtServer {
     let server = AtServer::start(OBJECTS).await;
@@ -37,8 +38,6 @@ async fn fix_of(server: &AtServer, id: &str) -> String {
 #[ignore = "slow, portable"]
 async fn every_form_of_send_fails_with_a_wrong_contract_and_names_the_right_one() {
     let server = start().await;
-    // Otherwise --lines warns that the unknown reader may end its dialog.
-    server.batch("EXEC ssbroker.set_target N'bills', N'shared'").await;
     for form in FORMS {
         expect(&server, &format!("send web bills {form}"), 1, &["--contract with \"billing\""]).await;
         expect(&server, &format!("send web bills {form} --contract billing"), 0, &[]).await;
@@ -69,11 +68,24 @@ async fn a_body_in_place_of_the_target_gets_the_order_of_the_arguments() {
 }
 
 #[tokio::test]
+async fn a_send_that_is_rejected_for_its_target_names_the_nearest() {
+    let server = start().await;
+    for (form, code) in [("--lines", 2), ("--lines --key k", 1), ("x --key k", 1), ("x --delay 1h", 1)] {
+        let texts = ["check its name", "did you mean \"orders\"?"];
+        expect(&server, &format!("send web ordres {form}"), code, &texts).await;
+    }
+
+    server.owner.job_queue("mail").create().await.unwrap();
+    expect(&server, "send web mail x --key k", 1, &["jobs add mail", "\"//mail/service\""]).await;
+}
+
+#[tokio::test]
 #[ignore = "slow, portable"]
 async fn every_form_of_send_warns_of_an_unknown_target_and_names_the_nearest() {
     let server = start().await;
     for form in FORMS.iter().rev() {
         for typed in ["ordres", "Orders", "dbo.Inbox"] {
+            server.batch(&format!("EXEC ssbroker.set_target N'{typed}', N'shared'")).await;
             expect(&server, &format!("send web {typed} {form}"), 0, &[typed, "did you mean \"orders\"?"])
                 .await;
         }
@@ -127,6 +139,9 @@ async fn a_target_that_is_elsewhere_or_hidden_is_not_called_unknown() {
         .batch("CREATE DATABASE Far; CREATE ROUTE r WITH SERVICE_NAME = 'remote', ADDRESS = 'TCP://db2:4022'")
         .await;
     server.batch("USE Far; CREATE QUEUE dbo.Inbox; CREATE SERVICE far ON QUEUE dbo.Inbox ([DEFAULT])").await;
+    for target in ["far", "remote", "ordres"] {
+        server.batch(&format!("EXEC ssbroker.set_target N'{target}', N'shared'")).await;
+    }
     for target in ["far", "remote"] {
         expect(&server, &format!("send web {target} x --delay 1h"), 0, &[]).await;
     }

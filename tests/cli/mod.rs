@@ -27,6 +27,7 @@ mod find;
 mod incomplete_answers;
 mod init;
 mod init_again;
+mod init_logins;
 mod inspect;
 mod job_ids;
 mod jobs;

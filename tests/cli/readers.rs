@@ -15,7 +15,7 @@ async fn with_messages(count: usize, length: usize) -> AtServer {
         .collect();
     let sent = server
         .run_with(
-            &["send", "--lines", "//shop/web", "//shop/orders", "--contract=//shop/order"],
+            &["send", "--lines", "--share-dialog", "//shop/web", "//shop/orders", "--contract=//shop/order"],
             lines.as_bytes(),
         )
         .await;

@@ -34,7 +34,7 @@ async fn every_script_runs_twice_and_the_tear_down_leaves_nothing() {
     broker.batch("CREATE DATABASE scripts").await.unwrap();
     let broker = Broker::connect(&embedded.emulator.connection_string("scripts")).await.unwrap();
     let scripts = scripts();
-    assert_eq!(scripts.len(), 21);
+    assert_eq!(scripts.len(), 22);
     let mut most = 0;
     for script in &scripts {
         let text = std::fs::read_to_string(script).unwrap();
@@ -107,6 +107,7 @@ async fn a_script_adds_the_indexes_that_are_missing() {
 /// Returns the path of `tsql-check`, or reports that the test is skipped.
 #[cfg(unix)]
 fn microsofts_parser() -> Option<PathBuf> {
+    crate::support::set_deadline();
     let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/tsql-check");
     let is_installed = Command::new(&tool).arg("--installed").status().is_ok_and(|status| status.success());
     if !is_installed {

@@ -209,6 +209,7 @@ async fn a_cancellation_fails_if_it_leaves_a_match_or_cannot_check() {
 #[tokio::test]
 async fn a_filter_spares_ordered_queues_and_messages_for_another_database() {
     let server = start_with_teams(&["red"]).await;
+    server.batch("EXEC ssbroker.set_target N'red', N'shared'").await;
     server.batch("UPDATE ssbroker.delayed_messages SET broker_instance = NEWID()").await;
     assert_eq!(
         expect(&server, "sa", "jobs cancel --containing library --yes", 0).await.out,

@@ -11,8 +11,15 @@ use super::text_files::{queued, saved_forms};
 use crate::support::{Ended, until_number, within};
 
 const QUEUED: &str = "SELECT COUNT(*) FROM dbo.OrderQueue";
-const SEND: [&str; 6] =
-    ["send", "//shop/web", "//shop/orders", "--contract=//shop/order", "--type=//shop/new", "--lines"];
+const SEND: [&str; 7] = [
+    "send",
+    "//shop/web",
+    "//shop/orders",
+    "--contract=//shop/order",
+    "--type=//shop/new",
+    "--lines",
+    "--share-dialog",
+];
 
 fn send_with<'a>(more: &[&'a str]) -> Vec<&'a str> {
     [&SEND[..], more].concat()

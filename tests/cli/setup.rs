@@ -1,10 +1,13 @@
 //! `ssbroker setup`: each printed script runs twice on the emulator and creates what it promises.
 
-use ssbroker::client::Broker;
+use std::time::Duration;
+
+use ssbroker::Delivery;
+use ssbroker::client::{Broker, ErrorKind};
 use tokio::process::Command;
 
 use super::at_server::AtServer;
-use crate::support::{Ended, without_server};
+use crate::support::{Ended, until_number, without_server};
 
 const PASSWORD: &str = "Key-Password#1";
 /// Names that would break out of brackets, string literals or batches if they were not quoted.
@@ -133,7 +136,8 @@ async fn granted_rights_are_enough_and_no_more() {
         (&web, "RECEIVE * FROM OrderQueue"),
         (&orders, begin),
         (&orders, "RECEIVE * FROM WebQueue"),
-        (&watcher, "RECEIVE * FROM OrderQueue"),
+        (&watcher, "RECEIVE * FROM WebQueue"),
+        (&watcher, begin),
         (&watcher, "CREATE QUEUE own"),
     ] {
         assert!(who.batch(sql).await.is_err(), "{sql}");
@@ -202,9 +206,8 @@ async fn grants_name_the_other_targets_on_which_a_new_owner_lacks_send() {
 
     let script = print(&[&["grants"], PLAIN].concat()).await;
     let said = run(&server, &script, &[]).await;
-    let warnings: Vec<&str> = said.lines().filter(|line| line.starts_with("Warning:")).collect();
-    assert_eq!(warnings.len(), 1, "{said}");
-    let (_, fix) = warnings[0].split_once("run: ").unwrap();
+    assert_eq!(said.lines().filter(|line| line.starts_with("Warning:")).count(), 1, "{said}");
+    let fix = said.split_once("run:").unwrap().1.trim();
     assert_eq!(fix, "GRANT SEND ON SERVICE::[o'ld]]] TO [WebUser];");
 
     let waiting = async || server.batch("SELECT 1 FROM Others").await.into_rows().len();
@@ -214,6 +217,42 @@ async fn grants_name_the_other_targets_on_which_a_new_owner_lacks_send() {
     server.batch(fix).await;
     send("o''ld]").await;
     assert_eq!(waiting().await, 4);
+}
+
+#[tokio::test]
+async fn the_warning_about_a_new_owner_cuts_no_grant() {
+    let server = AtServer::start("CREATE QUEUE Others;").await;
+    set_up(&server, &[&["objects"], PLAIN].concat()).await;
+    server.batch("ALTER AUTHORIZATION ON SERVICE::web TO dbo;").await;
+    let targets: Vec<_> = (0..30).map(|number| format!("{number:0>120}")).collect();
+    for target in &targets {
+        let create = format!(
+            "CREATE SERVICE [{target}] ON QUEUE Others (ordering);
+             DECLARE @h uniqueidentifier;
+             BEGIN DIALOG @h FROM SERVICE web TO SERVICE '{target}' ON CONTRACT ordering WITH ENCRYPTION = OFF;"
+        );
+        server.batch(&create).await;
+    }
+
+    let said = run(&server, &print(&[&["grants"], PLAIN].concat()).await, &[]).await;
+    for target in targets {
+        assert!(said.contains(&format!("GRANT SEND ON SERVICE::[{target}] TO [WebUser];")), "{said}");
+    }
+}
+
+#[tokio::test]
+async fn the_grants_show_the_sender_which_message_types_have_a_validation() {
+    let server = AtServer::start("CREATE LOGIN web WITH PASSWORD = 'Secret-1';").await;
+    set_up(&server, &[&["objects"], PLAIN, &["--from-login", "web"]].concat()).await;
+    server.batch("ALTER MESSAGE TYPE [order] VALIDATION = WELL_FORMED_XML;").await;
+    set_up(&server, &[&["grants"], PLAIN, &["--from-login", "web"]].concat()).await;
+
+    let web = Broker::connect(&server.connection_of("web", "Secret-1")).await.unwrap();
+    let orders = web.sender("web", "orders").contract("ordering").dialog_per_message();
+    let error = orders.send("order", "<order>tea & cups</order>").await.unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::MessageRefused, "{error}");
+    orders.send("order", "<order>tea</order>").await.unwrap();
+    assert_eq!(server.batch("SELECT 1 FROM OrderQueue").await.into_rows().len(), 1);
 }
 
 #[tokio::test]
@@ -252,6 +291,53 @@ async fn a_secured_dialog_works_between_two_databases_of_one_server() {
         assert_eq!(arrived.into_rows().len(), 1, "{options:?}");
         set_up(&server, &[&["teardown"], PLAIN, DATABASES].concat()).await;
     }
+}
+
+#[tokio::test]
+#[ignore = "slow, portable"]
+async fn with_the_grants_a_handler_ends_no_shared_dialog_of_another_database() {
+    let server = two_databases().await;
+    let connect = async |login: &str, database: &str| {
+        let connection = server.connection_of(login, "Secret-1").replace("=Sales;", &format!("={database};"));
+        Broker::connect(&connection).await.unwrap()
+    };
+    server
+        .batch("CREATE LOGIN web WITH PASSWORD = 'Secret-1'; CREATE LOGIN desk WITH PASSWORD = 'Secret-1';")
+        .await;
+    let topology = [PLAIN, DATABASES, &["--from-login", "web", "--to-login", "desk"]].concat();
+    set_up(&server, &[&["objects"], &topology[..]].concat()).await;
+    let tables = print(&["tables"]).await;
+    for database in ["Shop", "Stock"] {
+        run(&server, &format!("USE {database};\nGO\n{tables}"), &[]).await;
+    }
+    for topic in ["grants", "dialog-security"] {
+        set_up(&server, &[&[topic], &topology[..]].concat()).await;
+    }
+    server.batch("USE Shop; EXEC ssbroker.set_target N'orders', N'shared';").await;
+
+    // One dialog of a pool, one of the pump, and one that carries a single message.
+    let web = connect("web", "Shop").await;
+    let orders = web.sender("web", "orders").contract("ordering");
+    orders.key(1).send("order", "pool").await.unwrap();
+    let by_pump = "EXEC ssbroker.send @from = N'web', @to = N'orders', @contract = N'ordering', @type = N'order', \
+                   @key = N'1', @text = N'pump';";
+    web.batch(by_pump).await.unwrap();
+    let dialog = web.dialog("web", "orders").contract("ordering").begin().await.unwrap();
+    dialog.send("order", "alone").await.unwrap();
+
+    let desk = connect("desk", "Stock").await;
+    until_number(&desk, "SELECT COUNT(*) FROM OrderQueue", |count| count == 3).await;
+    let worker = desk.worker("OrderQueue", async |delivery: Delivery| delivery.end().await);
+    worker.drain_then_exit(Duration::from_millis(200)).run_forever().await.unwrap();
+    let open = desk.batch("SELECT 1 FROM sys.conversation_endpoints WHERE state = 'CO'").await.unwrap();
+    assert_eq!(open.into_rows().len(), 2);
+    connect("desk", "Shop").await.batch("SELECT message_body FROM WebQueue").await.unwrap_err();
+
+    let teardown = print(&[&["teardown"], &topology[..]].concat()).await;
+    run(&server, &teardown, &[]).await;
+    let users =
+        server.batch("USE Shop; SELECT 1 FROM sys.database_principals WHERE name LIKE N'OrderUser%'").await;
+    assert!(users.first_row().is_none());
 }
 
 #[tokio::test]
@@ -434,5 +520,5 @@ async fn a_script_runs_however_an_editor_saved_it() {
     std::fs::write(&path, western).unwrap();
     let refused = ended(&mut without_server(&run)).await;
     assert_eq!(refused.code, Some(2));
-    assert!(refused.err.contains("byte 12 is not UTF-8 text; save it as UTF-8"), "{refused:?}");
+    assert!(refused.err.contains("line 1: it is not UTF-8 text; save it as UTF-8"), "{refused:?}");
 }

@@ -2,7 +2,7 @@
 
 use super::init::Project;
 use super::jobs::add_jobs;
-use crate::support::{run_script, until_number};
+use crate::support::until_number;
 
 /// `shop` may only add jobs, and `ea` may only consume them. Neither sees the table that is also called `mail`.
 async fn with_mail() -> Project {
@@ -116,13 +116,6 @@ async fn expect_warning_without_role(project: &Project, name: &str) {
     assert_eq!(project.run_as("shop", &add, 0).await.err, "");
     project.server.batch(&format!("DROP SERVICE [//{name}/service]")).await;
     project.run_as("shop", &add, 1).await;
-}
-
-#[tokio::test]
-async fn an_unchecked_target_gets_a_warning_with_schema_version_6() {
-    let project = Project::new().await;
-    run_script(&project.server.owner, include_str!("../released/v0_5_0/written/sql/tables.sql")).await;
-    expect_warning_without_role(&project, "mail").await;
 }
 
 #[tokio::test]

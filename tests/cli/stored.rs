@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use ssbroker::Delivery;
-use ssbroker::client::{HandlerError, PoisonAction, PoisonPolicy, QueueName};
+use ssbroker::client::{HandlerError, PoisonAction, PoisonPolicy};
 
 use super::at_server::AtServer;
 use super::messages::SHOP;
@@ -116,9 +116,8 @@ async fn dead_letters_are_listed_by_filter_shown_given_back_and_removed() {
     assert_eq!(purged.err.trim(), "1 dead letters removed");
 }
 
-#[tokio::test]
-async fn messages_that_fail_again_return_to_the_unsent_table_in_order() {
-    let server = start_with_tables().await;
+/// Resends three messages before and after their target accepts their contract. Returns the bodies as they have arrived.
+async fn resend_until_accepted(server: &AtServer) -> Vec<String> {
     server.batch("CREATE SERVICE [//shop/closed] ON QUEUE dbo.OrderQueue").await;
     for text in ["a", "b", "c"] {
         let insert = format!(
@@ -128,16 +127,55 @@ async fn messages_that_fail_again_return_to_the_unsent_table_in_order() {
         );
         server.batch(&insert).await;
     }
-    for (arguments, count) in [(&["1"][..], "1 message"), (&["--all", "--yes"], "3 messages")] {
+
+    for (arguments, count) in [(&["1"][..], "1 message was"), (&["--all", "--yes"], "3 messages were")] {
         let resent = server.run(&[&["unsent", "resend"], arguments].concat()).await;
         assert_eq!(resent.code, Some(1), "{resent:?}");
-        assert!(resent.err.contains(&format!("{count} failed again")), "{resent:?}");
+        assert!(resent.err.contains("failed again"), "{resent:?}");
+        assert!(resent.err.contains(&format!("{count} moved to ssbroker.unsent")), "{resent:?}");
         assert_eq!(server.owner.unsent().list(0, 10).await.unwrap().len(), 3);
     }
+
     server.batch("ALTER SERVICE [//shop/closed] (ADD CONTRACT [//shop/order])").await;
     assert_eq!(server.run(&["unsent", "resend", "--all", "--yes"]).await.code, Some(0));
-    let arrived = server.owner.peek("dbo.OrderQueue".parse::<QueueName>().unwrap(), None, 3).await.unwrap();
-    assert_eq!(arrived.iter().map(|message| message.body.as_bytes()[0]).collect::<Vec<_>>(), b"bca");
+    let arrived = "SELECT CAST(message_body AS nvarchar(9)) FROM dbo.OrderQueue
+        WHERE message_type_name = N'//shop/new' ORDER BY queuing_order";
+    server.batch(arrived).await.into_rows().iter().map(|row| row.get(0).unwrap()).collect()
+}
+
+#[tokio::test]
+async fn messages_that_fail_again_return_to_the_unsent_table_in_order() {
+    let server = start_with_tables().await;
+    server.owner.install().await.unwrap().into_result().unwrap();
+    server.batch("EXEC ssbroker.set_target N'//shop/closed', N'shared'").await;
+    assert_eq!(resend_until_accepted(&server).await, ["b", "c", "a"]);
+}
+
+#[tokio::test]
+#[ignore = "slow, portable"]
+async fn messages_that_fail_again_on_the_separate_dialogs_of_the_pump_return_too() {
+    let server = start_with_tables().await;
+    server.owner.install().await.unwrap().into_result().unwrap();
+    let mut arrived = resend_until_accepted(&server).await;
+    arrived.sort();
+    assert_eq!(arrived, ["a", "b", "c"]);
+}
+
+#[tokio::test]
+async fn without_the_pump_a_resend_returns_failed_messages_and_ends_its_dialogs() {
+    let server = start_with_tables().await;
+    let mut arrived = resend_until_accepted(&server).await;
+    arrived.sort();
+    assert_eq!(arrived, ["a", "b", "c"]);
+
+    for (rows, expected) in [
+        ("dbo.OrderQueue WHERE message_type_name = N'//shop/new' AND message_sequence_number = 0", 3),
+        ("sys.conversation_endpoints WHERE is_initiator = 1 AND state NOT IN ('DO', 'CD')", 0),
+        ("sys.transmission_queue", 0),
+    ] {
+        let counted = server.batch(&format!("SELECT COUNT(*) FROM {rows}")).await;
+        assert_eq!(counted.first_row().unwrap().get::<i32>(0).unwrap(), expected, "{rows}");
+    }
 }
 
 #[tokio::test]

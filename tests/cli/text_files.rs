@@ -19,7 +19,7 @@ pub(super) fn saved_forms(text: &str) -> [Vec<u8>; 4] {
         text.trim_end().into(),
         windows.clone().into(),
         windows.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect(),
     ]
 }
 
@@ -116,7 +116,8 @@ async fn a_body_file_is_read_in_its_encoding() {
         (&["--as=xml"][..], &latin[..], &latin[..]),
         (&["--as=xml"], japanese, japanese),
         (&["--code-page=1252", "--encoding=utf-8"], b"Zo\xeb\r\n", "Zoë\r\n".as_bytes()),
-        (&["--as=text", "--encoding=utf-8"], b"\x34\x04\x30\x04", "да".as_bytes()),
+        (&["--as=text", "--encoding=utf-8"], b"7\x012\x015\n", b"7\x012\x015\n"),
+        (&["--code-page=utf-16le", "--encoding=utf-8"], b"\x34\x04\x30\x04", "да".as_bytes()),
         (&["--as=base64"], &saved_forms("AP\n8=\n")[2], b"\0\xff"),
     ] {
         let ended = server.run_with(&[&SEND[..], options, &["-"]].concat(), file).await;

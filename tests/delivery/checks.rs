@@ -96,11 +96,14 @@ impl Audit<'_> {
     }
 
     /// A failing message is discarded if the settings ask for that. Without a dead-letter table, the same happens to
-    /// the only message of a conversation, and to a late reply.
+    /// a request, whose caller gets the error, and to a late reply.
     fn may_be_discarded(&self, id: MessageId) -> bool {
         let failed_at = self.failed_at(id);
+        let is_request = matches!(id, MessageId::Order(_))
+            && matches!(self.scenario.producer_of(id).kind, ProducerKind::Request { .. });
+        let is_failed_request = is_request && failed_at.is_some();
         (self.scenario.poison() == Poison::EndConversation && failed_at.is_some())
-            || (self.scenario.tables == Tables::None && (failed_at == Some(0) || self.is_late_reply(id)))
+            || (self.scenario.tables == Tables::None && (is_failed_request || self.is_late_reply(id)))
     }
 
     /// Every place except a process's output is transactional, so a message can be in only one of them, once.
@@ -249,8 +252,7 @@ impl Audit<'_> {
             self.scenario.orders_of(producer).all(|order| self.ledger.answered.contains(&order.number));
         // A producer does not know a dialog that it began just before its connection was cut.
         let closed = self.senders_for(producer).all(|sender| self.ledger.closed.contains(&sender));
-        let ends = !self.scenario.has_pool_in_table(self.scenario.producers[producer].kind);
-        answered || (closed && ends && self.is_calm())
+        answered || (closed && self.is_calm())
     }
 
     /// The producers whose dialogs can carry the orders of this one. All pumps read one table of delayed messages.

@@ -91,7 +91,9 @@ mod documented {
     }
 
     pub(super) async fn work() -> Result<()> {
-        let broker = Broker::connect("Server=db1;Database=Shop;User ID=shop;Password=secret").await?;
+        let broker = Broker::connect("Server=db1;Database=Shop;User ID=shop;Password=secret").await?;        // A key needs a reader that keeps dialogs open. The worker records that too, but may start after the first send.
+        broker.share_dialogs("//shop/orders");
+
         let worker = broker.worker("dbo.OrderQueue", |delivery: Delivery| async move {
             println!("order: {}", delivery.message().body.to_text()?);
             delivery.reply("//shop/confirmed", b"yours").await
@@ -110,6 +112,8 @@ mod documented {
 
     pub(super) async fn tour() -> Result<()> {
         let broker = Broker::connect("Server=127.0.0.1,14330;Database=Shop;User ID=sa;Password=Try-it-2024;TrustServerCertificate=true").await?;
+        // A key needs a reader that keeps dialogs open. The worker records that too, but may start after the first send.
+        broker.share_dialogs("//shop/orders");
 
         let worker = broker.worker("dbo.OrderQueue", |delivery: Delivery| async move {
             println!("order: {}", delivery.message().body.to_text()?);
@@ -176,7 +180,10 @@ async fn the_examples_together_store_every_order_with_all_tables() {
 
 async fn run_application(tables: &[Table]) -> (Embedded, Broker) {
     let emulator = Embedded::start().await;
-    let broker = Broker::connect(&emulator.connection_string()).await.unwrap();
+    let broker = crate::support::sharing(
+        Broker::connect(&emulator.connection_string()).await.unwrap(),
+        &["//shop/orders"],
+    );
     broker.batch(OBJECTS).await.unwrap();
     if !tables.is_empty() {
         broker.ensure_tables(tables).await.unwrap().into_result().unwrap();

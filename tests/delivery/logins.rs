@@ -1,4 +1,8 @@
-//! Users with only the grants that docs/operations/permissions.md lists.
+//! Users with only the grants that `ssbroker setup print grants` prints.
+
+use ssbroker::Broker;
+
+use crate::support::{blocking_command, run_script};
 
 const PASSWORD: &str = "Simulation-1";
 
@@ -11,21 +15,10 @@ pub(super) fn create_user(user: &str) -> String {
     format!("CREATE LOGIN [{user}] WITH PASSWORD = N'{PASSWORD}'; CREATE USER [{user}] FOR LOGIN [{user}];")
 }
 
-/// For a user that receives, replies and ends conversations.
-pub(super) fn grants_of_receiver(user: &str, service: &str, queue: &str) -> String {
-    format!(
-        "ALTER AUTHORIZATION ON SERVICE::[{service}] TO [{user}];
-         GRANT RECEIVE ON {queue} TO [{user}];
-         ALTER ROLE ssbroker_consumer ADD MEMBER [{user}];
-         ALTER ROLE ssbroker_sender ADD MEMBER [{user}];"
-    )
-}
-
-/// For a user that sends, and reads its own queue. Its service and queue have its name.
-pub(super) fn grants_of_sender(user: &str, target: &str, contracts: &[&str]) -> String {
-    let mut grants = grants_of_receiver(user, user, user);
-    grants += &format!("GRANT SEND ON SERVICE::[{target}] TO [{user}];");
-    grants
-        .extend(contracts.iter().map(|name| format!("GRANT REFERENCES ON CONTRACT::[{name}] TO [{user}];")));
-    grants
+/// Runs the printed script. `options` name the services, their queues and users that exist already.
+pub(super) async fn run_printed_grants(owner: &Broker, options: &str) {
+    let mut print = blocking_command(&["setup", "print", "grants"]);
+    let printed = print.args(options.split_whitespace()).output().unwrap();
+    assert!(printed.status.success(), "{printed:?}");
+    run_script(owner, &String::from_utf8(printed.stdout).unwrap()).await;
 }

@@ -235,7 +235,10 @@ async fn play(seed: u64, procedure: &str, server: Embedded) -> Result<(), String
     for is_direct in [true, false] {
         let keywords =
             format!("Encrypt=danger_plaintext;Max Pool Size=3;Command Timeout=2;Direct Requests={is_direct}");
-        replicas.push(Broker::connect(&format!("{connection};{keywords}")).await.unwrap());
+        replicas.push(crate::support::sharing(
+            Broker::connect(&format!("{connection};{keywords}")).await.unwrap(),
+            &["Sent", "Ordered", "Shared", "Job"],
+        ));
     }
     let calls = plan(seed);
     let callers = calls.chunks(calls.len() / 4).zip(replicas.iter().cycle()).map(async |(calls, broker)| {

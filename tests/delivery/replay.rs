@@ -55,6 +55,7 @@ fn two_processes_record_the_same_and_the_script_names_a_difference() {
     use std::fs;
 
     const TEST: &str = "delivery::jobs::jobs_take_effect_once_and_wait_for_no_other_job";
+    crate::support::set_deadline();
     let folder = tempfile::tempdir().unwrap();
     let replay = |arguments: &[&str]| {
         let mut script = std::process::Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join(".ci/replay"));

@@ -249,6 +249,7 @@ async fn play(
         .unwrap()
         .into_result()
         .unwrap();
+    admin.batch("EXEC ssbroker.set_target N'East', N'shared';").await.unwrap();
     let world = Arc::new(World {
         connection: server.emulator.connection_string("Shop") + ";Encrypt=danger_plaintext",
         admin,

@@ -9,10 +9,10 @@ use ssbroker_emulator::Emulator;
 use tempfile::TempDir;
 
 use super::ledger::Ledger;
-use super::logins::{as_user, create_user, grants_of_receiver};
+use super::logins::{as_user, create_user, run_printed_grants};
 use super::scenario::{Mode, ProducerKind, Queue, Scenario, Tables};
 use crate::activator::daemon::program;
-use crate::support::{Embedded, Link, TABLES_WITHOUT_PUMP, run_script};
+use crate::support::{Embedded, Link, TABLES_WITHOUT_PUMP, run_script, sharing};
 
 pub(super) const DATABASE: &str = "Sales";
 /// The `Application Name` of the code under test. Planned faults hit only its connections.
@@ -84,6 +84,7 @@ impl Site {
         }
         if scenario.has_producer(ProducerKind::Procedure) {
             observer.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
+            observer.execute("EXEC ssbroker.set_target @P1, N'shared'", &[TARGET.into()]).await.unwrap();
         }
 
         let mut restricted = None;
@@ -91,7 +92,8 @@ impl Site {
             grant_to_consumer(&observer, scenario).await;
             restricted = Some(Broker::connect(&as_user(application, RESTRICTED)).await.unwrap());
         }
-        Self { application: Broker::connect(application).await.unwrap(), restricted, server, observer }
+        let application = sharing(Broker::connect(application).await.unwrap(), &[TARGET]);
+        Self { application, restricted, server, observer }
     }
 
     pub(super) fn emulator(&self) -> &Emulator {
@@ -245,8 +247,11 @@ async fn grant_to_consumer(owner: &Broker, scenario: &Scenario) {
         run_script(owner, script).await;
     }
 
-    let grants = grants_of_receiver(RESTRICTED, TARGET, queue_name(Queue::Orders));
-    owner.batch(&(create_user(RESTRICTED) + &grants)).await.unwrap();
+    owner.batch(&create_user(RESTRICTED)).await.unwrap();
+    let side = if scenario.is_remote() { "--side to" } else { "" };
+    let sender = format!("--from {} --from-queue {}", service(0), queue_name(Queue::Replies));
+    let receiver = format!("--to {TARGET} --to-queue {} --to-user {RESTRICTED}", queue_name(Queue::Orders));
+    run_printed_grants(owner, &format!("{sender} {receiver} {side}")).await;
     owner.batch(&format!("GRANT INSERT ON dbo.stored TO [{RESTRICTED}];")).await.unwrap();
     // A change of owner drops the permissions on a service.
     if scenario.is_remote() {

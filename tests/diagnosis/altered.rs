@@ -28,10 +28,6 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
     ("pump-late", |it| it["outgoing"] = json!([{"service": "//orders", "count": 3, "seconds": 60}])),
     ("target-ends-dialogs", |it| it["targets"] = json!([{"service": "//orders", "loss_seconds": 60}])),
     ("messages-rejected", |it| it["rejections"] = json!([{"service": "//orders", "count": 1, "code": 402}])),
-    ("target-keys-shared", |it| {
-        it["targets"] = json!([{"service": "//far", "rule": "separate by end"}]);
-        it["pump_pairs"] = json!([{"service": "//far", "keyed": 1}]);
-    }),
     ("target-unknown", |it| {
         push(it, "queues", json!({"id": 7, "schema": "dbo", "name": "Read", "depth": 0}));
         push(it, "services", json!({"id": 70_000, "name": "//read", "queue": 7}));

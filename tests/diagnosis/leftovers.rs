@@ -92,6 +92,7 @@ async fn dead_letters_and_overdue_retries_are_reported_for_their_queue() {
 async fn a_slot_with_two_open_dialogs_is_reported() {
     let street = Street::open().await;
     let shop = street.shop("CREATE SERVICE plain ON QUEUE dbo.Orders ([DEFAULT])").await;
+    shop.share_dialogs("plain");
     for key in 0..40 {
         shop.sender("//web", "plain").key(key).send("DEFAULT", "order").await.unwrap();
     }

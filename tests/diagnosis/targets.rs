@@ -20,6 +20,11 @@ async fn send(stage: &Stage, from: &str, to: &str) {
     wait_for_pump().await;
 }
 
+async fn send_to_absent(stage: &Stage, to: &str) {
+    stage.sql(&format!("EXEC ssbroker.set_target N'{to}', N'shared';")).await;
+    send(stage, "//mail/client", to).await;
+}
+
 async fn wait_for_pump() {
     sleep(Duration::from_secs(20)).await;
 }
@@ -43,7 +48,7 @@ async fn a_message_to_a_wrong_service_has_one_finding_whose_fix_delivers_it() {
         .await;
 
     for wrong in ["mail", "dbo.mail_queue", "//mial/service", "//Mail/Service"] {
-        send(&stage, "//mail/client", wrong).await;
+        send_to_absent(&stage, wrong).await;
         let found = problems(&stage.broker).await;
         assert_eq!(ids(&found), ["held-no-service"], "{found:#?}");
 
@@ -56,7 +61,7 @@ async fn a_message_to_a_wrong_service_has_one_finding_whose_fix_delivers_it() {
 async fn the_command_in_that_finding_discards_only_those_messages() {
     let stage = with_mail().await;
     send(&stage, "//mail/client", "//mail/service").await;
-    send(&stage, "//mail/client", "xyzzy").await;
+    send_to_absent(&stage, "xyzzy").await;
     let fix = problems(&stage.broker).await.remove(0).cure;
     assert!(fix.contains("CREATE SERVICE [xyzzy] ON QUEUE <queue> ([DEFAULT]);"), "{fix}");
 
@@ -91,24 +96,4 @@ async fn each_pair_of_services_has_one_warning_with_its_latest_error_for_its_tea
     stage.sql(&found[0].cure).await;
     let left = problems(&stage.broker).await;
     assert!(matches!(&left[..], [only] if only.seen.ends_with("too long")), "{left:#?}");
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_end_of_the_dialog_of_send_lines_is_reported_and_leaves_the_rule_alone() {
-    let stage = with_mail().await;
-    for how in ["", "WITH CLEANUP", "WITH ERROR = 1 DESCRIPTION = N'no'"] {
-        let lines = "{\"body\":\"a job\"}\n".repeat(3);
-        let sent = stage.run_with(&["send", "//mail/client", "//mail/service", "--lines"], &lines).await;
-        assert!(sent.status.success(), "{sent:?}");
-        assert_eq!(stage.finding("target-ends-dialogs").await, None, "{how}");
-
-        end_first(&stage, how).await;
-        let finding = stage.finding("target-ends-dialogs").await.expect(how);
-        assert!(finding["cure"].as_str().unwrap().contains("N'separate'"), "{finding}");
-        let rule = stage.sql("SELECT ssbroker_internal.target_rule(N'//mail/service');").await;
-        assert_eq!(rule[0].get::<String>(0).unwrap(), "unknown");
-
-        stage.succeed(&["end", "--service", "//mail/client", "--cleanup", "--yes"]).await;
-    }
 }

@@ -232,6 +232,7 @@ async fn the_sample_keeps_a_copy_through_a_reload() {
         .sql("INSERT INTO dbo.Orders VALUES (1, 0), (2, 0); INSERT INTO dbo.OrdersCopy VALUES (9, N'{}');")
         .await;
     stage.succeed(&["watch", "add", "dbo.Orders", "--capture", "tracking", "--yes"]).await;
+    stage.sql("EXEC ssbroker.set_target N'//ssbroker/watch/Orders', N'shared';").await;
     stage.succeed(&["watch", "reload", "Orders", "--yes"]).await;
     stage.sql("UPDATE dbo.Orders SET n = 5 WHERE id = 1; DELETE FROM dbo.Orders WHERE id = 2;").await;
     stage.has(5, "ssbroker_watch.Orders").await;
@@ -252,8 +253,10 @@ async fn the_sample_compares_keys_as_the_table_does() {
             "CREATE TABLE dbo.Orders ({id}); CREATE TABLE dbo.OrdersCopy ({id}, json nvarchar(max));"
         ))
         .await;
+    stage.succeed(&["watch", "add", "dbo.Orders", "--capture", "tracking", "--yes"]).await;
+    stage.sql("EXEC ssbroker.set_target N'//ssbroker/watch/Orders', N'shared';").await;
     stage.sql("INSERT INTO dbo.Orders VALUES ('Ann ');").await;
-    stage.succeed(&["watch", "add", "dbo.Orders", "--capture", "tracking", "--backfill", "--yes"]).await;
+    stage.has(1, "ssbroker_watch.Orders").await;
     stage.sql("UPDATE dbo.Orders SET id = 'ann';").await;
     stage.has(2, "ssbroker_watch.Orders").await;
     dotnet.run(include_str!("../../samples/copy/KeepCopy.cs"), &server.embedded, "Shop").await;

@@ -5,8 +5,10 @@ use std::process::Command;
 
 /// The crates that a build links, each with its features.
 fn crates(selection: &str) -> BTreeSet<String> {
-    let arguments =
-        format!("tree --locked --prefix none --format {{p}}:{{f}} --edges no-proc-macro {selection}");
+    let arguments = format!(
+        "tree --locked --color never --prefix none --format {{p}}:{{f}} --edges no-proc-macro {selection}"
+    );
+    crate::support::set_deadline();
     let mut cargo = Command::new(env!("CARGO"));
     let output = cargo.current_dir(env!("CARGO_MANIFEST_DIR")).args(arguments.split(' ')).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

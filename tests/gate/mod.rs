@@ -1,6 +1,7 @@
 //! The gate's summary: it lists the checks that did not run, and fails for them under CI.
 
 mod features;
+mod previous_release;
 
 use std::fs;
 use std::process::Command;
@@ -19,6 +20,7 @@ fn passes(skipped: &str, ci: &str, has_shared_folder: bool) -> bool {
     }
     fs::write(scripts.join("summary"), include_str!("../../.ci/summary")).unwrap();
     fs::write(scripts.join("skipped"), skipped).unwrap();
+    crate::support::set_deadline();
     let mut command = Command::new("bash");
     let output = command.args(["summary", "skipped"]).current_dir(scripts).env("CI", ci).output().unwrap();
     let summary = String::from_utf8(output.stdout).unwrap();
@@ -47,6 +49,7 @@ fn an_incomplete_shared_folder_is_an_error_under_ci() {
 
 #[test]
 fn no_test_reports_a_skipped_check_where_the_runner_hides_it() {
+    crate::support::set_deadline();
     let mut search = Command::new("grep");
     search.args([
         "-rnE",

@@ -33,6 +33,7 @@ fn check_blocks(language: &str, check: impl Fn(&str) -> Result<(), String>) {
 
 /// Runs a command with the code in a file as its last argument. The error is the command's stderr.
 fn run_on_file(command: &mut Command, name: &str, code: &str) -> Result<(), String> {
+    crate::support::set_deadline();
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join(name), code).unwrap();
     let output = command.arg(name).current_dir(directory.path()).output().unwrap();

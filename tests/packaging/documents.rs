@@ -60,6 +60,7 @@ fn without_dots(path: &Path) -> PathBuf {
 
 #[test]
 fn every_link_of_an_installed_page_leads_to_an_installed_file() {
+    crate::support::set_deadline();
     let made = tempfile::tempdir().unwrap();
     assert!(Command::new(root().join("packaging/relink")).arg(made.path()).status().unwrap().success());
     let files = installed_files(made.path());

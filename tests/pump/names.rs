@@ -82,7 +82,9 @@ async fn a_wrong_name_or_both_forms_fail_and_store_nothing() {
     }
 
     stage.sql("CREATE ROUTE far WITH SERVICE_NAME = N'//half/service', ADDRESS = N'LOCAL';").await;
-    stage.sql("EXEC ssbroker.send @queue = N'half';").await;
+    stage
+        .sql("EXEC ssbroker.set_target N'//half/service', N'shared'; EXEC ssbroker.send @queue = N'half';")
+        .await;
     stage.has(1, "sys.transmission_queue WHERE to_service_name = N'//half/service'").await;
 }
 

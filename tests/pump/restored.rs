@@ -4,7 +4,7 @@ use std::process::Output;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ssbroker::client::{Body, PoolOptions};
+use ssbroker::client::Body;
 use ssbroker::{Delivery, HandlerResult};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -32,20 +32,15 @@ async fn wait(seconds: u64) {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
-#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn running_senders_use_no_earlier_conversation_and_lose_no_message() {
     let stage = Stage::start().await;
-    let pools = [PoolOptions::default(), PoolOptions::default().shared("p")];
-    let senders =
-        pools.map(|options| stage.broker.dialog_pool(options).unwrap().sender("web", "orders").key("k"));
+    let sender = stage.broker.sender("web", "orders").key("k");
     stage.sql(&format!("{SCHEDULE}, @name = N'n', @cron = N'0 0 29 2 *';")).await;
     let send_each_way = async || {
         stage.sql(&(send("plain", "").repeat(20) + &send("keyed", KEY))).await;
         stage.succeed(&["schedule", "run", "n"]).await;
-        for sender in &senders {
-            sender.send("DEFAULT", Body::utf16("library")).await.unwrap();
-        }
-        stage.has(24, QUEUED).await;
+        sender.send("DEFAULT", Body::utf16("library")).await.unwrap();
+        stage.has(23, QUEUED).await;
     };
     send_each_way().await;
     stage.sql("CREATE TABLE dbo.Used (handle uniqueidentifier); INSERT dbo.Used SELECT conversation_handle FROM dbo.Inbox;").await;
@@ -53,9 +48,9 @@ async fn running_senders_use_no_earlier_conversation_and_lose_no_message() {
     for _ in 0..2 {
         restore(&stage, &[]).await;
         wait(15).await;
-        assert_eq!(stage.count(&with_used_id).await, 24);
+        assert_eq!(stage.count(&with_used_id).await, 23);
     }
-    stage.receive("dbo.Inbox", 24).await;
+    stage.receive("dbo.Inbox", 23).await;
     send_each_way().await;
     assert_eq!(stage.count(&with_used_id).await, 0);
     assert_eq!(stage.count("ssbroker_internal.foreign_ends").await, 0);
@@ -98,6 +93,7 @@ async fn dialogs_with_an_unread_reply_or_a_pending_message_are_listed_and_kept()
     stage.broker.sender("web", "orders").send("DEFAULT", "question").await.unwrap();
     let reply = "DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Inbox; SEND ON CONVERSATION @h (N'answer');";
     stage.sql(reply).await;
+    stage.sql("EXEC ssbroker.set_target N'later', N'shared';").await;
     stage.sql(&send("pending", KEY).replace("orders", "later")).await;
     stage.has(1, "sys.transmission_queue").await;
     let output = restored(&stage, &[]).await;

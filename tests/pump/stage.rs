@@ -46,7 +46,7 @@ impl Stage {
 
     /// Makes the services of a queue shared, as the start of a worker does.
     pub(crate) async fn record(&self, queue: &str) {
-        self.sql(&format!("EXEC ssbroker_internal.record_reader N'{queue}';")).await;
+        self.sql(&format!("EXEC ssbroker_internal.record_reader N'{}';", queue.replace('\'', "''"))).await;
     }
 
     pub(crate) async fn empty(backend: Arc<dyn Backend>) -> Self {
@@ -116,8 +116,12 @@ impl Stage {
         tokio::time::sleep(Duration::from_secs(12)).await;
     }
 
-    /// Receives the texts of the next messages of the application, waiting for at least `count`.
+    /// Receives the texts of the next messages of the application, waiting for at least `count`. Like the command `receive`,
+    /// it records the queue of a watch.
     pub(crate) async fn receive(&self, queue: &str, count: usize) -> Vec<String> {
+        if queue.contains("ssbroker_watch") {
+            self.record(queue).await;
+        }
         let sql = format!(
             "WAITFOR (RECEIVE message_type_name, CAST(message_body AS nvarchar(max)) FROM {queue}), TIMEOUT 60000;"
         );

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{Broker, ErrorKind, HandlerError, PoisonPolicy};
+use ssbroker::client::{Broker, HandlerError, PoisonPolicy};
 use ssbroker::{Delivery, HandlerResult};
 use tempfile::TempDir;
 
@@ -99,7 +99,7 @@ async fn a_new_client_service_sends_only_to_its_target_and_an_existing_one_keeps
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_activator_that_only_launches_counts_dead_letters_and_cannot_read_them() {
+async fn an_activator_that_only_launches_sees_its_dead_letters_and_owns_no_service() {
     let stage = Stage::start().await;
     let activator = Broker::connect(&stage.login("ea").await).await.unwrap();
     stage.sql("CREATE QUEUE dbo.NotificationQueue;").await;
@@ -109,8 +109,7 @@ async fn an_activator_that_only_launches_counts_dead_letters_and_cannot_read_the
     let refuse = async |_: Delivery| -> HandlerResult { Err(HandlerError::refuse("no")) };
     stage.broker.worker("dbo.Inbox", refuse).run_until(stage.has(1, "ssbroker.dead_letters")).await.unwrap();
 
-    let error = activator.batch("SELECT message_body FROM ssbroker.dead_letters;").await.unwrap_err();
-    assert_eq!(error.kind(), ErrorKind::PermissionDenied);
-    let counts = activator.batch("EXEC ssbroker_internal.dead_letter_state;").await.unwrap();
+    assert_eq!(stage.count("sys.services WHERE principal_id = USER_ID(N'ea')").await, 0);
+    let counts = activator.batch("SELECT COUNT_BIG(*) AS [count] FROM ssbroker.dead_letters;").await.unwrap();
     assert_eq!(counts.first_row().unwrap().get::<i64>("count").unwrap(), 1);
 }

@@ -3,11 +3,10 @@
 use ssbroker::client::{Broker, Table};
 
 use super::common::database::{UPGRADE, assert_same, catalog, restore};
+use super::releases::{self, v0_3_0};
 use super::v0_1_0_ab172c2::SCRIPTS as FIRST;
-use super::{releases, v0_3_0};
-
 use crate::pump::stage::{Stage, send};
-use crate::support::Log;
+use crate::support::{Embedded, InDatabase, Log, TABLES_WITHOUT_PUMP};
 
 #[derive(Clone, Copy, Debug)]
 enum Installer {
@@ -41,7 +40,7 @@ async fn every_release_ends_like_a_new_installation_and_has_lost_no_table() {
     let fresh = catalog(&Stage::start().await).await;
     for release in releases::ALL.iter().filter(|release| release.schema > 0) {
         for installer in Installer::BOTH {
-            let stage = restore(&[release.scripts[1]]).await;
+            let stage = restore([release.tables()]).await;
             assert_eq!(stage.finding("objects-incomplete").await, None);
             let said = installer.run(&stage).await;
             assert!(!said.contains("lost"), "{installer:?}: {said}");
@@ -65,9 +64,10 @@ async fn the_library_installs_what_the_printed_script_does() {
 
 #[tokio::test(start_paused = true)]
 async fn an_upgrade_of_the_first_release_adds_no_feature() {
-    let (stage, fresh) = (restore(&FIRST).await, restore(&[]).await);
+    let stage = restore(FIRST).await;
+    let fresh = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
     Installer::Command.run(&stage).await;
-    fresh.broker.ensure_tables(&Table::ALL).await.unwrap().into_result().unwrap();
+    fresh.broker.ensure_tables(&TABLES_WITHOUT_PUMP).await.unwrap().into_result().unwrap();
     assert_same(&catalog(&stage).await, &catalog(&fresh).await);
 }
 
@@ -129,16 +129,18 @@ async fn every_dropped_object_is_named_and_comes_back_with_its_permissions() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "reads the git history"]
 async fn an_older_version_that_has_lost_a_table_says_so() {
-    let stage = restore(&v0_3_0::SCRIPTS[..2]).await;
+    let stage = v0_3_0::RELEASE.restore_with(&[]).await;
     stage.sql("DROP TABLE ssbroker_internal.scheduled;").await;
     assert!(stage.succeed(&UPGRADE).await.contains(r#""lost":["ssbroker_internal.scheduled"]"#));
     assert!(stage.succeed(&UPGRADE).await.contains(r#""lost":[]"#));
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "reads the git history"]
 async fn a_login_that_cannot_upgrade_starts_with_a_warning_and_an_owner_upgrades_the_pump() {
-    let stage = restore(&v0_3_0::SCRIPTS).await;
+    let stage = restore(v0_3_0::RELEASE.scripts()).await;
     let program = Broker::connect(&stage.login("shop").await).await.unwrap();
     stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER shop; GRANT VIEW DEFINITION TO shop;").await;
     let (before, log) = (catalog(&stage).await, Log::capture());

@@ -1,20 +1,19 @@
-//! The programs, files, tables and commands of every release keep working.
+//! What every release has stored still opens: its tables, state folders, configurations and snapshots.
 //!
-//! Each release has a folder that is named after its version. It holds the public items that the release added, the files
-//! that it wrote, and the tests of its stored data. None of that is changed to suit a later version.
+//! A folder that is named after a version holds the files that the release wrote, and the tests of what only it stored.
+//! `README.md` lists them.
 //!
 //! `releases` lists the checks that each release gets, and `common` has the fixtures that they share. `options` checks the
-//! command line of them all, and `installers` and `upgrades` check how their database objects are upgraded.
-
-#![allow(deprecated, reason = "released programs use the older forms")]
+//! flags of the command line, and `installers` and `upgrades` check how the database objects are upgraded.
 
 mod common;
 mod installers;
 mod options;
 mod releases;
+#[cfg(unix)]
+mod reports;
 mod upgrades;
 mod v0_10_0;
-mod v0_11_0;
 mod v0_1_0_2d4904c;
 mod v0_1_0_ab172c2;
 mod v0_1_0_b631b5d9;

@@ -1,4 +1,4 @@
-//! The later releases that have recorded a database, and the functions of `common/checks.rs` that each gets.
+//! The releases that have recorded a database, and the functions of `common/checks.rs` that each gets.
 
 use super::common::Release;
 
@@ -10,10 +10,8 @@ macro_rules! releases {
         $(
             pub(super) mod $folder {
                 use crate::released::common::{Release, checks};
-                use crate::released::$folder::SCRIPTS;
 
-                pub(in crate::released) const RELEASE: Release =
-                    Release { folder: stringify!($folder), schema: $schema, scripts: &SCRIPTS };
+                pub(in crate::released) const RELEASE: Release = Release { folder: stringify!($folder), schema: $schema };
 
                 $(where_supported!($default, #[test] fn $default() { checks::$default(RELEASE) });)*
 
@@ -38,18 +36,18 @@ macro_rules! where_supported {
     ($check:ident, $test:item) => { $test };
 }
 
-// Folder, schema version, checks in the default set, and slow checks.
+// Folder, schema version, checks in the default set, and checks that are slow or read the git history.
 releases! {
-    v0_1_0_2d4904c,   0, [configuration, snapshot], [commands];
-    v0_1_0_b631b5d9,  1, [configuration, snapshot, state_folder], [commands];
-    v0_1_1,           2, [configuration, snapshot, state_folder], [commands];
-    v0_2_0,           3, [configuration, snapshot, state_folder], [commands, upgrade];
-    v0_3_0,           4, [configuration, snapshot, state_folder], [commands, upgrade];
-    v0_4_0,           5, [configuration, snapshot, commands], [state_folder, upgrade];
-    v0_5_0,           6, [configuration, snapshot], [commands, state_folder, upgrade];
-    v0_6_0,           7, [snapshot], [commands, upgrade];
-    v0_7_0,           8, [snapshot], [commands, upgrade];
-    v0_8_0,           9, [], [upgrade];
-    v0_9_0,          10, [snapshot], [upgrade];
-    v0_10_0,         11, [configuration, snapshot], [upgrade];
+    v0_1_0_2d4904c,   0, [configuration, snapshot, waiting_messages, refusal], [];
+    v0_1_0_b631b5d9,  1, [configuration, state_folder, waiting_messages, refusal], [snapshot];
+    v0_1_1,           2, [configuration, state_folder], [snapshot, waiting_messages, refusal];
+    v0_2_0,           3, [configuration, state_folder], [snapshot, upgrade, waiting_messages, refusal];
+    v0_3_0,           4, [configuration], [snapshot, state_folder, upgrade, waiting_messages, refusal];
+    v0_4_0,           5, [configuration], [snapshot, state_folder, upgrade, waiting_messages, refusal];
+    v0_5_0,           6, [configuration, state_folder], [snapshot, upgrade, waiting_messages, refusal];
+    v0_6_0,           7, [], [snapshot, upgrade, waiting_messages, refusal];
+    v0_7_0,           8, [], [snapshot, upgrade, waiting_messages, refusal];
+    v0_8_0,           9, [], [upgrade, waiting_messages, refusal];
+    v0_9_0,          10, [], [snapshot, upgrade, waiting_messages];
+    v0_10_0,         11, [configuration, snapshot, waiting_messages], [upgrade];
 }

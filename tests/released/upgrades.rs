@@ -9,9 +9,10 @@ use tokio::io::DuplexStream;
 use tokio::time::{Instant, timeout};
 use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
 
+use super::common::Release;
 use super::common::database::{UPGRADE, assert_same, catalog, restore, restore_on_server};
+use super::releases::{v0_1_0_b631b5d9, v0_1_1, v0_2_0, v0_5_0};
 use super::v0_1_0_ab172c2::SCRIPTS as FIRST;
-use super::{v0_1_0_b631b5d9, v0_1_1, v0_2_0, v0_5_0};
 use crate::support::{InDatabase, run_script};
 
 const LOCK_WAIT: Duration = Duration::from_secs(5);
@@ -66,8 +67,8 @@ async fn run_beside_locks<'a>(server: &InDatabase, script: &'a str) -> Vec<&'a s
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn no_step_of_an_upgrade_keeps_waiting_for_a_table() {
-    let releases: [&[&str]; 4] = [&FIRST, &v0_1_0_b631b5d9::SCRIPTS, &v0_1_1::SCRIPTS, &v0_2_0::SCRIPTS];
-    for scripts in releases {
+    let later = [v0_1_0_b631b5d9::RELEASE, v0_1_1::RELEASE, v0_2_0::RELEASE].map(Release::scripts);
+    for scripts in [FIRST.map(str::to_owned).to_vec()].into_iter().chain(later) {
         let (stage, server) = restore_on_server(scripts).await;
         let script = stage.succeed(&["setup", "upgrade"]).await;
         let stopped = run_beside_locks(&server, &script).await;
@@ -81,7 +82,7 @@ async fn no_step_of_an_upgrade_keeps_waiting_for_a_table() {
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn no_step_of_an_upgrade_from_version_6_keeps_waiting_for_a_table() {
-    let (stage, server) = restore_on_server(&v0_5_0::SCRIPTS).await;
+    let (stage, server) = restore_on_server(v0_5_0::RELEASE.scripts()).await;
     let script = stage.succeed(&["setup", "upgrade"]).await;
     let stopped = run_beside_locks(&server, &script).await;
     assert!(stopped.iter().any(|batch| batch.contains("ALTER TABLE")), "{stopped:?}");
@@ -91,8 +92,7 @@ async fn no_step_of_an_upgrade_from_version_6_keeps_waiting_for_a_table() {
 /// After an upgrade of the shared objects, `has_hidden_rows` is NULL until the pump has checked the watch.
 #[tokio::test(start_paused = true)]
 async fn the_script_of_an_unchecked_watch_does_not_keep_waiting_for_its_row() {
-    let (stage, server) =
-        restore_on_server(&["CREATE TABLE dbo.Orders (id int NOT NULL PRIMARY KEY);"]).await;
+    let (stage, server) = restore_on_server(["CREATE TABLE dbo.Orders (id int NOT NULL PRIMARY KEY);"]).await;
     let script = stage.succeed(&["watch", "add", "dbo.Orders", "--capture", "trigger"]).await;
     run_script(&stage.broker, &script).await;
     let batch = script.split("\nGO\n").find(|batch| batch.contains("N'Orders', @is_forced = 1")).unwrap();
@@ -115,7 +115,7 @@ async fn the_script_of_an_unchecked_watch_does_not_keep_waiting_for_its_row() {
 
 #[tokio::test(start_paused = true)]
 async fn no_script_keeps_waiting_to_create_an_index() {
-    let (stage, server) = restore_on_server(&FIRST).await;
+    let (stage, server) = restore_on_server(FIRST).await;
     let indexes = "sys.indexes WHERE name LIKE N'ix[_]%' AND type = 2 AND name <> N'ix_work_items_group'";
     let count = stage.count(indexes).await;
     stage
@@ -132,7 +132,7 @@ async fn no_script_keeps_waiting_to_create_an_index() {
 
 #[tokio::test(start_paused = true)]
 async fn ensure_tables_changes_nothing_beside_an_open_transaction_and_says_why() {
-    for scripts in [&FIRST[..], &v0_2_0::SCRIPTS] {
+    for scripts in [FIRST.map(str::to_owned).to_vec(), v0_1_0_b631b5d9::RELEASE.scripts()] {
         let (stage, server) = restore_on_server(scripts).await;
         let (before, mut blocker) = (catalog(&stage).await, Session::open(&server).await);
         blocker.run("BEGIN TRANSACTION; SELECT * FROM ssbroker.work_items WITH (TABLOCKX);").await.unwrap();
@@ -155,7 +155,7 @@ async fn ensure_tables_changes_nothing_beside_an_open_transaction_and_says_why()
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn an_upgrade_that_has_timed_out_says_why_and_continues_at_that_step() {
-    let (stage, server) = restore_on_server(&v0_2_0::SCRIPTS).await;
+    let (stage, server) = restore_on_server(v0_2_0::RELEASE.scripts()).await;
     for step in ["TRIGGER [ssbroker].[delayed_messages_wake_pump]", "ADD postponements", "DROP_EXISTING"] {
         let faults = server.embedded.emulator.faults();
         faults.plan(Trigger::request().containing(step), Fault::error(1222));
@@ -170,9 +170,8 @@ async fn an_upgrade_that_has_timed_out_says_why_and_continues_at_that_step() {
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn the_watches_of_each_release_change_their_capture_mode_in_place() {
-    let releases: [&[&str]; 3] = [&v0_1_0_b631b5d9::SCRIPTS, &v0_1_1::SCRIPTS, &v0_2_0::SCRIPTS];
-    for scripts in releases {
-        let stage = restore(scripts).await;
+    for release in [v0_1_0_b631b5d9::RELEASE, v0_1_1::RELEASE, v0_2_0::RELEASE] {
+        let stage = restore(release.scripts()).await;
         stage.succeed(&["watch", "remove", "Orders"]).await;
         stage.succeed(&UPGRADE).await;
         assert_eq!(stage.finding("watch-stale").await, None);

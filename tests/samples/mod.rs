@@ -14,6 +14,7 @@ use crate::support::{Backend, OwnDatabase};
 /// Builds all samples once, in the profile of the tests, and returns their folder.
 pub(crate) fn programs() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
+    crate::support::set_deadline();
     FOLDER.get_or_init(|| {
         // The gate has built them already, and its other builds lock Cargo's folder for minutes.
         if std::env::var_os("SSBROKER_TEST_SAMPLES_BUILT").is_none() {

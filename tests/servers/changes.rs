@@ -155,6 +155,7 @@ async fn the_manual_runs_jobs_on_a_second_server_with_a_restricted_login() {
     let _activator = activator.env("SSBROKER_CONNECTION", servers.connection_of(EAST, "ea")).spawn().unwrap();
 
     let sender = &servers.databases[WEST];
+    sender.batch("EXEC ssbroker.set_target N'//mail/service', N'shared'").await.unwrap();
     for _ in 0..20 {
         mail::send(sender, "job", "NULL").await;
     }

@@ -15,6 +15,10 @@ pub(super) async fn start() -> Servers {
     let mut servers = Servers::in_real_time(block_under(HEADING, "toml")).await;
     servers.connect().await;
     servers.set_up(WEST, "tables").await;
+    servers.databases[WEST]
+        .batch(&format!("EXEC ssbroker.set_target N'{SERVICE}', N'shared'"))
+        .await
+        .unwrap();
     servers
 }
 

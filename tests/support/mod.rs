@@ -13,6 +13,7 @@ mod named_server;
 #[cfg(feature = "cli")]
 mod program;
 pub(crate) mod recording;
+mod released;
 pub(crate) mod rerun;
 mod result_types;
 mod seeded;
@@ -25,6 +26,7 @@ pub(crate) mod twofold;
 #[cfg(all(unix, feature = "cli"))]
 mod unprivileged;
 mod wait;
+mod watchdog;
 
 use std::borrow::Borrow;
 use std::sync::{Arc, Once};
@@ -40,8 +42,14 @@ pub(crate) use any_server::AnyServer;
 pub(crate) use link::{Link, Loss, Transfer};
 pub(crate) use log::Log;
 pub(crate) use named_server::{NamedServer, OwnDatabase};
+#[cfg(all(unix, feature = "cli"))]
+pub(crate) use program::folder_for_socket;
 #[cfg(feature = "cli")]
-pub(crate) use program::{Ended, PROGRAM, blocking_command, own_copy, path_with_program, without_server};
+pub(crate) use program::{
+    Ended, PROGRAM, blocking_command, own_copy, path_with_program, quoted, quoted_program, with_small_stack,
+    without_server,
+};
+pub(crate) use released::{recorded, written_by};
 pub(crate) use result_types::ResultTypes;
 pub(crate) use seeded::seeded_world;
 pub(crate) use servers::linked_servers;
@@ -50,6 +58,7 @@ pub(crate) use tools::{is_installed, require, skip};
 #[cfg(all(unix, feature = "cli"))]
 pub(crate) use unprivileged::Unprivileged;
 pub(crate) use wait::{DEADLINE, eventually, poll, until, until_number, within};
+pub(crate) use watchdog::set_deadline;
 
 /// The tables for senders, workers and a single activator, in a database that has no pump.
 pub(crate) const TABLES_WITHOUT_PUMP: [Table; 9] = [
@@ -189,6 +198,7 @@ impl Backend for InDatabase {
 /// An emulator on the clock of the test's runtime. Its databases have the collation in `SSBROKER_TEST_COLLATION`, if
 /// that is set.
 pub(crate) fn builder() -> EmulatorBuilder {
+    set_deadline();
     let clock = if is_paused() { Clock::tokio(Clock::real().now()) } else { Clock::real() };
     let builder = Emulator::builder().clock(clock);
     match std::env::var("SSBROKER_TEST_COLLATION") {
@@ -229,7 +239,20 @@ pub(crate) async fn run_script(broker: &Broker, script: &str) {
     ssbroker::client::test_hooks::run_script(broker, script).await.unwrap();
 }
 
+/// A certificate that no server has, as PEM text.
+pub(crate) fn some_certificate() -> String {
+    rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap().cert.pem()
+}
+
 /// Counts the statements that contain this text.
 pub(crate) fn count_statements(faults: &Faults, text: &str) -> PlannedFault {
     faults.plan(Trigger::statement().containing(text).always(), Fault::Delay(Duration::ZERO))
+}
+
+/// The same broker, whose messages to these services share dialogs.
+pub(crate) fn sharing(broker: Broker, services: &[&str]) -> Broker {
+    for service in services {
+        broker.share_dialogs(service);
+    }
+    broker
 }

@@ -27,6 +27,7 @@ impl NamedServer {
     /// A real server needs real time, so this resumes a paused clock if it returns one.
     pub(crate) fn from_environment() -> Option<Self> {
         let connection_string = std::env::var("SSBROKER_TEST_SERVER").ok()?;
+        super::set_deadline();
         if super::is_paused() {
             tokio::time::resume();
         }

@@ -1,4 +1,4 @@
-//! Starts the `ssbroker` program, without the connection settings in the test runner's environment.
+//! Starts the `ssbroker` program, without the connection and colour settings in the test runner's environment.
 
 use std::fs;
 use std::path::Path;
@@ -17,17 +17,42 @@ pub(crate) fn without_server(arguments: &[&str]) -> tokio::process::Command {
 
 /// Like [`without_server`], for a test without a runtime. The test must wait for the child.
 pub(crate) fn blocking_command(arguments: &[&str]) -> Command {
+    super::set_deadline();
     let mut command = Command::new(PROGRAM);
     command
         .env_remove("SSBROKER_CONNECTION")
         .env_remove("SQLCMDPASSWORD")
+        .env_remove("CLICOLOR_FORCE")
         .stdin(Stdio::null())
         .args(arguments);
     command
 }
 
+/// The path of the program as one word of a Unix shell.
+pub(crate) fn quoted_program() -> String {
+    quoted(PROGRAM)
+}
+
+/// A path as one word of a Unix shell. `TMPDIR` may contain a space.
+pub(crate) fn quoted(path: impl AsRef<Path>) -> String {
+    shlex::try_quote(path.as_ref().to_str().unwrap()).unwrap().into_owned()
+}
+
+/// A temporary folder whose path leaves room for a socket's name. `TMPDIR` may be too long for that.
+#[cfg(unix)]
+pub(crate) fn folder_for_socket() -> TempDir {
+    TempDir::new_in("/tmp").unwrap()
+}
+
+/// Limits the main thread of each program in a shell script to 768 KiB of stack. Windows gives it 1 MiB, and has larger
+/// frames.
+pub(crate) fn with_small_stack(script: &str) -> String {
+    format!("ulimit -S -s 768\n{script}")
+}
+
 /// A `PATH` on which a Unix shell finds the program.
 pub(crate) fn path_with_program() -> String {
+    super::set_deadline();
     format!("{}:{}", Path::new(PROGRAM).parent().unwrap().display(), std::env::var("PATH").unwrap())
 }
 

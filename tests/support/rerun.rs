@@ -6,6 +6,7 @@ use super::{Backend, Embedded};
 
 /// Checks that the tests with these full names pass in databases with this collation.
 pub(crate) fn with_collation(tests: &[&str], collation: &str) {
+    super::set_deadline();
     let output = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "--include-ignored", "--test-threads=1"])
         .args(tests)

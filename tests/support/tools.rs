@@ -22,6 +22,7 @@ pub(crate) use require;
 pub(crate) fn is_installed(program: &str) -> bool {
     static KNOWN: Mutex<BTreeMap<String, bool>> = Mutex::new(BTreeMap::new());
 
+    super::set_deadline();
     let argument = if program == "openssl" { "version" } else { "--version" };
     let runs = || Command::new(program).arg(argument).output().is_ok_and(|output| output.status.success());
     let is_installed = *KNOWN.lock().unwrap().entry(program.to_owned()).or_insert_with(runs);

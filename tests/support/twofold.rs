@@ -27,6 +27,7 @@ impl Twofold {
     }
 
     async fn try_beside(live: SocketAddr) -> Option<Self> {
+        super::set_deadline();
         let hosts = NamedTempFile::new().unwrap();
         std::fs::write(hosts.path(), format!("127.0.0.1 localhost\n127.0.0.1 {NAME}\n::1 {NAME}\n")).unwrap();
         let dead = BlackHole::at(format!("[::1]:{}", live.port()).parse().unwrap()).ok()?;

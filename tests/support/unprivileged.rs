@@ -16,6 +16,7 @@ pub(crate) struct Unprivileged {
 
 impl Unprivileged {
     pub(crate) fn new() -> Self {
+        super::set_deadline();
         let folder = TempDir::new().unwrap();
         fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o755)).unwrap();
         // Another process makes the copy. If this one had it open for writing, the children of other tests would

@@ -66,6 +66,7 @@ impl Domain {
 
     /// A command that is configured for the domain but has no ticket.
     pub(super) fn command(&self, program: impl AsRef<Path>) -> Command {
+        crate::support::set_deadline();
         let mut command = Command::new(program.as_ref());
         let programs = ["usr/bin", "usr/sbin"].map(|folder| self.packages.join(folder).display().to_string());
         let path = std::env::var("PATH").unwrap_or_default();

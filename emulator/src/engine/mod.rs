@@ -28,76 +28,69 @@ mod tables;
 #[cfg(test)]
 mod testing;
 
-pub use broker::activation::{ActivationRequest, MonitorRow, MonitorState, TaskEnd, TaskRow};
-pub use broker::begin_dialog::{BeginDialog, Related};
-pub use broker::conversation::End;
+pub(crate) use broker::activation::{ActivationRequest, TaskEnd};
+pub(crate) use broker::begin_dialog::{BeginDialog, Related};
+pub(crate) use broker::conversation::End;
 pub(crate) use broker::delivery::remote::handshake::ConnectionFault;
 pub(crate) use broker::delivery::remote::packet::{Outgoing, Packet};
 pub use broker::error_record::{ErrorRemoval, RecordedError};
-pub use broker::event_notifications::{NewNotification, NotifyOn};
-pub use broker::held_events::EventFault;
-pub use broker::receive::{Filter, Receive, Waiting};
+pub(crate) use broker::event_notifications::{NewNotification, NotifyOn};
+pub(crate) use broker::held_events::EventFault;
+pub(crate) use broker::receive::{Filter, Receive, Waiting};
 pub use broker::runtime_state::BrokerCounters;
-pub use broker::select::BrokerRows;
+pub(crate) use broker::select::BrokerRows;
 pub(crate) use broker::subscriptions::{NotWatched, RowFilter, WatchedQuery};
 pub(crate) use broker::system_messages::{DdlInstance, EventValue, ddl_event_body};
-pub use ddl::broker_options::BrokerOption;
-pub use ddl::broker_priorities::{Criterion, PriorityOptions};
-pub use ddl::databases::{DatabaseOption, Termination};
-pub use ddl::message_types::SentBy;
-pub use ddl::objects::ObjectName;
+pub(crate) use ddl::broker_options::BrokerOption;
+pub(crate) use ddl::broker_priorities::{Criterion, PriorityOptions};
+pub(crate) use ddl::databases::{DatabaseOption, Termination};
+pub(crate) use ddl::message_types::SentBy;
+pub(crate) use ddl::objects::ObjectName;
 pub(crate) use ddl::properties::PropertyChange;
 pub(crate) use ddl::queues::MessageSelection;
-pub use ddl::queues::{ActivationClause, ExecuteAs, QueueOptions};
-pub use ddl::routes::RouteOptions;
-pub use ddl::services::ContractChange;
-pub use ddl::tcp_endpoints::TcpEndpointOptions;
-pub use ddl::triggers::Definition;
-pub use instance::activity::{Activity, Request};
-pub use instance::application_locks::LockOwner;
-pub use instance::core::{Core, CoreOptions, LockInfo};
+pub(crate) use ddl::queues::{ActivationClause, ExecuteAs, QueueOptions};
+pub(crate) use ddl::routes::RouteOptions;
+pub(crate) use ddl::services::ContractChange;
+pub(crate) use ddl::tcp_endpoints::TcpEndpointOptions;
+pub(crate) use ddl::triggers::Definition;
+pub(crate) use instance::activity::Activity;
+pub(crate) use instance::application_locks::LockOwner;
+pub use instance::core::CoreOptions;
+pub(crate) use instance::core::{Core, LockInfo};
 pub(crate) use instance::inspection::OpenTransaction;
-pub use instance::inspection::{RequestRow, WaitRow};
-pub use instance::locks::{LockDuration, LockMode, Resource};
+pub(crate) use instance::inspection::RequestRow;
+pub(crate) use instance::locks::{LockDuration, LockMode, Resource};
 pub(crate) use instance::sessions::SessionSettings;
-pub use instance::sessions::{LoginInfo, SessionInfo};
-pub use instance::statement::{Call, Interrupt, Op, Step, Wait, WaitOn};
-pub use instance::tx::{Principal, Tx};
-pub use instance::wait_statistics::WaitCount;
-pub use instance::work::WorkCounters;
-pub use security::certificates::{CertificateChange, KeySource, NewCertificate};
-pub use security::grants::GrantAction;
-pub use security::logins::LoginChange;
-pub use security::master_keys::MasterKeyChange;
-pub use security::permission_rule::can_see;
-pub use security::symmetric_keys::{NewSymmetricKey, Protector};
-pub use security::users::UserFor;
-pub use state::change_history::NetChange;
-pub use state::definitions::{
-    Activation, ActivationUser, Body, BrokerPriority, Certificate, ChangeRetention, CheckDef, Contract,
-    ContractUsage, Database, DialogSecurity, Endpoint, EndpointState, EventNotification, ForeignKeyDef,
-    Grant, GrantState, Group, Inbound, KeyBytes, KeyDef, KeyProtection, Login, MasterKey, MessageKind,
-    MessageStatus, MessageType, ModuleDef, ModuleKind, ModuleParameter, NotificationScope, Object,
-    ObjectKind, OwnSide, PeerSide, Permission, PermissionKey, PrivateKey, QueueDef, QueuedMessage,
-    ReferentialAction, RemoteServiceBinding, RetentionUnit, Route, RowAction, Schema, SchemaCollection,
-    Secret, Securable, SequenceDef, ServerRole, Service, StoredMessage, SymmetricKey, SynonymDef,
-    TableColumn, TableDef, TcpEndpoint, TransmissionRow, TriggerDef, TriggerPlace, TypeReference, User,
-    UserAccess, UserKind, UserType, UserTypeKind, Validation, X509,
-};
+pub(crate) use instance::sessions::{LoginInfo, SessionInfo};
+pub(crate) use instance::statement::{Call, Interrupt, Op, Step};
+pub(crate) use instance::tx::{Principal, Tx};
+pub(crate) use instance::wait_statistics::WaitCount;
+pub(crate) use instance::work::WorkCounters;
+pub(crate) use security::certificates::{CertificateChange, KeySource, NewCertificate};
+pub(crate) use security::grants::GrantAction;
+pub(crate) use security::logins::LoginChange;
+pub(crate) use security::master_keys::MasterKeyChange;
+pub(crate) use security::permission_rule::can_see;
+pub(crate) use security::symmetric_keys::{NewSymmetricKey, Protector};
+pub(crate) use security::users::UserFor;
+pub(crate) use state::change_history::NetChange;
 pub(crate) use state::definitions::{
-    ColumnTest, IndexFilter, PredicateKind, PropertyOwner, SecurityPredicate,
+    Activation, Body, Certificate, ChangeRetention, CheckDef, ColumnTest, Database, DialogSecurity, Endpoint,
+    EventNotification, ForeignKeyDef, Grant, GrantState, Group, IndexFilter, IndexOptions, KeyDef,
+    KeyProtection, Login, MasterKey, MessageKind, ModuleDef, ModuleKind, ModuleParameter, NotificationScope,
+    Object, ObjectKind, Permission, PermissionKey, PredicateKind, PrivateKey, PropertyOwner, QueueDef,
+    QueuedMessage, ReferentialAction, RetentionUnit, RowAction, Schema, SchemaCollection, Secret, Securable,
+    SecurityPolicyDef, SecurityPredicate, SequenceDef, ServerRole, SymmetricKey, SynonymDef, TableColumn,
+    TableDef, TcpEndpoint, TransmissionRow, TriggerDef, TriggerPlace, TypeReference, User, UserAccess,
+    UserKind, UserType, UserTypeKind, Validation, X509,
 };
-pub use state::definitions::{IndexOptions, SecurityPolicyDef};
-pub use state::ids::{
-    BindingId, CertificateId, ContractId, DatabaseId, FoldedName, IdSource, KeyId, LoginId, MessageTypeId,
-    NumericId, ObjectId, ObjectKey, PrincipalId, PriorityId, QueueKey, RouteId, RowId, SchemaCollectionId,
-    SchemaId, ServiceId, SessionId, TableKey, TcpEndpointId, TxnId, UserTypeId, same_name,
+pub(crate) use state::ids::{
+    CertificateId, DatabaseId, FoldedName, ObjectId, ObjectKey, PrincipalId, QueueKey, RowId, SchemaId,
+    SessionId, TableKey, TcpEndpointId, UserTypeId, same_name,
 };
-pub use state::queue::QueueState;
-pub use state::{
-    Catalog, DatabaseEntity, DatabaseState, Endpoints, Entity, Row, State, TableData, Transmission,
-};
-pub use tables::change_tracking::{ChangeTrackingOption, RetentionChange, TrackedTable};
+pub use state::ids::{IdSource, LoginId};
+pub(crate) use state::{DatabaseState, State};
+pub(crate) use tables::change_tracking::{ChangeTrackingOption, RetentionChange, TrackedTable};
 pub(crate) use tables::rows::RowFailure;
-pub use tables::rows::{Access, Inserted, ReadHint, ReadOptions, RowRead};
-pub use tables::triggers::FiredTriggers;
+pub(crate) use tables::rows::{Access, Inserted, ReadHint, ReadOptions, RowRead};
+pub(crate) use tables::triggers::FiredTriggers;

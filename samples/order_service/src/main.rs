@@ -36,6 +36,9 @@ async fn main() -> anyhow::Result<()> {
     let connection = std::env::var("SSBROKER_CONNECTION").context("set SSBROKER_CONNECTION")?;
     let broker = Broker::connect(&connection).await?;
     create_objects(&broker).await?;
+    // Keys need shared dialogs, so the readers of these services must never end a conversation first.
+    broker.share_dialogs("//shop/orders");
+    broker.share_dialogs("//shop/shipping");
     let orders = broker.sender("//shop/web", "//shop/orders");
     let shipments = broker.sender("//shop/orders", "//shop/shipping");
     let worker = broker.worker("dbo.OrderQueue", with_state(shipments, ship)).readers(2);

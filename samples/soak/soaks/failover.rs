@@ -195,8 +195,12 @@ impl System {
         let (worker, working) = (worker.handle(), tokio::spawn(worker.run_forever()));
         let activator = start_feed(program, folder.path(), &stage.server.connection_string("msdb"))?;
         let stop_sending = CancellationToken::new();
-        let to_worker = connect().await?.sender("//soak/initiator", "//soak/target").contract(CONTRACT);
-        let to_feed = connect().await?.sender("//soak/initiator", "//Orders");
+        let sender_to = |broker: Broker, target: &str| {
+            broker.share_dialogs(target);
+            broker.sender("//soak/initiator", target)
+        };
+        let to_worker = sender_to(connect().await?, "//soak/target").contract(CONTRACT);
+        let to_feed = sender_to(connect().await?, "//Orders");
         let loads = [(to_worker, REQUEST), (to_feed, "DEFAULT")]
             .map(|(sender, message_type)| Load::start(sender, message_type, stop_sending.clone()));
         Ok(Self { stage, folder, provider, stop_sending, loads, worker, working, activator })

@@ -23,7 +23,7 @@ pub(crate) async fn run(board: Board, hook: Hook) {
     let mut outbox = Outbox::default();
     loop {
         let dead_letters = board.dead_letters();
-        outbox.see(alert::active(&board.status()), &dead_letters);
+        outbox.observe(alert::active(&board.status()), &dead_letters);
         for alert in outbox.due(clock::now()) {
             match hook.send(&alert).await {
                 Ok(()) => outbox.taken(&alert, clock::now()),

@@ -42,7 +42,7 @@ enum Stage {
 
 impl Outbox {
     /// Records a poll: the active warnings, and the number of dead letters of each application for which that is known.
-    pub(super) fn see(&mut self, active: Vec<Alert>, dead_letters: &HashMap<String, u64>) {
+    pub(super) fn observe(&mut self, active: Vec<Alert>, dead_letters: &HashMap<String, u64>) {
         // A standby that cannot read the lease has dropped its warnings, but nothing shows that they are resolved.
         let is_cut_off =
             active.iter().any(|alert| alert.subject == DAEMON && alert.warning.id == WarningId::NotListening);
@@ -139,7 +139,7 @@ mod tests {
 
     /// Runs a poll whose alerts are all taken.
     fn poll(outbox: &mut Outbox, active: &[Alert], letters: u64, now: Instant) -> Vec<Alert> {
-        outbox.see(active.to_vec(), &HashMap::from_iter([("orders".to_owned(), letters)]));
+        outbox.observe(active.to_vec(), &HashMap::from_iter([("orders".to_owned(), letters)]));
         let due = outbox.due(now);
         due.iter().for_each(|alert| outbox.taken(alert, now));
         due
@@ -168,7 +168,7 @@ mod tests {
     fn the_beginning_and_the_end_of_a_warning_outlast_an_outage_of_the_receiver() {
         let (mut outbox, mut now, off) = (Outbox::default(), Instant::now(), alert("orders", "queue-off"));
         for active in [vec![off.clone()], vec![off.clone()], Vec::new()] {
-            outbox.see(active, &HashMap::default());
+            outbox.observe(active, &HashMap::default());
         }
         for (event, start) in [(Event::Begun, "it is"), (Event::Ended, "resolved: it is")] {
             for _ in 0..100 {

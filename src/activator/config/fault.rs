@@ -71,9 +71,6 @@ impl fmt::Display for LoadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unreadable { file, .. } => write!(f, "cannot read {}", file.display()),
-            Self::NotText { file, source } if source.is_binary() => {
-                write!(f, "{} is not a text file", file.display())
-            }
             Self::NotText { file, .. } => write!(f, "the text of {} cannot be read", file.display()),
             Self::Invalid(faults) => match faults.as_slice() {
                 [only] => only.fmt(f),

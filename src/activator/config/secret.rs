@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 
 use crate::client::{BrokerOptions, embed_value, expects_access_token};
 
+const UNCLOSED: &str = "a reference that begins with '${' has no closing '}'";
+
 /// Resolves a configuration's references to environment variables and files.
 pub trait Resolver {
     /// The value of an environment variable, `None` if it is not set.
@@ -63,8 +65,17 @@ impl ConnectionString {
 
     /// The environment variables that a login with Microsoft Entra ID takes its credentials from.
     pub(crate) fn login_variables(&self) -> Vec<String> {
+        self.credentials().into_iter().map(|(name, _)| name).collect()
+    }
+
+    /// The same variables with their values.
+    pub(super) fn credentials(&self) -> Vec<(String, String)> {
         let Ok(options) = BrokerOptions::from_connection_string(&self.0) else { return Vec::new() };
-        options.secret_variables().into_iter().map(|(name, _)| name.to_owned()).collect()
+        options
+            .secret_variables()
+            .into_iter()
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect()
     }
 }
 
@@ -149,57 +160,41 @@ pub(super) fn substitute(written: &str, folder: &Path, resolver: &dyn Resolver) 
     Ok(resolved + rest)
 }
 
-/// Replaces the references in a text in which `${` can also be literal, as in a password. A reference that cannot be
-/// resolved stays as it is. Returns the text and the warnings, which hold no value.
-pub(super) fn substitute_leniently(
+/// Replaces the references in a value of `env`, in which any other `${` is ordinary text, as in a password. Returns the
+/// text, and a warning for each reference whose value is empty.
+pub(super) fn substitute_in_variable(
     written: &str,
     folder: &Path,
     resolver: &dyn Resolver,
-) -> (String, Vec<String>) {
+) -> Result<(String, Vec<String>), String> {
     let mut resolved = String::new();
     let mut rest = written;
     let mut warnings = Vec::new();
     while let Some(start) = find_reference(rest) {
-        resolved.push_str(&rest[..start]);
-        rest = &rest[start + "${".len()..];
+        let (name, after) = rest[start + "${".len()..].split_once('}').ok_or(UNCLOSED)?;
+        let value = look_up(name, folder, resolver)?;
+        if value.contains('\0') {
+            return Err(format!("${{{name}}} contains a NUL character"));
+        }
+        if value.is_empty() {
+            warnings.push(format!("${{{name}}} is empty"));
+        }
 
-        let reference = rest.split_once('}').filter(|(name, _)| !name.contains("${"));
-        let reason = match reference.map(|(name, after)| (name, look_up(name, folder, resolver), after)) {
-            None => "a reference has no closing '}'".to_owned(),
-            Some((_, Err(reason), _)) => reason,
-            Some((name, Ok(value), _)) if value.contains('\0') => {
-                format!("${{{name}}} contains a NUL character")
-            }
-            Some((name, Ok(value), after)) => {
-                warnings.extend(value.is_empty().then(|| format!("${{{name}}} is empty")));
-                resolved.push_str(&value);
-                rest = after;
-                continue;
-            }
-        };
-        warnings.push(format!("{reason}; the reference is passed on as it is written"));
-        resolved.push_str("${");
+        resolved.extend([&rest[..start], &value]);
+        rest = after;
     }
-    (resolved + rest, warnings)
+    Ok((resolved + rest, warnings))
 }
 
 /// The position of the first `${env:` or `${file:`.
 pub(super) fn find_reference(text: &str) -> Option<usize> {
-    reference_starts(text).next()
-}
-
-/// The position of each `${env:` and `${file:`.
-pub(super) fn reference_starts(text: &str) -> impl Iterator<Item = usize> {
-    let is_reference =
-        |start: &usize| ["${env:", "${file:"].iter().any(|kind| text[*start..].starts_with(kind));
-    text.match_indices("${").map(|(start, _)| start).filter(is_reference)
+    ["${env:", "${file:"].iter().filter_map(|kind| text.find(kind)).min()
 }
 
 /// Splits a text at its first reference: the text before it, what is between the braces, and the text after it.
 fn next_reference(text: &str) -> Result<Option<(&str, &str, &str)>, String> {
     let Some((before, reference)) = text.split_once("${") else { return Ok(None) };
-    let (name, after) =
-        reference.split_once('}').ok_or("a reference that begins with '${' has no closing '}'")?;
+    let (name, after) = reference.split_once('}').ok_or(UNCLOSED)?;
     Ok(Some((before, name, after)))
 }
 
@@ -234,7 +229,7 @@ fn without_blank_lines(text: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use super::{Resolver, resolve, substitute_leniently, without_blank_lines};
+    use super::{Resolver, resolve, substitute_in_variable, without_blank_lines};
     use std::io;
     use std::path::Path;
 
@@ -274,16 +269,23 @@ mod tests {
     }
 
     #[test]
-    fn a_lenient_text_keeps_what_is_no_reference_and_warns_of_what_cannot_be_resolved() {
-        for (text, expected, warning_count) in [
-            ("a:${env:PLAIN}:${file:ea}", "a:s3cret:from file", 0),
-            ("p${x}${ ${env:PLAIN}${", "p${x}${ s3cret${", 0),
-            ("${env:NONE}${env:PLAIN}${file:none}", "${env:NONE}s3cret${file:none}", 2),
-            ("${env:${env:PLAIN}${env:}${file:", "${env:s3cret${env:}${file:", 3),
+    fn a_variable_keeps_what_is_no_reference_and_rejects_what_cannot_be_resolved() {
+        let substitute = |text| substitute_in_variable(text, Path::new("/run/secrets"), &Fixed);
+        for (text, expected) in [
+            ("a:${env:PLAIN}:${file:ea}", "a:s3cret:from file"),
+            ("p${x}${ ${env:PLAIN}${", "p${x}${ s3cret${"),
         ] {
-            let (value, warnings) = substitute_leniently(text, Path::new("/run/secrets"), &Fixed);
-            assert_eq!((value.as_str(), warnings.len()), (expected, warning_count));
-            assert!(!warnings.concat().contains("s3cret"));
+            assert_eq!(substitute(text), Ok((expected.to_owned(), Vec::new())));
+        }
+
+        for (text, part) in [
+            ("${env:PLAIN}${env:NONE}", "'NONE' is not set"),
+            ("${env:PLAIN}${file:none}", "cannot read secret file"),
+            ("${env:}", "not understood"),
+            ("${env:PLAIN}${file:", "no closing"),
+        ] {
+            let error = substitute(text).unwrap_err();
+            assert!(error.contains(part) && !error.contains("s3cret"), "{error}");
         }
     }
 

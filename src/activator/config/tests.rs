@@ -287,7 +287,7 @@ fn a_file_that_cannot_be_read_is_told_from_one_that_is_wrong() {
     assert!(load(&folder(), &TestResolver).unwrap_err().is_unreadable());
     let binary = parse_named("f.config", b"\x7fELF\x02\x01\0\0").unwrap_err();
     assert!(binary.is_unreadable());
-    assert_eq!(binary.to_string(), "f.config is not a text file");
+    assert_eq!(binary.to_string(), "the text of f.config cannot be read");
     let empty = parse_named("f.config", b"").unwrap_err();
     assert!(!empty.is_unreadable());
     assert_eq!(empty.to_string(), "f.config:1: not well-formed XML: the document has no root element");

@@ -10,7 +10,7 @@ use crate::activator::config::Config;
 use crate::activator::connections::{self, Link};
 use crate::activator::http::HttpApps;
 use crate::activator::inbox::{EventSender, Inbox, Input, Receipt};
-use crate::activator::launch::Target;
+use crate::activator::launch::{LaunchId, Target};
 use crate::activator::monitoring::control::{ControlServer, ReloadHandle};
 use crate::activator::monitoring::log_lines;
 use crate::activator::monitoring::status::Board;
@@ -26,7 +26,7 @@ use crate::activator::state::journal::Entry;
 use crate::activator::state::journal_writer::JournalWriter;
 use crate::activator::state::pauses::Pauses;
 use crate::activator::state::run_table::RunTable;
-use crate::activator::supervisor::{Action, AnyEvent, Event, FeedEvent, LaunchOrder, Record, Supervisor};
+use crate::activator::supervisor::{Action, Event, FeedEvent, LaunchOrder, Record, Supervisor};
 use crate::activator::tasks::clock;
 use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
@@ -88,7 +88,7 @@ impl EventLoop {
                 Some(input) => input,
                 None => self.next(&mut shutdown).await,
             };
-            if input.event == Event::ShutdownRequested.into() {
+            if input.event == Event::ShutdownRequested {
                 milestones.tell(Milestone::Stopping);
                 self.http.begin_shutdown();
             }
@@ -115,7 +115,7 @@ impl EventLoop {
             board: self.board.clone(),
             history: self.history.clone(),
             events,
-            looks: self.listeners.looks(),
+            full_polls: self.listeners.full_polls(),
             reload,
             configs: self.configs.subscribe(),
             find_obstacle: programs::obstacle,
@@ -188,20 +188,23 @@ impl EventLoop {
     }
 
     pub(super) async fn take_in(&mut self, Input { event, receipt }: Input) {
-        let is_reload = matches!(event, AnyEvent::General(Event::Reconfigured { .. }));
-        let report = match &event {
-            AnyEvent::General(event) => self.take_report(event),
-            _ => None,
+        let is_reload = matches!(event, Event::Reconfigured { .. });
+        let report = self.take_report(&event);
+        // The supervisor forgets a launch when it exits.
+        let has_timed_out = match &event {
+            Event::Exited { launch, .. } => self.supervisor.has_timed_out(*launch),
+            _ => false,
         };
-        let mut actions = self.supervisor.handle_any(event, clock::now());
+
+        let mut actions = self.supervisor.handle(event, clock::now());
         // Record the run in the history before the journal drops the launch. Then at least one of the two has it,
         // whenever the daemon crashes.
-        actions.iter().for_each(|action| self.note_run(action));
+        actions.iter().for_each(|action| self.note_run(action, has_timed_out));
         let all_kept = self.journal_report(report, &mut actions);
         self.carry_out_all(actions, receipt, all_kept).await;
 
         if let Some(request) = self.supervisor.take_count_request() {
-            self.listeners.reconcilers().count_backlog(request);
+            self.listeners.pollers().count_backlog(request);
         }
         if is_reload {
             self.replace_hanging_feeds().await;
@@ -311,7 +314,7 @@ impl EventLoop {
             }
             // If this entry is lost, the next start detects that the application now has a different queue.
             Action::Forget { app } => self.journal.note(&Entry::Forgotten { app }),
-            Action::Terminate { launch, .. } => self.children.terminate(launch),
+            Action::Terminate { launch, .. } => self.terminate(launch),
             Action::Kill { launch, .. } => self.children.kill(launch),
             Action::UseConfig(config) => self.use_config(config),
             Action::Listen { listener } => self.listen(listener),
@@ -322,6 +325,13 @@ impl EventLoop {
             Action::Stop => self.phase = Phase::Stopped,
         }
         true
+    }
+
+    fn terminate(&self, launch: LaunchId) {
+        if self.supervisor.has_timed_out(launch) {
+            self.children.note_timeout(launch);
+        }
+        self.children.terminate(launch);
     }
 
     fn use_config(&mut self, config: Arc<Config>) {
@@ -391,7 +401,7 @@ impl EventLoop {
         self.launcher.give_up(order.launch);
         let image = children::image_of(&order.app.command);
         let event = Event::LaunchFailed { launch: order.launch, reason, image };
-        self.due.push_back(Input { event: event.into(), receipt });
+        self.due.push_back(Input { event, receipt });
     }
 
     fn log(&self, record: &Record) {
@@ -401,7 +411,7 @@ impl EventLoop {
             && !self.board.queue_disabled(target)
         {
             // Any application may depend on a queue that belongs to none, such as a notification queue.
-            self.listeners.looks().soon();
+            self.listeners.full_polls().soon();
         }
         if matches!(record, Record::Stopping { .. }) {
             self.children.log_finishing();
@@ -414,7 +424,7 @@ impl EventLoop {
         self.history.note(run);
     }
 
-    fn note_run(&self, action: &Action) {
+    fn note_run(&self, action: &Action, timed_out: bool) {
         let Action::Log(Record::Exited { launch, app, pid, outcome, lasted, .. }) = action else { return };
         self.keep_run(Run {
             app: app.clone(),
@@ -423,6 +433,7 @@ impl EventLoop {
             ended: rfc3339(clock::time_of_day()),
             seconds: lasted.map(|lasted| lasted.as_secs_f64()),
             outcome: *outcome,
+            timed_out,
             stderr_tail: self.board.tail(app, *launch),
         });
     }

@@ -13,7 +13,7 @@ use crate::activator::platform;
 use crate::activator::process::children::is_legacy;
 use crate::activator::state::history::Run;
 use crate::activator::state::journal::{Entry, KeptNotice, Process, Replay, RunningLaunch, UnfinishedLaunch};
-use crate::activator::supervisor::{AnyEvent, Event};
+use crate::activator::supervisor::Event;
 use crate::activator::tasks::clock;
 use crate::activator::text::moments::rfc3339;
 use crate::client::runtime::HashMap;
@@ -120,11 +120,11 @@ impl EventLoop {
         let KeptNotice { app, service, target } = notice;
         let pid = process.pid;
         self.children.adopt(&app, launch, process, is_outlived, &self.config);
-        let event = AnyEvent::Adopted { launch, app, pid, service, target };
+        let event = Event::Adopted { launch, app, pid, service, target };
         self.take_in(Input { event, receipt: Receipt::none() }).await;
 
         if is_outlived {
-            self.take_in(Input { event: AnyEvent::Outlived { launch }, receipt: Receipt::none() }).await;
+            self.take_in(Input { event: Event::Outlived { launch }, receipt: Receipt::none() }).await;
         }
     }
 
@@ -149,6 +149,7 @@ impl EventLoop {
             ended,
             seconds: None,
             outcome,
+            timed_out: false,
             stderr_tail: String::new(),
         });
     }

@@ -2,15 +2,15 @@
 //!
 //! An invalid file changes nothing, and each new set of errors is reported once. The warning `config-rejected` stays
 //! until it is fixed. The file is first read again a few times, because a save may be incomplete. What a change means
-//! is planned and decided in `config::diff` and the [`supervisor`](crate::activator::supervisor).
+//! is planned and decided in `config::diff` and the `supervisor`.
 
 use super::startable::startable;
-use crate::activator::config::diff::{lost_secrets, needing_restart};
+use crate::activator::config::diff::needing_restart;
 use crate::activator::config::watch::FileWatch;
 use crate::activator::config::{Config, ConfigFile, LoadError, Loaded};
 use crate::activator::inbox::{EventSender, Until};
 use crate::activator::monitoring::control::{ReloadReport, ReloadRequest, Reloaded};
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{Board, WarningId};
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::blocking::blocking;
@@ -124,12 +124,12 @@ impl Reloader {
         }
     }
 
-    fn rejected(errors: &[String]) -> Found {
+    fn rejected(errors: &[String]) -> NewWarning {
         let mut shown = errors[..errors.len().min(SHOWN_ERRORS)].join("; ");
         if errors.len() > SHOWN_ERRORS {
             shown += &format!("; and {} more", errors.len() - SHOWN_ERRORS);
         }
-        Found {
+        NewWarning {
             id: WarningId::ConfigRejected,
             text: format!(
                 "the configuration was rejected, so the previous one stays in effect and the next start may \
@@ -144,16 +144,11 @@ impl Reloader {
         let mut left = attempts;
         loop {
             left -= 1;
-            match self.read_once().await.and_then(|loaded| self.keeps_secrets(loaded)) {
+            match self.read_once().await {
                 Err(_) if left > 0 => tokio::time::sleep(PAUSE).await,
                 outcome => return outcome,
             }
         }
-    }
-
-    fn keeps_secrets(&self, loaded: Loaded) -> Result<Loaded, Vec<String>> {
-        let errors = lost_secrets(&self.current, &loaded.config);
-        if errors.is_empty() { Ok(loaded) } else { Err(errors) }
     }
 
     async fn read_once(&self) -> Result<Loaded, Vec<String>> {

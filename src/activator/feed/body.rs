@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::envelope_headers::EnvelopeHeaders;
 use crate::activator::config::BodyEncoding;
-use crate::client::{Body, Charset, Text, detect};
+use crate::client::{Body, Charset, SentAs, Text, detect};
 
 /// How the encoding of a body is found.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -19,7 +19,7 @@ pub(crate) enum Decoding {
     Detect,
     /// Use the encoding that the user has named.
     Named(BodyEncoding),
-    /// Use this encoding, unless the bytes clearly show another.
+    /// Use this encoding, unless the bytes show another.
     Expected(Charset),
 }
 
@@ -62,6 +62,11 @@ impl<'a> Content<'a> {
         self.decoding == Decoding::Detect
     }
 
+    /// Whether a body that is not text comes as a surprise.
+    pub(crate) fn is_meant_as_text(&self) -> bool {
+        self.decoding != Decoding::Named(BodyEncoding::Bytes)
+    }
+
     pub(crate) fn bytes(&self) -> &'a [u8] {
         self.bytes
     }
@@ -92,12 +97,12 @@ impl<'a> Content<'a> {
     }
 
     /// The default encoding of replies: the encoding of this body, or UTF-16 if this body is not text.
-    pub(crate) fn charset_of_replies(&self) -> Charset {
+    pub(crate) fn encoding_of_replies(&self) -> SentAs {
         match (self.decoding, self.text().map(|read| read.charset)) {
-            (Decoding::Named(BodyEncoding::Text(named)), _) => named,
+            (Decoding::Named(BodyEncoding::Text(named)), _) => SentAs::Named(named),
             // T-SQL cannot read big-endian text.
-            (_, None | Some(Charset::Utf16Be)) => Charset::Utf16,
-            (_, Some(charset)) => charset,
+            (_, None | Some(Charset::Utf16Be)) => SentAs::DEFAULT,
+            (_, Some(charset)) => SentAs::Chosen(charset),
         }
     }
 
@@ -119,6 +124,13 @@ pub(crate) struct BodyFields {
     headers: Option<EnvelopeHeaders>,
     /// `None` for an empty body. Shell handlers rely on this being the last field.
     body: Option<FedBody>,
+}
+
+impl BodyFields {
+    /// Whether there is a body, and it is not text.
+    pub(super) fn is_binary(&self) -> bool {
+        matches!(self.body, Some(FedBody::Base64 { .. } | FedBody::File { encoding: None, .. }))
+    }
 }
 
 /// A body on its way to the handler.
@@ -179,12 +191,12 @@ pub(crate) struct Base64Body {
 
 impl AnsweredBody {
     /// The bytes to send. `default` is the encoding of text that names none.
-    pub(crate) fn into_bytes(self, default: Charset) -> Result<Vec<u8>, String> {
+    pub(crate) fn to_bytes(&self, default: SentAs) -> Result<Vec<u8>, String> {
         match self {
             Self::Text(TextBody { text, encoding, bom }) => {
-                let charset = encoding.unwrap_or(default);
-                let bytes = Body::text_in(&text, charset).map_err(|error| error.to_string())?.into_bytes();
-                Ok(if bom { [charset.mark(), &bytes].concat() } else { bytes })
+                let sent_as = encoding.map_or(default, SentAs::Named);
+                let sent_as = if *bom { SentAs::Marked(sent_as.charset()) } else { sent_as };
+                sent_as.encode(text).map(Body::into_bytes).map_err(|error| error.to_string())
             }
             Self::Base64(Base64Body { base64 }) => {
                 STANDARD.decode(base64).map_err(|error| format!("the base64 of a body is not valid: {error}"))
@@ -194,10 +206,8 @@ impl AnsweredBody {
 
     /// The bytes of a reply to a message in this encoding. Text that names no encoding and does not fit into the
     /// message's code page is sent as UTF-16, since the handler has done nothing wrong.
-    pub(super) fn into_reply(self, of_message: Charset) -> Result<Vec<u8>, String> {
-        let does_not_fit = of_message == Charset::Windows1252
-            && matches!(&self, Self::Text(body) if of_message.encode(&body.text).is_err());
-        self.into_bytes(if does_not_fit { Charset::Utf16 } else { of_message })
+    pub(super) fn into_reply(self, of_message: SentAs) -> Result<Vec<u8>, String> {
+        self.to_bytes(of_message).or_else(|_| self.to_bytes(SentAs::DEFAULT))
     }
 }
 
@@ -205,8 +215,10 @@ impl AnsweredBody {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{AnsweredBody, Body, BodyEncoding, Charset, Content, Decoding};
+    use super::{AnsweredBody, Body, BodyEncoding, Charset, Content, Decoding, SentAs};
     use crate::client::Envelope;
+
+    const UTF8: SentAs = SentAs::Chosen(Charset::Utf8);
 
     fn utf16(text: &str) -> Vec<u8> {
         Body::utf16(text).into_bytes()
@@ -252,7 +264,7 @@ mod tests {
         {
             let fields = fields(body.clone(), decoding);
             let answered: AnsweredBody = serde_json::from_value(fields["body"].clone()).unwrap();
-            assert_eq!(answered.into_bytes(Charset::Utf8).unwrap(), body.as_bytes());
+            assert_eq!(answered.to_bytes(UTF8).unwrap(), body.as_bytes());
             assert_eq!(fields.get("headers"), None);
         }
     }
@@ -273,21 +285,25 @@ mod tests {
             b"\x3d\xd8",
             b"\r\n",
         ];
-        let decodings = BodyEncoding::CHOICES.map(Decoding::Named).into_iter().chain([Decoding::Detect]);
-        for decoding in decodings {
+        let named = ["utf-16", "utf-8", "windows-1252", "windows-1250", "bytes"];
+        let named = named.map(|name| Decoding::Named(BodyEncoding::parse(name).unwrap()));
+        for decoding in named.into_iter().chain([Decoding::Detect]) {
             for number in 1..pieces.len().pow(3) {
                 let bytes = [number % 12, number / 12 % 12, number / 144].map(|at| pieces[at]).concat();
                 let answered: AnsweredBody =
                     serde_json::from_value(fields(&bytes[..], decoding)["body"].take()).unwrap();
-                assert_eq!(answered.into_bytes(Charset::Utf8).unwrap(), bytes, "{decoding:?}");
+                assert_eq!(answered.to_bytes(UTF8).unwrap(), bytes, "{decoding:?}");
             }
         }
     }
 
     #[test]
     fn a_reply_leaves_the_code_page_of_its_message_only_when_it_has_to() {
-        let reply =
-            |json| serde_json::from_value::<AnsweredBody>(json).unwrap().into_reply(Charset::Windows1252);
+        let reply = |json| {
+            serde_json::from_value::<AnsweredBody>(json)
+                .unwrap()
+                .into_reply(SentAs::Named(Charset::Windows1252))
+        };
         assert_eq!(reply(json!({"text": "ö"})), Ok(vec![0xf6]));
         assert_eq!(reply(json!({"text": "я"})), Ok(utf16("я")));
         assert!(reply(json!({"text": "я", "encoding": "windows-1252"})).unwrap_err().contains("'я'"));
@@ -302,7 +318,6 @@ mod tests {
             (&utf16("<a/>"), r#"{"text":"<a/>","encoding":"utf-16"}"#),
             (&utf16("Grüße\n😀"), r#"{"text":"Grüße\n😀","encoding":"utf-16"}"#),
             (&marked, r#"{"text":"ä","encoding":"utf-16","bom":true}"#),
-            (b"K\xf6ln", r#"{"text":"Köln","encoding":"windows-1252"}"#),
             (b"", "null"),
         ] {
             assert_eq!(fed(bytes), expected);
@@ -313,7 +328,7 @@ mod tests {
     fn anything_else_is_base64() {
         for (bytes, expected) in [
             (&b"\x00"[..], "AA=="),
-            (b"\x01\x00", "AQA="),
+            (b"M\xfcller", "TfxsbGVy"),
             (b"\xff\xfe\x00\xd8", "//4A2A=="),
             (b"\xff\xfea", "//5h"),
             (b"abc\xff\x00", "YWJj/wA="),
@@ -324,11 +339,19 @@ mod tests {
 
     #[test]
     fn answers_become_the_bytes_they_mean() {
-        let bytes =
-            |json: &str, default| serde_json::from_str::<AnsweredBody>(json).unwrap().into_bytes(default);
+        let bytes = |json: &str, default| {
+            serde_json::from_str::<AnsweredBody>(json).unwrap().to_bytes(SentAs::Chosen(default))
+        };
         assert_eq!(bytes(r#"{"text":"ä"}"#, Charset::Utf16), Ok(vec![0xe4, 0]));
         assert_eq!(bytes(r#"{"text":"ä"}"#, Charset::Utf8), Ok(vec![0xc3, 0xa4]));
         assert_eq!(bytes(r#"{"text":"a","encoding":"utf-8"}"#, Charset::Utf16), Ok(vec![b'a']));
+        for (json, expected) in [
+            (r#"{"text":"歯"}"#, &b"\xff\xfeok"[..]),
+            (r#"{"text":"歯","bom":true}"#, b"\xff\xfeok"),
+            (r#"{"text":"歯","encoding":"utf-16"}"#, b"ok"),
+        ] {
+            assert_eq!(bytes(json, Charset::Utf16).unwrap(), expected);
+        }
         assert_eq!(bytes(r#"{"base64":"AQI="}"#, Charset::Utf8), Ok(vec![1, 2]));
         assert!(bytes(r#"{"base64":"?"}"#, Charset::Utf8).unwrap_err().contains("base64"));
     }
@@ -338,7 +361,7 @@ mod tests {
         for json in [
             r#"{"text":"a","base64":"AA=="}"#,
             r#"{"file":"/x"}"#,
-            r#"{"text":"a","encoding":"latin1"}"#,
+            r#"{"text":"a","encoding":"ebcdic"}"#,
             "{}",
         ] {
             assert!(serde_json::from_str::<AnsweredBody>(json).is_err(), "{json}");

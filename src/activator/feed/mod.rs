@@ -42,7 +42,7 @@ use crate::activator::launch::LaunchId;
 use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::text::lines::readable;
 use crate::client::engine::{Engine, EngineSettings, Leasing, RetryDelay, RetryRule};
-use crate::client::runtime::HashMap;
+use crate::client::runtime::{HashMap, HashSet};
 use crate::client::{Backoff, BrokerOptions, PoisonAction, QueueName};
 use deliveries::Deliveries;
 use spool::Spool;
@@ -70,6 +70,8 @@ pub(crate) struct FeedResources {
     /// By application, server and database.
     engines: Mutex<HashMap<[String; 3], KeptEngine>>,
     spool: Spool,
+    /// The applications that have been warned of a body that is not text.
+    warned_of_encoding: Mutex<HashSet<String>>,
     pub(super) pools: Pools,
 }
 
@@ -86,7 +88,13 @@ impl FeedResources {
     pub(crate) fn open(state_dir: &Path) -> std::io::Result<Self> {
         let deliveries = Deliveries::open(state_dir)?;
         let spool = Spool::open(state_dir)?;
-        Ok(Self { deliveries, engines: Mutex::default(), spool, pools: Pools::default() })
+        Ok(Self {
+            deliveries,
+            engines: Mutex::default(),
+            spool,
+            warned_of_encoding: Mutex::default(),
+            pools: Pools::default(),
+        })
     }
 
     /// The engine of an application. A reload that changes its settings, or the connection of its jobs, replaces it.
@@ -202,9 +210,11 @@ pub(crate) async fn feed(
     pipes: (ChildStdin, ChildStdout),
     signals: Signals,
 ) -> Ending {
+    let (input, output) = pipes;
+
     // A `JoinSet` aborts the task when this future is dropped.
     let mut task = JoinSet::new();
-    task.spawn(host::run(assignment, shared, pipes, signals));
+    task.spawn(host::run(assignment, shared, input, output, signals));
     ending_of(task.join_next().await.expect("it was spawned"))
 }
 

@@ -6,6 +6,7 @@ use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::text::lines::readable;
 use crate::client::engine::{DeliveryRef, FailedAttempt, FailureKind, LikelyCause, Outcome};
 use crate::client::{Message, MessageKind};
+use std::sync::PoisonError;
 
 impl FeedResources {
     /// Records that a message is handed over, and returns the number of this attempt.
@@ -21,6 +22,18 @@ impl FeedResources {
     pub(super) fn cancel_attempt(&self, message: &Message) {
         if let Err(error) = self.deliveries.cancel(message) {
             tracing::warn!(target: "activator", "cannot write the deliveries file: {error}");
+        }
+    }
+
+    /// Logs that a body is passed on as binary data, once for each application.
+    pub(crate) fn warn_of_unreadable_body(&self, app: &str) {
+        let mut warned = self.warned_of_encoding.lock().unwrap_or_else(PoisonError::into_inner);
+        if warned.insert(app.to_owned()) {
+            tracing::warn!(
+                target: "activator", app,
+                "a body for {app} cannot be read as text, so its handler gets binary data; set `encoding` to that of the \
+                 sender, such as \"windows-1252\" for varchar or \"utf-16\" for nvarchar, or to \"bytes\" if the bodies are binary"
+            );
         }
     }
 
@@ -61,10 +74,6 @@ impl FeedResources {
             let reason =
                 failed.map_or("the handler ended a conversation with an error", |failed| failed.reason);
             progress.dead_lettered(outcome.dead_letters, &readable(reason.as_bytes()));
-        }
-
-        if handled > 0 && !outcome.is_blocked {
-            progress.set_blocked(None);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Sends requests to one endpoint, with limits on their time and the size of their responses.
 
 use super::request::Outgoing;
-use super::response::{DECISION, Response, Verdict, is_web_page};
+use super::response::{DECISION, Response, Verdict, declares_html, is_html_document, is_web_page};
 use crate::activator::config::{HttpSettings, write_duration};
 use crate::activator::http_client::{self, RotatingClient};
 use crate::activator::monitoring::status::CANNOT_CONNECT;
@@ -111,17 +111,22 @@ impl Endpoint {
         let status = head.status;
         let mut body = Vec::new();
         let is_handled = self.settings.is_success(status) && !head.headers.contains_key(DECISION);
+        let failure = |body: &[u8]| {
+            Verdict::of_failure(status, &head.headers, body, &self.settings, clock::time_of_day())
+        };
+        // A maintenance page or a fallback page has a successful status too, so it counts only if that is listed.
+        let rejects_pages = self.settings.success.is_empty();
 
         if self.settings.reply.is_none() || !is_handled || status == StatusCode::NO_CONTENT {
-            // The head decides, whatever happens to the body.
+            // A body that is slow or cut off is no error.
             let deadline = deadline.min(clock::now() + LONGEST_DRAIN);
-            let _ = timeout_at(deadline.into(), read_body(incoming, MOST_DRAINED, &mut body)).await;
-            return match is_handled {
-                true => Verdict::Handled { reply: None, is_web_page: is_web_page(&head.headers, &body) },
-                false => {
-                    Verdict::of_failure((status, &head.headers, &body), &self.settings, clock::time_of_day())
-                }
-            };
+            let read = timeout_at(deadline.into(), read_body(incoming, MOST_DRAINED, &mut body)).await;
+            let is_unseen = body.is_empty() && !matches!(read, Ok(Ok(true)));
+            let is_page = is_web_page(&head.headers, &body) || (is_unseen && declares_html(&head.headers));
+            if !is_handled || (rejects_pages && is_page) {
+                return failure(&body);
+            }
+            return Verdict::Handled { reply: None };
         }
 
         let most = self.settings.max_response;
@@ -131,10 +136,9 @@ impl Endpoint {
             false => timeout_at(deadline.into(), read_body(incoming, most, &mut body)).await,
         };
         match read {
-            Ok(Ok(true)) => Verdict::Handled {
-                is_web_page: is_web_page(&head.headers, &body),
-                reply: Some(Response::new(&head.headers, body)),
-            },
+            // Web frameworks declare a reply in XML as HTML too, so only a whole document counts here.
+            Ok(Ok(true)) if rejects_pages && is_html_document(&body) => failure(&body),
+            Ok(Ok(true)) => Verdict::Handled { reply: Some(Response::new(&head.headers, body)) },
             Ok(Ok(false)) => Verdict::Dead(format!(
                 "the endpoint answered {status}, but its response is larger than http.max_response ({most} bytes)"
             )),

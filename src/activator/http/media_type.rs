@@ -1,6 +1,7 @@
 //! The value of a `Content-Type`, and the text of a body that has one. Pure.
 
-use crate::activator::text::file::{self, CodePage};
+use crate::activator::text::file;
+use crate::client::Charset;
 
 /// A media type with its parameters as they were written.
 #[derive(Debug, Clone)]
@@ -40,8 +41,9 @@ impl<'a> MediaType<'a> {
 
     /// Reads a body by its byte order mark, the `charset`, its XML declaration, or else as UTF-8.
     pub(super) fn decode(&self, body: &[u8]) -> Result<String, String> {
-        let page = self.charset().map(str::parse::<CodePage>).transpose()?;
-        file::decode(body, page).map(|decoded| decoded.text).map_err(|error| error.to_string())
+        let named =
+            self.charset().map(str::parse::<Charset>).transpose().map_err(|error| error.to_string())?;
+        file::decode(body, named).map(|decoded| decoded.text).map_err(|error| error.to_string())
     }
 
     /// The value for the same text in UTF-8. JSON is always UTF-8, so it gets no `charset` that it did not have.

@@ -58,6 +58,11 @@ impl<'a> Outgoing<'a> {
         self.text.is_some() || self.message.body.is_empty()
     }
 
+    /// Whether the body is not text, although neither the configuration nor its envelope says so.
+    pub(super) fn is_unreadable(&self) -> bool {
+        !self.is_text() && self.content.is_meant_as_text() && !is_declared_binary(self.content)
+    }
+
     /// The request at `timestamp`, in seconds since 1970.
     pub(super) fn into_request(self, settings: &HttpSettings, timestamp: u64) -> Request<Full<Bytes>> {
         let Self { message, content, attempt, .. } = self;
@@ -127,13 +132,17 @@ impl<'a> Outgoing<'a> {
 
 /// The body if it is text. The envelope's `charset` comes before detection, but after `http.encoding`.
 fn text_of(content: &Content<'_>) -> Option<String> {
-    let declared = content.header(Envelope::CONTENT_TYPE).map(MediaType::parse);
-    if declared.as_ref().is_some_and(|declared| !declared.is_textual()) {
+    if is_declared_binary(content) {
         return None;
     }
+    let declared = content.header(Envelope::CONTENT_TYPE).map(MediaType::parse);
     let declared = declared.filter(|declared| declared.charset().is_some() && content.is_detected());
     let text = declared.and_then(|declared| declared.decode(content.bytes()).ok());
     text.or_else(|| Some(content.text()?.text.into_owned()))
+}
+
+fn is_declared_binary(content: &Content<'_>) -> bool {
+    content.header(Envelope::CONTENT_TYPE).is_some_and(|name| !MediaType::parse(name).is_textual())
 }
 
 /// Adds the other headers of the envelope. Their prefix keeps a message from setting one such as `authorization`.

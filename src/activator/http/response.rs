@@ -4,7 +4,7 @@ use super::media_type::MediaType;
 use crate::activator::config::{HttpSettings, parse_duration};
 use crate::activator::monitoring::status::ENDPOINT_ANSWERED;
 use crate::activator::text::lines::readable;
-use crate::client::{Body, Charset, redeclare_encoding, retry_after, split_stack_trace};
+use crate::client::{Body, Charset, SentAs, redeclare_encoding, retry_after, split_stack_trace};
 use hyper::header::{CONTENT_TYPE, LOCATION};
 use hyper::{HeaderMap, StatusCode};
 use percent_encoding::percent_decode_str;
@@ -23,7 +23,7 @@ const SHORTEST_SECRET: usize = 8;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// Success. `reply` holds the response if it is to be sent as a reply.
-    Handled { reply: Option<Response>, is_web_page: bool },
+    Handled { reply: Option<Response> },
     /// The message must not be posted again, whatever happens to other messages.
     Dead(String),
     /// The endpoint has asked for this message again after this delay.
@@ -60,12 +60,12 @@ impl Response {
 
     /// Converts the response to a reply body. Text gets the encoding of the message, or UTF-16 if it does not fit into
     /// that code page. Other bodies, and all responses to messages that were not text, are unchanged.
-    pub(super) fn into_reply(self, of_message: Option<Charset>) -> Body {
-        let Some((charset, text)) = of_message.and_then(|charset| Some((charset, self.text()?))) else {
+    pub(super) fn into_reply(self, of_message: Option<SentAs>) -> Body {
+        let Some((sent_as, text)) = of_message.and_then(|sent_as| Some((sent_as, self.text()?))) else {
             return Body::bytes(self.body);
         };
-        let encode = |charset| Body::text_in(&redeclare_encoding(text.clone(), charset), charset);
-        encode(charset).or_else(|_| encode(Charset::Utf16)).unwrap_or_else(|_| Body::bytes(self.body))
+        let encode = |sent_as: SentAs| sent_as.encode(&redeclare_encoding(text.clone(), sent_as.charset()));
+        encode(sent_as).or_else(|_| encode(SentAs::DEFAULT)).unwrap_or_else(|_| Body::bytes(self.body))
     }
 
     fn text(&self) -> Option<String> {
@@ -86,18 +86,36 @@ fn content_type(headers: &HeaderMap) -> Option<String> {
     Some(String::from_utf8_lossy(headers.get(CONTENT_TYPE)?.as_bytes()).into_owned())
 }
 
+pub(super) fn declares_html(headers: &HeaderMap) -> bool {
+    content_type(headers).is_some_and(|name| MediaType::parse(&name).is_html())
+}
+
 /// The declared type alone says little, because Flask and Express give it to a plain "ok" too.
 pub(super) fn is_web_page(headers: &HeaderMap, body: &[u8]) -> bool {
-    let body = body.trim_ascii_start();
-    let begins_with = |tag: &[u8]| body.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag));
-    let is_declared = content_type(headers).is_some_and(|name| MediaType::parse(&name).is_html());
-    (is_declared && body.contains(&b'<')) || begins_with(b"<!doctype html") || begins_with(b"<html")
+    (declares_html(headers) && body.contains(&b'<')) || is_html_document(body)
+}
+
+/// Whether the first tag, after any comments and an XML declaration, begins an HTML document.
+pub(super) fn is_html_document(body: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(body);
+    let mut rest = text.trim_start_matches('\u{feff}').trim_start();
+    while let Some((_, end)) =
+        [("<!--", "-->"), ("<?", "?>")].iter().find(|(start, _)| rest.starts_with(start))
+    {
+        rest = rest.split_once(end).map_or("", |(_, after)| after).trim_start();
+    }
+
+    let begins_with = |tag: &str| rest.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag));
+    ["<!doctype html", "<html>", "<html ", "<html\n", "<html\r"].into_iter().any(begins_with)
 }
 
 impl Verdict {
-    /// The meaning of a response with [`DECISION`], or with a status that is not a success. `body` is the start of the response body.
+    /// The meaning of a response with [`DECISION`], with a status that is not a success, or with a fallback page.
+    /// `body` is the start of the response body.
     pub(super) fn of_failure(
-        (status, headers, body): (StatusCode, &HeaderMap, &[u8]),
+        status: StatusCode,
+        headers: &HeaderMap,
+        body: &[u8],
         settings: &HttpSettings,
         now: SystemTime,
     ) -> Self {
@@ -106,7 +124,12 @@ impl Verdict {
         let decision = Decision::of(headers);
         reason += decision.map_or("", Decision::describe);
 
-        if status.is_success() && decision.is_none() {
+        if settings.is_success(status) && decision.is_none() {
+            reason += &format!(
+                " with an HTML page, so the handler may not have run; if that is its answer, set http.success = [{}]",
+                status.as_u16()
+            );
+        } else if status.is_success() && decision.is_none() {
             reason += ", which is not in http.success";
             reason += &match settings.success.first().filter(|_| !is_web_page(headers, body)) {
                 Some(listed) => format!(

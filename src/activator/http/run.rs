@@ -97,7 +97,11 @@ impl Run {
         let mut servers = JoinSet::new();
         let mut followed = Vec::new();
         let is_only = connections.len() == 1;
-        for of_server in connections.into_iter().filter(|_| !stop.is_cancelled()) {
+        for of_server in connections {
+            if stop.is_cancelled() {
+                break;
+            }
+
             let id = LaunchId::random();
             let progress = Arc::new(FeedProgress::default());
             board.follow(app, id, Arc::clone(&progress));

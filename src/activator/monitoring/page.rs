@@ -177,7 +177,7 @@ fn last_runs(runs: &[Run]) -> Markup {
                 td { (run.app) }
                 td { (known(run.pid)) }
                 td { @match run.seconds { Some(seconds) => { (format!("{seconds:.3}")) " s" }, None => "?" } }
-                td { (run.outcome.in_brief()) }
+                td { (run.in_brief()) }
             }
         }),
     )

@@ -3,14 +3,15 @@
 //! It connects to every enabled notification service with that service's login, and only reads. It runs the same
 //! checks as a running daemon and `doctor`, and also reports what would keep the daemon from starting.
 
+use super::repeated_grants::one_for_each_grant;
 use super::roster::{PollRole, Roster};
 use super::{endpoint_check, permission_check};
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{Blocks, Property, WarningId};
-use crate::activator::notifications::reconcile::findings::{self, bracketed};
-use crate::activator::notifications::reconcile::taken_watch::{TakenWatch, withhold_set_up};
-use crate::activator::notifications::reconcile::{concerns_only, missing_queue, rights};
+use crate::activator::notifications::polling::findings::{self, bracketed};
+use crate::activator::notifications::polling::taken_watch::{TakenWatch, withhold_set_up};
+use crate::activator::notifications::polling::{concerns_only, missing_queue, rights};
 use crate::activator::text::errors;
 use crate::admin::queue_snapshot::SessionsOfPoll;
 use crate::client::runtime::{HashMap, HashSet};
@@ -71,7 +72,7 @@ impl fmt::Display for LiveFinding {
 /// Dropping the future closes the connections.
 pub async fn check_live(config: &Config) -> Vec<LiveFinding> {
     let (servers, endpoints) = tokio::join!(check_servers(config), endpoint_check::check_endpoints(config));
-    [servers.findings, endpoints].concat()
+    [one_for_each_grant(servers.findings), endpoints].concat()
 }
 
 /// The findings that would keep a standby from handling messages after a takeover.
@@ -119,9 +120,6 @@ async fn check_servers(config: &Config) -> Check<'_> {
 
 /// The server disables a queue after this many rollbacks in a row.
 const DISABLING_ROLLBACKS: u32 = 5;
-
-/// The severity and extra text for tables that a feature requires.
-const NEEDED: (Severity, &str) = (Severity::Fault, "");
 
 /// The database and login with which tables are checked, and the subject of the findings.
 #[derive(Clone, Copy)]
@@ -175,11 +173,11 @@ impl Check<'_> {
 
         if self.config.history.table.as_ref() == Some(&service.name) {
             let place = TableScope { subject: &service.name, database: &here.database, login: &here.login };
-            self.tables(&broker, Table::Runs, WarningId::HistoryTable, place, NEEDED).await?;
+            self.tables(&broker, Table::Runs, WarningId::HistoryTable, place, Severity::Fault, "").await?;
         }
         if self.config.pair.as_ref().is_some_and(|pair| pair.lease == service.name) {
             let place = TableScope { subject: &service.name, database: &here.database, login: &here.login };
-            self.tables(&broker, Table::Leases, WarningId::PairTable, place, NEEDED).await?;
+            self.tables(&broker, Table::Leases, WarningId::PairTable, place, Severity::Fault, "").await?;
         }
 
         if let Some(found) = permission_check::of_service(&broker, self.config, service).await? {
@@ -248,7 +246,7 @@ impl Check<'_> {
             self.add(
                 Severity::Fault,
                 &service.name,
-                Found {
+                NewWarning {
                     id: WarningId::RightReceive,
                     text: format!("login {} lacks RECEIVE on {}", here.login, state.queue),
                     cure: format!("GRANT RECEIVE ON {} TO {login};", state.queue),
@@ -260,13 +258,13 @@ impl Check<'_> {
             self.add(
                 Severity::Warning,
                 &service.name,
-                Found {
+                NewWarning {
                     id: WarningId::ContractHidden,
                     text: format!(
                         "login {} cannot see whether {} has the event notification contract",
                         here.login, service.name
                     ),
-                    cure: format!("GRANT VIEW DEFINITION TO {login};"),
+                    cure: format!("USE {}; GRANT VIEW DEFINITION TO {login};", bracketed(&here.database)),
                 },
             );
         }
@@ -343,15 +341,17 @@ impl Check<'_> {
                 self.add(severity, &app.name, found);
             }
         } else if state.database.is_accessible
-            && !state.can_receive
-            && let Some(found) = permission_check::hidden_dead_letters(service, app).await?
+            && !app.is_legacy()
+            && (!state.can_receive || app.own_connection().is_some())
         {
-            self.add(Severity::Warning, &app.name, found);
+            for found in permission_check::hidden_rows(service, app, state.can_receive).await? {
+                self.add(Severity::Warning, &app.name, found);
+            }
         }
 
         if let Some(taken) = TakenWatch::find(app, &state, &known_services) {
             self.findings[first_finding..].iter_mut().for_each(|found| withhold_set_up(&mut found.cure));
-            self.add(Severity::Warning, &app.name, taken.warning(&snapshot, false));
+            self.add(Severity::Warning, &app.name, taken.warning(&snapshot));
         }
 
         match &app.kind {
@@ -383,7 +383,7 @@ impl Check<'_> {
             app.max, app.on
         );
         let cure = "add `reenable = {}` to the application, which needs ALTER on the queue".to_owned();
-        self.add(Severity::Warning, &app.name, Found { id: WarningId::ReenableMissing, text, cure });
+        self.add(Severity::Warning, &app.name, NewWarning { id: WarningId::ReenableMissing, text, cure });
         Ok(())
     }
 
@@ -410,7 +410,7 @@ impl Check<'_> {
         }
         if !settings.schedule().is_empty() {
             let needed = format!("; {}.retry_schedule needs it", app.kind.name());
-            self.tables(&broker, Table::Retries, WarningId::FeedTables, place, (Severity::Fault, &needed))
+            self.tables(&broker, Table::Retries, WarningId::FeedTables, place, Severity::Fault, &needed)
                 .await?;
         }
 
@@ -419,9 +419,9 @@ impl Check<'_> {
             DeadLetter::Table => Severity::Fault,
             DeadLetter::EndConversation => Severity::Warning,
         };
-        let lost = "; without it the feed stops at a message that fails permanently, unless that message is \
-                    the only one of its conversation";
-        self.tables(&broker, Table::DeadLetters, WarningId::FeedTables, place, (severity, lost)).await
+        let lost = "; without it a message that fails permanently can stay in the queue, and hold up its \
+                    conversation group";
+        self.tables(&broker, Table::DeadLetters, WarningId::FeedTables, place, severity, lost).await
     }
 
     async fn jobs(&mut self, broker: &Broker, app: &Application) -> client::Result<()> {
@@ -432,7 +432,7 @@ impl Check<'_> {
             Err(error) if error.kind() == ErrorKind::ObjectMissing => {
                 let text = format!("jobs cannot run in database {}: {error}", app.on.database);
                 let cure = format!("run {} there", client::CREATE_TABLES);
-                self.add(Severity::Fault, &app.name, Found { id: WarningId::FeedTables, text, cure });
+                self.add(Severity::Fault, &app.name, NewWarning { id: WarningId::FeedTables, text, cure });
                 Ok(())
             }
             verified => verified,
@@ -447,18 +447,19 @@ impl Check<'_> {
         wanted: Table,
         id: WarningId,
         TableScope { subject, database, login }: TableScope<'_>,
-        (severity, lost): (Severity, &str),
+        severity: Severity,
+        lost: &str,
     ) -> client::Result<()> {
         let tables = broker.verify_tables(&[wanted]).await?;
         let role = if id == WarningId::FeedTables { " without the role ssbroker_consumer" } else { "" };
         for found in tables.missing() {
             let text = format!("{found} in database {database}, or login {login} cannot see it{role}{lost}");
-            self.add(severity, subject, Found { id, text, cure: found.statement.clone() });
+            self.add(severity, subject, NewWarning { id, text, cure: found.statement.clone() });
         }
         for found in tables.different() {
             let text = found.to_string();
             let cure = found.statement.clone();
-            self.add(severity, subject, Found { id, text, cure });
+            self.add(severity, subject, NewWarning { id, text, cure });
         }
         Ok(())
     }
@@ -475,7 +476,7 @@ impl Check<'_> {
         self.add(
             severity,
             &app.name,
-            Found {
+            NewWarning {
                 id: WarningId::ServerName,
                 text: format!(
                     "it is configured for server {wanted}, but the server's name is {actual}; {means}"
@@ -517,11 +518,11 @@ impl Check<'_> {
             None => "fix that, or correct the connection string of the notification service",
         };
         let cure = cure.to_owned();
-        self.add(severity, service, Found { id: WarningId::Server, text: errors::chain(error), cure });
+        self.add(severity, service, NewWarning { id: WarningId::Server, text: errors::chain(error), cure });
     }
 
-    fn add(&mut self, severity: Severity, subject: &str, found: Found) {
-        let Found { id, text, cure } = found;
+    fn add(&mut self, severity: Severity, subject: &str, found: NewWarning) {
+        let NewWarning { id, text, cure } = found;
         let finding = LiveFinding { severity, subject: subject.to_owned(), id: id.as_str(), text, cure };
         // Two notification services may see the same queue.
         if !self.findings.contains(&finding) {

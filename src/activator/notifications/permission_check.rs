@@ -3,11 +3,11 @@
 //! Each finding has the T-SQL that grants what is missing. A missing table is reported by `live_check`.
 
 use super::live_check::Severity;
-use super::reconcile::findings::bracketed;
+use super::polling::findings::bracketed;
 use crate::activator::config::{Application, Config, NotificationService};
 use crate::activator::connections::is_in_database;
 use crate::activator::monitoring::status::WarningId;
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::admin::activator_checks::Ownership;
 use crate::client::inspect::snapshot::read::look_at;
 use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, QueueName, WATCH_SCHEMA};
@@ -38,7 +38,7 @@ pub(super) async fn of_service(
     broker: &Broker,
     config: &Config,
     service: &NotificationService,
-) -> client::Result<Option<Found>> {
+) -> client::Result<Option<NewWarning>> {
     let history = (config.history.table.as_ref() == Some(&service.name)).then_some(OF_HISTORY);
     let pair = config.pair.as_ref().filter(|pair| pair.lease == service.name).map(|_| OF_PAIR);
     let needs: Vec<Need> = history.into_iter().chain(pair).collect();
@@ -50,7 +50,7 @@ pub(super) async fn lost_owner(
     own: &Broker,
     service: &NotificationService,
     database: &str,
-) -> client::Result<Option<Found>> {
+) -> client::Result<Option<NewWarning>> {
     const PARTS: [&str; 2] = ["databases", "ownership"];
     let options = BrokerOptions::from_connection_string(service.connection.expose())?;
     let snapshot = if is_in_database(&options, database) {
@@ -64,33 +64,56 @@ pub(super) async fn lost_owner(
         .findings
         .into_iter()
         .find(|it| it.id == WarningId::DatabaseOwnerGone.as_str());
-    Ok(finding.and_then(Found::of_finding))
+    Ok(finding.and_then(NewWarning::of_finding))
 }
 
-/// Checks an application on whose queue the login has no RECEIVE. A member of the role then counts no dead letters there,
-/// even with SELECT on their table, unless it may call the procedure that counts them.
-pub(super) async fn hidden_dead_letters(
+/// Checks an application whose handler receives with a login of its own. The activator then still needs RECEIVE and the
+/// role, because it sees the queue's rows in ssbroker's tables only with both.
+pub(super) async fn hidden_rows(
     service: &NotificationService,
     app: &Application,
-) -> client::Result<Option<Found>> {
+    can_receive: bool,
+) -> client::Result<Vec<NewWarning>> {
     let options = BrokerOptions::from_connection_string(service.connection.expose())?;
     let broker = Broker::with_options(options.with_database(&app.on.database).with_max_pool_size(1)).await?;
     let queue = QueueName::in_schema(&app.on.schema, &app.on.queue)?;
-    let ownership = broker.admin().ownership(&queue).await?;
-    let may_count = broker.admin().has_permission("ssbroker_internal.dead_letter_state", "EXECUTE").await?;
-    Ok((ownership.is_consumer == Some(true) && may_count != Some(true)).then(|| Found {
-        id: WarningId::RightReceive,
-        text: format!(
-            "user {} is in ssbroker_consumer but lacks RECEIVE on {}, so its dead letters raise no warning",
-            ownership.user, app.on
-        ),
-        cure: format!(
-            "USE {}; GRANT RECEIVE ON {} TO {};",
-            bracketed(&app.on.database),
-            queue.quoted(),
-            bracketed(&ownership.user)
-        ),
-    }))
+    let Ownership { user, is_db_owner, is_consumer, .. } = broker.admin().ownership(&queue).await?;
+    // A database without the role has no such tables.
+    if is_db_owner || is_consumer.is_none() {
+        return Ok(Vec::new());
+    }
+
+    let effect =
+        "so requeued dead letters, retries and jobs launch no handler, and some warnings are never raised";
+    let mut found = Vec::new();
+    if !can_receive {
+        found.push(NewWarning {
+            id: WarningId::RightReceive,
+            text: format!("user {user} lacks RECEIVE on {}, {effect}", app.on),
+            cure: format!(
+                "USE {}; GRANT RECEIVE ON {} TO {};",
+                bracketed(&app.on.database),
+                queue.quoted(),
+                bracketed(&user)
+            ),
+        });
+    }
+    if is_consumer == Some(false) {
+        found.push(NewWarning {
+            id: WarningId::TableUnseen,
+            text: format!("user {user} is not in the role ssbroker_consumer, {effect}"),
+            cure: join_consumers(app, &user),
+        });
+    }
+    Ok(found)
+}
+
+fn join_consumers(app: &Application, user: &str) -> String {
+    format!(
+        "USE {}; ALTER ROLE ssbroker_consumer ADD MEMBER {};",
+        bracketed(&app.on.database),
+        bracketed(user)
+    )
 }
 
 /// Checks an application that receives with the activator's login: a feed, or a handler that is passed the
@@ -98,7 +121,7 @@ pub(super) async fn hidden_dead_letters(
 pub(super) async fn of_app(
     service: &NotificationService,
     app: &Application,
-) -> client::Result<Vec<(Severity, Found)>> {
+) -> client::Result<Vec<(Severity, NewWarning)>> {
     let options = BrokerOptions::from_connection_string(service.connection.expose())?;
     let broker = Broker::with_options(options.with_database(&app.on.database).with_max_pool_size(1)).await?;
     let ownership = broker.admin().ownership(&QueueName::in_schema(&app.on.schema, &app.on.queue)?).await?;
@@ -113,11 +136,7 @@ pub(super) async fn of_app(
         if let Some(mut missing) = missing_on_objects(&broker, &needs).await? {
             // A grant on the tables would show the rows of every team.
             if ownership.is_consumer == Some(false) {
-                let database = bracketed(&app.on.database);
-                missing.cure = format!(
-                    "USE {database}; ALTER ROLE ssbroker_consumer ADD MEMBER {};",
-                    bracketed(&ownership.user)
-                );
+                missing.cure = join_consumers(app, &ownership.user);
             }
             found.push((Severity::Fault, missing));
         }
@@ -136,7 +155,7 @@ pub(super) async fn of_app(
     Ok(found)
 }
 
-async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<Option<Found>> {
+async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<Option<NewWarning>> {
     let mut missing = Vec::new();
     for (object, permissions) in needs {
         let object = format!("ssbroker.{object}");
@@ -157,7 +176,7 @@ async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<O
     let (database, user) = broker.admin().database_user().await?;
     let grants: String =
         missing.iter().map(|what| format!(" GRANT {what} TO {};", bracketed(&user))).collect();
-    Ok(Some(Found {
+    Ok(Some(NewWarning {
         id: WarningId::RightTables,
         text: format!("user {user} in database {database} lacks {}", missing.join("; ")),
         cure: format!("USE {};{grants}", bracketed(&database)),
@@ -166,16 +185,20 @@ async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<O
 
 /// Only the owner of a conversation and members of db_owner may end it. An incoming conversation belongs to the
 /// user that owned the target service when its first message arrived.
-fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, Found)> {
+fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, NewWarning)> {
     let Ownership { user, foreign_services, foreign_conversations, .. } = ownership;
     let on = &app.on;
     let name = bracketed(user);
     let in_database = format!("USE {};", bracketed(&on.database));
     let db_owner = format!("ALTER ROLE db_owner ADD MEMBER {name};");
     let not_owned = |services: String, cure: String| {
-        let text =
+        let mut text =
             format!("user {user} may not END CONVERSATION on {on}, because it does not own {services}");
-        Some((Severity::Fault, Found { id: WarningId::RightEndConversation, text, cure }))
+        if app.kind.feed().is_none() {
+            text += "; if the owner is the handler's own login, keep that owner, and replace pass_connection by \
+                     SSBROKER_CONNECTION in env";
+        }
+        Some((Severity::Fault, NewWarning { id: WarningId::RightEndConversation, text, cure }))
     };
 
     if ownership.services_are_hidden {
@@ -200,7 +223,7 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, Fou
     );
     let cure = format!("{in_database} {db_owner} -- until those conversations have ended");
     (*foreign_conversations > 0)
-        .then_some((Severity::Warning, Found { id: WarningId::RightEndExisting, text, cure }))
+        .then_some((Severity::Warning, NewWarning { id: WarningId::RightEndExisting, text, cure }))
 }
 
 /// Changing the owner drops the permissions on a service, so the statements that restore SEND are collected first.
@@ -229,8 +252,8 @@ fn change_owner(service: &str, user: &str) -> String {
     )
 }
 
-fn no_procedures(app: &Application, user: &str) -> Found {
-    Found {
+fn no_procedures(app: &Application, user: &str) -> NewWarning {
+    NewWarning {
         id: WarningId::FeedProcedures,
         text: format!(
             "procedure ssbroker.count_pending does not exist in database {}, or user {user} does not see it; \

@@ -10,7 +10,7 @@ use crate::activator::connections::{Health, Link};
 use crate::activator::monitoring::status::{Board, PairRole};
 use crate::activator::platform::uptime;
 use crate::activator::text::errors;
-use crate::client::leases::{Lease, NewHolder};
+use crate::admin::leases::{Lease, NewHolder};
 use crate::client::{self, Broker, Error, ErrorKind};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -99,14 +99,15 @@ impl Keeper {
         loop {
             let pause = if trouble.is_some() { self.terms.pace / 5 } else { self.terms.pace };
             if self.stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_none() {
-                let release = async |broker: &Broker| broker.release_lease(&self.lease, self.me.id).await;
+                let release =
+                    async |broker: &Broker| broker.admin().release_lease(&self.lease, self.me.id).await;
                 // If the release fails, the standby still takes over, a little later.
                 let _ = self.within(self.terms.patience, release).await;
                 return End::Released;
             }
             let sent = uptime();
             let left = (renewed + self.terms.good_for).saturating_sub(sent).min(self.terms.patience);
-            let renew = async |broker: &Broker| broker.renew_lease(&self.lease, self.me.id).await;
+            let renew = async |broker: &Broker| broker.admin().renew_lease(&self.lease, self.me.id).await;
             let answer = self.within(left, renew).await;
             match answer {
                 Ok(true) => {
@@ -128,7 +129,7 @@ impl Keeper {
     }
 
     async fn see(&self) -> client::Result<Lease> {
-        self.within(self.terms.patience, async |broker| broker.see_lease(&self.lease).await).await
+        self.within(self.terms.patience, async |broker| broker.admin().see_lease(&self.lease).await).await
     }
 
     /// Takes the lease if its heartbeat counter still equals `beat`. The guard starts first, before any handler can
@@ -140,7 +141,7 @@ impl Keeper {
                 .with_cause(error)
         };
         self.guard.watch_until(Some(sent + self.terms.guarded_for)).await.map_err(no_guard)?;
-        let take = async |broker: &Broker| broker.take_lease(&self.lease, beat, &self.me).await;
+        let take = async |broker: &Broker| broker.admin().take_lease(&self.lease, beat, &self.me).await;
         let taken = self.within(self.terms.patience, take).await;
         if !matches!(taken, Ok(true)) {
             self.guard.watch_until(None).await.map_err(no_guard)?;

@@ -16,7 +16,7 @@ use crate::activator::monitoring::status::Board;
 use crate::activator::platform;
 use crate::activator::process::helper::HelperProgram;
 use crate::activator::process::reaper::Reaper;
-use crate::client::leases::NewHolder;
+use crate::admin::leases::NewHolder;
 use crate::client::runtime::random_uuid;
 use guard::Guard;
 use keeper::Keeper;

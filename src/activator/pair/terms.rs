@@ -11,7 +11,7 @@
 //! other                                                takes over  runs handlers
 //! ```
 
-use crate::client::leases::Lease;
+use crate::admin::leases::Lease;
 use std::time::Duration;
 use uuid::Uuid;
 
@@ -80,14 +80,15 @@ impl Standby {
 #[cfg(test)]
 mod tests {
     use super::{Next, Standby, Terms};
-    use crate::client::leases::Lease;
+    use crate::admin::leases::Lease;
     use std::time::Duration;
     use uuid::Uuid;
 
     const TAKEOVER: Duration = Duration::from_secs(3);
 
     fn lease(holder: Option<u128>, beat: i64) -> Lease {
-        Lease::new(holder.map(Uuid::from_u128), beat, Terms::of(TAKEOVER).free_after)
+        let lasts = Terms::of(TAKEOVER).free_after;
+        Lease { holder: holder.map(Uuid::from_u128), host: String::new(), beat, lasts }
     }
 
     #[test]

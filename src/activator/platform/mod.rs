@@ -30,9 +30,9 @@ pub(crate) use subfolder::create_in_subfolder;
 pub(crate) use system::{
     Caller, ChildSignals, ControlChannel, HAS_DRIVES, HAS_HELPER, HelperReport, ReloadSignals, STATE_FOLDER,
     StopSignals, StreamEnd, accounts, call, control_path, doubtful_readers, end_child, ended, find_launched,
-    for_own_user, give_to, helper_report, host_name, identify, image_stamp, inherits_orphans, is_outlived,
-    is_running, lock, make_passable_folder, make_private, make_private_folder, no_input,
-    open_without_waiting, output_pipe, own_account, own_environment, own_program, program_files,
+    for_own_group, for_own_user, give_to, helper_report, hide_from_others, host_name, identify, image_stamp,
+    inherits_orphans, is_outlived, is_running, lock, make_passable_folder, make_private, make_private_folder,
+    no_input, open_without_waiting, output_pipe, own_account, own_environment, own_program, program_files,
     reap_children, release_leftovers, sync_folder, tell, unbuffered_output, unfit_program, unlock,
     unread_input, unsafe_reason, variable, watchdog,
 };

@@ -134,6 +134,13 @@ impl Children {
         }
     }
 
+    /// Notifies a worker that it is about to be stopped for a time limit, so that a handler which hangs uses an attempt.
+    pub(crate) fn note_timeout(&self, launch: LaunchId) {
+        if let Err(error) = self.runs.reports.mark_timed_out(launch) {
+            tracing::debug!(target: "activator", %launch, "cannot mark the report of a process as timed out: {error}");
+        }
+    }
+
     /// Notifies the feed of a process, if it has one, that the process is about to be stopped because it hangs.
     pub(crate) fn note_hang(&self, launch: LaunchId, reason: &str) {
         if let Some(control) = self.processes.get(&launch).and_then(|child| child.feed.as_ref()) {
@@ -284,8 +291,7 @@ impl Watcher {
             session: &self.session,
             board: &self.board,
             events: &self.reports,
-            has_called: false,
-            has_handled: false,
+            is_known: false,
         };
         let mut next_look = clock::now();
         loop {
@@ -405,6 +411,6 @@ mod tests {
         child.kill().await.unwrap();
         watch.await.unwrap();
         let mut inbox = inbox;
-        assert_eq!(inbox.next().await.event, Event::Exited { launch, outcome: Outcome::Unknown }.into());
+        assert_eq!(inbox.next().await.event, Event::Exited { launch, outcome: Outcome::Unknown });
     }
 }

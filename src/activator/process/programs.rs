@@ -21,6 +21,8 @@ const SCRIPTS: [(&str, &[&str]); 7] = [
     ("ruby", &["rb"]),
     ("sh", &["sh"]),
 ];
+/// The interpreters that take a carriage return as part of a command.
+const SHELLS: [&str; 6] = ["ash", "bash", "dash", "ksh", "sh", "zsh"];
 /// Options after which the next argument is still the script, whatever the interpreter.
 const HARMLESS_OPTIONS: [&str; 3] = ["-u", "-B", "-O"];
 /// Shows which arguments contain a macro, whose value is known only at the launch.
@@ -37,30 +39,71 @@ pub(crate) fn obstacle(app: &Application) -> Option<String> {
     }
     let is_here = |path: &Path| !path.to_string_lossy().contains('\\');
     let program = Some(app).filter(|app| is_here(&app.command)).and_then(program);
-    program.or_else(|| app.work_dir.as_deref().filter(|path| is_here(path)).and_then(folder))
+    let line_end = || fatal_line_end(app);
+    program
+        .or_else(line_end)
+        .or_else(|| app.work_dir.as_deref().filter(|path| is_here(path)).and_then(folder))
 }
 
-/// Returns a warning if the first line of the handler's script has a Windows line end. That is no obstacle, because some
-/// such scripts run, as with `#!/usr/bin/perl -w`.
+/// Returns an error message if Windows line ends keep the handler's script from running.
+pub(crate) fn fatal_line_end(app: &Application) -> Option<String> {
+    find_line_end(app).filter(|it| it.stops_script).map(|it| it.text)
+}
+
+/// Returns a warning if the handler's script has Windows line ends with which it may still run, as with
+/// `#!/usr/bin/perl -w`.
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) fn windows_line_end(app: &Application) -> Option<String> {
+    find_line_end(app).filter(|it| !it.stops_script).map(|it| it.text)
+}
+
+/// A handler's script whose first line ends with CRLF.
+struct WindowsLineEnd {
+    stops_script: bool,
+    text: String,
+}
+
+fn find_line_end(app: &Application) -> Option<WindowsLineEnd> {
     if platform::HAS_DRIVES || app.kind.http().is_some() {
         return None;
     }
 
     let program = if is_path(&app.command) { app.command.clone() } else { on_path(app, &app.command)? };
+    let is_executed = first_line(&program)?.starts_with(b"#!");
     // Of the interpreters that get their script as an argument, only the shells keep the carriage return.
-    let script = match first_line(&program)?.starts_with(b"#!") {
-        true => program,
-        false => script_argument(app).filter(|script| script.extension().is_some_and(|kind| kind == "sh"))?,
+    let script = if is_executed {
+        program
+    } else {
+        script_argument(app).filter(|script| script.extension().is_some_and(|kind| kind == "sh"))?
     };
-    first_line(&script)?.ends_with(b"\r").then(|| {
-        format!(
-            "the first line of script {} has a Windows line end (CRLF), so it may not start; save it with Unix line \
-             ends (LF)",
-            script.display()
-        )
-    })
+
+    let line = first_line(&script)?;
+    let line = String::from_utf8_lossy(line.strip_suffix(b"\r")?);
+    let stops_script = !is_executed || fails_with_carriage_return(line.trim_start_matches("#!"));
+    let text = format!(
+        "the first line of script {} has a Windows line end (CRLF), so it {}; save it with Unix line ends (LF)",
+        script.display(),
+        if stops_script { "cannot run" } else { "may not start" }
+    );
+    Some(WindowsLineEnd { stops_script, text })
+}
+
+/// Whether the command of a `#!` line certainly fails if a carriage return follows it. The system takes that character
+/// as part of the last word.
+fn fails_with_carriage_return(command: &str) -> bool {
+    let name = |word: &str| word.rsplit('/').next().unwrap_or(word).to_owned();
+    let words: Vec<&str> = command.split_whitespace().collect();
+    if words.iter().any(|word| SHELLS.contains(&name(word).as_str())) {
+        return true;
+    }
+
+    match words[..] {
+        [] | [_] => true,
+        // With `-S`, `env` splits the line itself, and drops the character.
+        [first, second, ..] if name(first) == "env" => !second.starts_with('-'),
+        // Python takes the character for an unknown option, unless it ends the value of `-W` or `-X`.
+        [first, options, ..] => name(first).starts_with("python") && !options.contains(['W', 'X']),
+    }
 }
 
 /// The error text for a program that has no path and is not found.

@@ -5,7 +5,7 @@ use crate::activator::launch::Outcome;
 use crate::activator::monitoring::status::Board;
 use crate::activator::process::output::ReportReader;
 use crate::activator::process::session::Session;
-use crate::activator::supervisor::AnyEvent;
+use crate::activator::supervisor::{Event, Progress};
 use crate::activator::text::lines::readable;
 
 /// Follows the report of one launch.
@@ -15,10 +15,8 @@ pub(super) struct Reporting<'a> {
     pub(super) session: &'a Session,
     pub(super) board: &'a Board,
     pub(super) events: &'a EventSender,
-    /// Whether the event loop knows that the worker has called a handler.
-    pub(super) has_called: bool,
-    /// Whether the event loop knows that the worker has handled a message.
-    pub(super) has_handled: bool,
+    /// Whether the event loop knows that the process is a worker.
+    pub(super) is_known: bool,
 }
 
 impl Reporting<'_> {
@@ -42,7 +40,7 @@ impl Reporting<'_> {
         for notice in &news.notices {
             tracing::warn!(target: "activator", app, %launch, pid, "{app} {pid}: {notice}");
         }
-        if let Some(failure) = news.failures.last()
+        if let Some(failure) = &news.latest_failure
             && self.board.admit_reason(app, failure)
         {
             let reason = readable(failure.reason.as_bytes());
@@ -54,11 +52,10 @@ impl Reporting<'_> {
             self.board.wrote(app, launch);
         }
 
-        if news.has_called && !std::mem::replace(&mut self.has_called, true) {
-            self.events.report(AnyEvent::Called { launch }, Receipt::none()).await;
-        }
-        if news.handled.is_some() && !std::mem::replace(&mut self.has_handled, true) {
-            self.events.report(AnyEvent::Handled { launch }, Receipt::none()).await;
+        let progress = Progress { has_called: news.has_called, has_handled: news.handled.is_some() };
+        if !self.is_known || progress.has_called || progress.has_handled {
+            self.is_known = true;
+            self.events.report(Event::Reported { launch, progress }, Receipt::none()).await;
         }
     }
 }

@@ -33,8 +33,25 @@ pub struct Run {
     /// `code`, `signal`, or `outcome` when unknown.
     #[serde(flatten, with = "outcome_fields")]
     pub outcome: Outcome,
+    /// Whether the activator has stopped it for `timeout` or `hang.end`. It is false for a feed-mode handler, whose limits
+    /// apply to single messages.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub timed_out: bool,
     /// The last lines it wrote on standard error.
     pub stderr_tail: String,
+}
+
+impl Run {
+    /// Whether it has timed out, or is known not to have exited with 0.
+    pub(crate) fn is_failure(&self) -> bool {
+        self.timed_out || self.outcome.is_failure()
+    }
+
+    /// How it ended, in a short form for a table cell.
+    pub(crate) fn in_brief(&self) -> String {
+        let outcome = self.outcome.in_brief();
+        if self.timed_out { format!("timed out, {outcome}") } else { outcome }
+    }
 }
 
 /// The run history. Cheap to clone; the lock is held only for a single query or write.
@@ -154,6 +171,7 @@ mod tests {
             ended: "2026-01-01T00:00:00.000Z".to_owned(),
             seconds: Some(0.25),
             outcome: Outcome::Signal(9),
+            timed_out: false,
             stderr_tail: "no\nmore".to_owned(),
         }
     }
@@ -182,6 +200,19 @@ mod tests {
         std::fs::write(&path, [&whole[..], b"{\"app\":\"\xC3"].concat()).unwrap();
         History::open(folder.path()).note(run("a", 2));
         assert_eq!(History::open(folder.path()).last("a", 9), [run("a", 2), run("a", 1)]);
+    }
+
+    #[test]
+    fn a_run_that_has_timed_out_says_so_and_is_a_failure_despite_its_exit_code() {
+        let folder = tempfile::tempdir().unwrap();
+        let history = History::open(folder.path());
+        for timed_out in [false, true] {
+            history.note(Run { outcome: Outcome::Code(0), timed_out, ..run("a", 1) });
+        }
+
+        let runs = History::open(folder.path()).last("a", 2);
+        let read: Vec<_> = runs.iter().map(|run| (run.in_brief(), run.is_failure())).collect();
+        assert_eq!(read, [("timed out, exit 0".to_owned(), true), ("exit 0".to_owned(), false)]);
     }
 
     #[test]

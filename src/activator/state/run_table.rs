@@ -9,7 +9,8 @@ use crate::activator::launch::Outcome;
 use crate::activator::state::history::Run;
 use crate::activator::tasks::clock;
 use crate::activator::text::errors;
-use crate::client::{self, Backoff, HandlerRun};
+use crate::admin::handler_runs::HandlerRun;
+use crate::client::{self, Backoff};
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -108,10 +109,10 @@ async fn write(service: String, links: Links, mut runs: mpsc::Receiver<HandlerRu
 
 async fn keep(link: &Link, run: &HandlerRun, forget_at: &mut Instant) -> client::Result<()> {
     let broker = link.broker().await?;
-    broker.keep_run(run).await?;
+    broker.admin().keep_run(run).await?;
     if *forget_at <= clock::now() {
         *forget_at = clock::now() + FORGET_EVERY;
-        while broker.forget_runs(KEEP, AT_ONCE).await? == u64::from(AT_ONCE) {}
+        while broker.admin().forget_runs(KEEP, AT_ONCE).await? == u64::from(AT_ONCE) {}
     }
     Ok(())
 }
@@ -151,6 +152,7 @@ mod tests {
             ended: "2026-01-01T00:00:00.000Z".to_owned(),
             seconds: Some(0.25),
             outcome,
+            timed_out: false,
             stderr_tail: "no\nmore".to_owned(),
         }
     }

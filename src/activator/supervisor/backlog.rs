@@ -1,7 +1,7 @@
 //! How a backlog adds several processes at once, for feeds and for `scale = "backlog"`.
 //!
 //! Pure. The first notification causes no count, because most messages come alone. A further one shows that the
-//! running processes fall behind.
+//! running processes fall behind. It takes five seconds, so the report of a busy worker causes one count before it.
 
 use super::event::Action;
 use super::process_record::ProcessRecord;
@@ -12,13 +12,12 @@ use crate::activator::launch::Source;
 use crate::admin::queues::ReadyGroups;
 use std::time::Instant;
 
-/// A request to count the conversation groups of a queue. It is not an [`Action`], because programs match that
-/// exhaustively.
+/// A request to count the conversation groups of a queue.
 #[derive(Debug)]
 pub(crate) struct CountRequest {
     pub(crate) app: String,
     pub(crate) source: Source,
-    /// How many processes ran before the notification.
+    /// How many processes ran before the notification or the report.
     running: u32,
 }
 
@@ -40,7 +39,7 @@ impl CountRequest {
 }
 
 impl Supervisor {
-    /// Takes the count that the last notification has asked for.
+    /// Takes the count that the last event has asked for.
     pub(crate) fn take_count_request(&mut self) -> Option<CountRequest> {
         self.count_request.take()
     }
@@ -56,10 +55,27 @@ impl Supervisor {
         let running = self.apps[index].slots.occupied();
         self.activate(index, source.clone(), now, out);
 
+        let has_added = running > 0 && self.apps[index].slots.occupied() > running;
+        if has_added {
+            self.request_count(index, source, running);
+        }
+    }
+
+    /// Asks for a count if this is the first time since a cold start that a worker has succeeded and is still busy.
+    pub(super) fn count_after_cold_start(&mut self, index: usize) {
+        let state = &mut self.apps[index];
+        let was_cold = std::mem::take(&mut state.is_cold);
+        if was_cold && let Some(source) = state.last.clone() {
+            let running = state.slots.occupied();
+            self.request_count(index, source, running);
+        }
+    }
+
+    /// Asks for a count, if the application scales by its backlog and has a free slot.
+    fn request_count(&mut self, index: usize, source: Source, running: u32) {
         let state = &self.apps[index];
-        let has_added = running > 0 && state.slots.occupied() > running;
         let has_free_slot = state.slots.occupied() < state.slots.max();
-        if state.app.scale == Scale::Backlog && has_added && has_free_slot {
+        if state.app.scale == Scale::Backlog && has_free_slot {
             self.count_request = Some(CountRequest { app: state.app.name.clone(), source, running });
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::activator::launch::{Outcome, Source, Target};
 use crate::activator::supervisor::tests::{Bench, config, id, notice, orders};
-use crate::activator::supervisor::{AnyEvent, Event, FeedEvent};
+use crate::activator::supervisor::{Event, FeedEvent};
 use crate::admin::queues::ReadyGroups;
 
 const KEYS: &str = "scale = 'backlog'\nmax = 16";
@@ -87,13 +87,13 @@ fn the_limits_at_the_end_of_a_count_apply() {
     assert_eq!(answer(&mut behind(&format!("{KEYS}\nrate = '5/m'")), 60, false), 5);
 
     for (meanwhile, total) in [
-        (AnyEvent::QueueSeen { app: "app0".to_owned(), listener: 0, is_enabled: Some(false) }, 2),
-        (Event::Paused { app: "app0".to_owned() }.into(), 2),
-        (Event::ShutdownRequested.into(), 2),
-        (Event::Exited { launch: id(1), outcome: Outcome::Code(1) }.into(), 1),
+        (Event::QueueSeen { app: "app0".to_owned(), listener: 0, is_enabled: Some(false) }, 2),
+        (Event::Paused { app: "app0".to_owned() }, 2),
+        (Event::ShutdownRequested, 2),
+        (Event::Exited { launch: id(1), outcome: Outcome::Code(1) }, 1),
     ] {
         let mut bench = behind(KEYS);
-        bench.supervisor.handle_any(meanwhile.clone(), bench.now);
+        bench.supervisor.handle(meanwhile.clone(), bench.now);
         assert_eq!(answer(&mut bench, 60, false), total, "{meanwhile:?}");
     }
 }

@@ -120,7 +120,7 @@ impl Supervisor {
 #[cfg(test)]
 mod tests {
     use super::super::tests::{Bench, config, notice, orders, records};
-    use super::super::{Action, AnyEvent, Event};
+    use super::super::{Action, Event};
     use crate::activator::config::LogLevel;
     use crate::activator::launch::{LaunchId, Outcome};
     use crate::activator::notification::{Notice, QueueEvent};
@@ -128,8 +128,8 @@ mod tests {
     const EIGHT: &str = "min = 8\nmax = 8\nbackoff = { give_up_after = 1 }";
 
     fn see(bench: &mut Bench, listener: usize, is_enabled: Option<bool>) -> Vec<Action> {
-        let event = AnyEvent::QueueSeen { app: "app0".to_owned(), listener, is_enabled };
-        bench.supervisor.handle_any(event, bench.now)
+        let event = Event::QueueSeen { app: "app0".to_owned(), listener, is_enabled };
+        bench.supervisor.handle(event, bench.now)
     }
 
     fn end(bench: &mut Bench, launch: LaunchId, code: i32) -> Vec<Action> {

@@ -2,9 +2,10 @@
 //!
 //! Plain values. A log of events explains any run, because the code that executes actions makes no decisions.
 
-use super::added_watches::WatchInspected;
 use super::feeds::FeedEvent;
 use super::record::Record;
+use super::served_watches::WatchInspected;
+use super::workers::Progress;
 use crate::activator::config::{Application, Config};
 use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Target};
 use crate::activator::notification::Notice;
@@ -12,7 +13,7 @@ use std::sync::Arc;
 
 /// Something that happened. `listener` is the position of a notification service in the configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Event {
+pub(crate) enum Event {
     /// The daemon has recovered the state of an earlier one. Sent once, after [`Event::Adopted`] and
     /// [`Event::Remembered`].
     Started,
@@ -69,6 +70,10 @@ pub enum Event {
         app: String,
         /// Its process.
         pid: u32,
+        /// The notification service that it was launched for.
+        service: String,
+        /// The queue that it was launched for.
+        target: Target,
     },
     /// A notification that an earlier daemon consumed and could not act on; sent at start, after
     /// [`Event::Adopted`].
@@ -120,54 +125,22 @@ pub enum Event {
     ShutdownRequested,
     /// The time that [`super::Supervisor::wake_at`] named has come.
     Tick,
-}
-
-/// Any event that the supervisor handles. [`Event`] cannot grow, because programs match it exhaustively.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum AnyEvent {
-    General(Event),
+    /// Something has happened to a feed.
     Feed(FeedEvent),
+    /// A poll has inspected the queue of a watch.
     WatchInspected(WatchInspected),
-    /// [`Event::Adopted`], with the notification service and the queue that the process was launched for.
-    Adopted {
-        launch: LaunchId,
-        app: String,
-        pid: u32,
-        service: String,
-        target: Target,
-    },
     /// The process of an adopted launch has exited, but others of its session still run.
-    Outlived {
-        launch: LaunchId,
-    },
-    /// A launched worker has reported its first call of a handler.
-    Called {
-        launch: LaunchId,
-    },
-    /// A launched worker has reported its first success.
-    Handled {
-        launch: LaunchId,
-    },
+    Outlived { launch: LaunchId },
+    /// A launched worker has written to its report.
+    Reported { launch: LaunchId, progress: Progress },
     /// The application's queue can be used again, after an outage or after it was disabled.
-    Recovered {
-        app: String,
-    },
+    Recovered { app: String },
     /// A listener's poll has found the application's queue enabled or disabled, or with `None` no longer polls it. A
     /// queue whose state the login cannot see counts as enabled.
-    QueueSeen {
-        app: String,
-        listener: usize,
-        is_enabled: Option<bool>,
-    },
+    QueueSeen { app: String, listener: usize, is_enabled: Option<bool> },
 }
 
-impl From<Event> for AnyEvent {
-    fn from(event: Event) -> Self {
-        Self::General(event)
-    }
-}
-
-impl From<FeedEvent> for AnyEvent {
+impl From<FeedEvent> for Event {
     fn from(event: FeedEvent) -> Self {
         Self::Feed(event)
     }
@@ -175,7 +148,7 @@ impl From<FeedEvent> for AnyEvent {
 
 /// An action for the daemon to execute. Actions are executed in the order in which they are returned.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Action {
+pub(crate) enum Action {
     /// Journal the intent and start a process, then answer with [`Event::Launched`] or
     /// [`Event::LaunchFailed`].
     Launch(LaunchOrder),
@@ -227,21 +200,21 @@ pub enum Action {
 
 /// A process to be started.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LaunchOrder {
+pub(crate) struct LaunchOrder {
     /// The new launch.
-    pub launch: LaunchId,
+    pub(crate) launch: LaunchId,
     /// What to start.
-    pub app: Arc<Application>,
+    pub(crate) app: Arc<Application>,
     /// The listener whose connection the handler gets.
-    pub listener: usize,
+    pub(crate) listener: usize,
     /// The queue it is for.
-    pub target: Target,
+    pub(crate) target: Target,
 }
 
 impl LaunchOrder {
     /// The handler's arguments.
     #[must_use]
-    pub fn arguments(&self) -> Vec<String> {
+    pub(crate) fn arguments(&self) -> Vec<String> {
         self.app.arguments_for(self.target.values())
     }
 }

@@ -27,6 +27,8 @@ pub(crate) struct ExitPolicy {
     failures: u32,
     /// How many of those were of workers that had called a handler.
     failures_after_call: u32,
+    /// Whether one of those has had no reported success after it.
+    awaits_success: bool,
     /// Exits in a row while the queue was disabled. They lengthen only their own pause.
     disabled_exits: u32,
     /// End of the pause after the last failure.
@@ -86,6 +88,7 @@ impl ExitPolicy {
             rate,
             failures: 0,
             failures_after_call: 0,
+            awaits_success: false,
             disabled_exits: 0,
             pause_until: None,
             recovered_at: None,
@@ -133,7 +136,9 @@ impl ExitPolicy {
         }
         if self.failures == 0 {
             self.failures_after_call = 0;
+            self.awaits_success = false;
         }
+        self.awaits_success |= has_called;
         self.failures = self.failures.saturating_add(1);
         self.failures_after_call = self.failures_after_call.saturating_add(has_called.into());
 
@@ -203,9 +208,27 @@ impl ExitPolicy {
         }
     }
 
-    /// Records a successful exit, which resets the failure count.
+    /// Records that a worker has exited with 0. It may have found no message, or only moved one to the dead letters. So
+    /// after a crash in a handler, the failures are reset only if a success has followed.
+    pub(crate) fn worker_exited(&mut self) {
+        if !self.awaits_success {
+            self.succeeded();
+        } else if self.failures <= CRASHES_OF_A_MESSAGE {
+            // One message can explain them, so they stay counted but are no longer reported.
+            self.told_until = None;
+        }
+    }
+
+    /// Records a further success of a worker. That process may run an earlier release than the failed ones, so the
+    /// failures stay until a worker exits with 0.
+    pub(crate) fn handled_again(&mut self) {
+        self.awaits_success = false;
+    }
+
+    /// Records that a process has shown that its program works, which resets the failure count.
     pub(crate) fn succeeded(&mut self) {
         self.failures = 0;
+        self.awaits_success = false;
         self.told_until = None;
         self.early_end = None;
     }

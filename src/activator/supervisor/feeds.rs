@@ -9,7 +9,7 @@ use super::state::{EndReason, Launch, Phase};
 use crate::activator::launch::{LaunchId, Source, Target};
 use std::time::Instant;
 
-/// An event about feed-mode handlers. These are not variants of [`Event`](super::Event), because programs match that exhaustively.
+/// An event about feed-mode handlers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FeedEvent {
     /// A handler has read its first message, and the result is committed.

@@ -1,7 +1,7 @@
 //! Scenarios with failures, limits and resident processes.
 
-use super::tests::{Bench, id, notice, orders, records, remembers};
-use super::{Action, AnyEvent, Event, ProcessRecord, Record};
+use super::tests::{Bench, adopted, id, notice, orders, records, remembers};
+use super::{Action, Event, ProcessRecord, Record};
 use crate::activator::config::LogLevel;
 use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Target};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use std::time::Duration;
 const SECOND: Duration = Duration::from_secs(1);
 
 impl Bench {
-    fn run(&mut self, actions: &[Action]) -> Vec<LaunchId> {
+    pub(super) fn run(&mut self, actions: &[Action]) -> Vec<LaunchId> {
         let launches: Vec<_> = orders(actions).iter().map(|order| order.launch).collect();
         for launch in &launches {
             self.handle(Event::Launched { launch: *launch, pid: 100 });
@@ -17,7 +17,7 @@ impl Bench {
         launches
     }
 
-    fn fail(&mut self, launch: LaunchId) -> Vec<Action> {
+    pub(super) fn fail(&mut self, launch: LaunchId) -> Vec<Action> {
         self.handle(Event::Exited { launch, outcome: Outcome::Code(1) })
     }
 }
@@ -117,7 +117,7 @@ fn a_run_that_takes_too_long_is_ended_killed_after_its_grace_and_counts_as_a_fai
 #[test]
 fn an_adopted_process_is_timed_from_its_adoption() {
     let mut bench = Bench::new(&["timeout = \"5s\""]);
-    bench.handle(Event::Adopted { launch: id(9), app: "app0".to_owned(), pid: 44 });
+    bench.handle(adopted(id(9), "app0", 44));
     assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 5 * SECOND));
     assert!(bench.tick_when_due().contains(&Action::Terminate { launch: id(9), pid: 44 }));
 }
@@ -161,7 +161,7 @@ fn what_its_feed_finds_unfit_is_ended_and_counts_as_a_failure() {
 #[test]
 fn a_fed_process_of_an_earlier_daemon_is_counted_and_ended() {
     let mut bench = Bench::new(&["kind = \"feed\""]);
-    let actions = bench.handle(Event::Adopted { launch: id(9), app: "app0".to_owned(), pid: 44 });
+    let actions = bench.handle(adopted(id(9), "app0", 44));
     assert!(actions.contains(&Action::Terminate { launch: id(9), pid: 44 }));
     assert_eq!(bench.supervisor.running(0), 1);
     assert!(orders(&bench.notify("q0")).is_empty());
@@ -184,8 +184,7 @@ fn resident_processes_are_started_at_the_beginning_and_after_a_pause_whenever_th
         let again = bench.tick_when_due();
         assert_eq!(bench.run(&again).len(), 1);
     }
-    let adopted = bench.handle(Event::Adopted { launch: id(900), app: "app0".to_owned(), pid: 9 });
-    assert!(orders(&adopted).is_empty());
+    assert!(orders(&bench.handle(adopted(id(900), "app0", 9))).is_empty());
 }
 
 #[test]
@@ -204,7 +203,7 @@ fn a_notification_adds_to_resident_processes_and_what_it_added_is_not_kept() {
 fn what_an_earlier_daemon_left_running_counts_for_resident_applications() {
     let mut bench =
         Bench::new(&["kind = \"resident\"\nmin = 2\nmax = 2", "kind = \"resident\"\nenabled = false"]);
-    bench.handle(Event::Adopted { launch: id(9), app: "app0".to_owned(), pid: 44 });
+    bench.handle(adopted(id(9), "app0", 44));
     assert_eq!(orders(&bench.handle(Event::Started)).len(), 1);
     bench.handle(Event::ShutdownRequested);
     assert!(orders(&bench.exit(id(9))).is_empty(), "nothing is started while the daemon stops");
@@ -261,65 +260,6 @@ fn a_launch_before_the_first_poll_logs_the_configured_max() {
     let mut actions = bench.notify("q0");
     actions.extend(bench.handle(Event::Launched { launch: orders(&actions)[0].launch, pid: 7 }));
     assert_eq!(records(&actions).concat().matches("1 of 4 running").count(), 2);
-}
-
-#[test]
-fn a_worker_that_has_handled_a_message_gets_the_first_pause_after_a_crash_or_a_timeout() {
-    for times_out in [false, true] {
-        let mut bench = Bench::new(&["timeout = '3s'\nbackoff = { give_up_after = 3 }"]);
-        let mut launch = bench.notify_and_run("q0")[0];
-        for _ in 0..5 {
-            bench.supervisor.handle_any(AnyEvent::Handled { launch }, bench.now);
-            if times_out {
-                bench.tick_when_due();
-                bench.exit(launch);
-            } else {
-                bench.fail(launch);
-            }
-
-            assert_eq!(bench.supervisor.wake_at(), Some(bench.now + SECOND));
-            let actions = bench.tick_when_due();
-            launch = bench.run(&actions)[0];
-        }
-
-        bench.fail(launch);
-        assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 2 * SECOND), "this one has handled nothing");
-    }
-}
-
-#[test]
-fn every_crash_after_a_call_counts_towards_giving_up_but_only_every_third_doubles_the_pause() {
-    let mut bench = Bench::new(&["backoff = { give_up_after = 6 }"]);
-    let mut launch = bench.notify_and_run("q0")[0];
-    for seconds in [1, 1, 1, 2, 2] {
-        bench.supervisor.handle_any(AnyEvent::Called { launch }, bench.now);
-        bench.fail(launch);
-        assert_eq!(bench.supervisor.wake_at(), Some(bench.now + seconds * SECOND));
-
-        let actions = bench.tick_when_due();
-        launch = bench.run(&actions)[0];
-    }
-
-    bench.supervisor.handle_any(AnyEvent::Called { launch }, bench.now);
-    bench.fail(launch);
-    assert!(bench.supervisor.has_given_up(0));
-}
-
-#[test]
-fn the_crash_of_a_worker_that_has_handled_a_message_shortens_the_pause_of_others() {
-    let mut bench = Bench::new(&["min = 2\nmax = 2"]);
-    let [worker, mut other] = bench.notify_and_run("q0")[..] else { panic!("two are launched") };
-    bench.supervisor.handle_any(AnyEvent::Handled { launch: worker }, bench.now);
-    for _ in 0..4 {
-        bench.fail(other);
-        let actions = bench.tick_when_due();
-        other = bench.run(&actions)[0];
-    }
-    bench.fail(other);
-    assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 16 * SECOND));
-
-    bench.fail(worker);
-    assert_eq!(bench.supervisor.wake_at(), Some(bench.now + SECOND));
 }
 
 #[test]

@@ -7,6 +7,7 @@ use super::event::Action;
 use super::process_record::ProcessRecord;
 use super::record::Record;
 use super::state::{EndReason, Launch, Phase};
+use super::workers::Reported;
 use super::{Stage, Supervisor};
 use crate::activator::config::Kind;
 use crate::activator::launch::{LaunchId, Outcome};
@@ -23,11 +24,8 @@ pub(super) struct Ended {
     /// Its failure starts no pause: either the next process gets another connection string, or the failure belongs to
     /// a message.
     pub(super) is_blameless: bool,
-    /// Whether it has reported the call of a handler, so that a message may be to blame for its failure.
-    pub(super) has_called: bool,
-    /// Whether it has reported a success. The queue cannot show that: a reader without a transaction removes the messages
-    /// that it crashes on, and another machine may read too.
-    pub(super) has_handled: bool,
+    /// `None` unless it is a worker that has written to its report.
+    pub(super) reported: Option<Reported>,
     /// Whether its queue was disabled when it was launched.
     pub(super) had_disabled_queue: bool,
     pub(super) needs_successor: bool,
@@ -38,8 +36,8 @@ pub(super) struct Ended {
 
 impl Supervisor {
     /// Whether the application at `index` has failed so often in a row that it is not launched any more.
-    #[must_use]
-    pub fn has_given_up(&self, index: usize) -> bool {
+    #[cfg(test)]
+    pub(crate) fn has_given_up(&self, index: usize) -> bool {
         self.apps.get(index).is_some_and(|state| state.policy.has_given_up())
     }
 
@@ -87,8 +85,12 @@ impl Supervisor {
 
         let has_failed = has_failed(ended, outcome, state.app.kind == Kind::Resident);
         if !has_failed && outcome == Outcome::Code(0) {
-            state.policy.succeeded();
+            match ended.reported {
+                Some(_) => state.policy.worker_exited(),
+                None => state.policy.succeeded(),
+            }
         }
+
         // Some handlers exit with 0 when they cannot receive, so any exit slows the launches into a disabled queue.
         let is_queue_to_blame = match has_failed {
             true => state.queue.may_be_disabled() || ended.had_disabled_queue,
@@ -109,19 +111,11 @@ impl Supervisor {
         }
     }
 
-    /// A worker has called a handler.
-    pub(super) fn called(&mut self, id: LaunchId) {
-        if let Some(launch) = self.launches.get_mut(&id) {
-            launch.has_called = true;
-        }
-    }
-
-    /// A worker has handled a message, so its program works.
-    pub(super) fn handled(&mut self, id: LaunchId) {
-        if let Some(launch) = self.launches.get_mut(&id) {
-            launch.has_handled = true;
-            self.apps[launch.app].policy.succeeded();
-        }
+    /// Whether a process that receives by itself is being stopped for `timeout` or `hang.end`.
+    pub(crate) fn has_timed_out(&self, id: LaunchId) -> bool {
+        self.launches.get(&id).is_some_and(|launch| {
+            !launch.is_fed && matches!(launch.ending, Some(EndReason::TimedOut | EndReason::Unfit))
+        })
     }
 
     /// Ends the pause of an application whose queue can be used again.
@@ -134,12 +128,13 @@ impl Supervisor {
 
     fn count_failure(&mut self, ended: &Ended, now: Instant, out: &mut Vec<Action>) {
         let state = &mut self.apps[ended.app];
-        if ended.has_handled {
+        let reported = ended.reported.unwrap_or_default();
+        if reported.has_handled {
             state.policy.start_over();
         }
-        let consequence = match ended.has_called {
-            true => state.policy.failed_after_call(ended.lasted, now, ended.launch.chance()),
-            false => state.policy.failed(ended.lasted, now, ended.launch.chance()),
+        let consequence = match reported.first_call {
+            Some(_) => state.policy.failed_after_call(ended.lasted, now, ended.launch.chance()),
+            None => state.policy.failed(ended.lasted, now, ended.launch.chance()),
         };
 
         let app = state.app.name.clone();

@@ -3,9 +3,9 @@
 //! It has no clock and does no IO. Each event carries the time, launch ids come from an injected source, and all
 //! effects are returned as [`Action`]s. So every schedule can be tested without waiting. [`slots`] counts processes,
 //! `routing` finds the application, and `stopping` handles the shutdown. `operator` has the operator's commands,
-//! `takeover` the processes of an earlier daemon, and `feeds` the rules for feed-mode handlers.
+//! `takeover` the processes of an earlier daemon, `feeds` the rules for feed-mode handlers, and `workers` those for
+//! processes that report.
 
-mod added_watches;
 mod backlog;
 mod disabled_queue;
 mod event;
@@ -22,20 +22,23 @@ mod record;
 mod renaming;
 mod resident;
 mod routing;
-pub mod slots;
+mod served_watches;
+mod slots;
 mod state;
 mod stopping;
 mod takeover;
+mod workers;
 
-pub(crate) use added_watches::WatchInspected;
 pub(crate) use backlog::CountRequest;
-pub(crate) use event::AnyEvent;
-pub use event::{Action, Event, LaunchOrder};
+pub(crate) use event::{Action, Event, LaunchOrder};
 pub(crate) use feeds::FeedEvent;
-pub use operator::{AppCount, OperatorRecord};
+pub(crate) use operator::AppCount;
+pub use operator::OperatorRecord;
 pub use process_record::ProcessRecord;
 pub use record::Record;
+pub(crate) use served_watches::WatchInspected;
 pub(crate) use stopping::KILL_TIMEOUT;
+pub(crate) use workers::Progress;
 
 use crate::activator::config::{Application, Config, Kind};
 use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Source, Target};
@@ -50,7 +53,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 /// Decides what is launched, when, and how the daemon stops.
-pub struct Supervisor {
+pub(crate) struct Supervisor {
     config: Arc<Config>,
     routes: Routes,
     apps: Vec<AppState>,
@@ -86,9 +89,9 @@ impl fmt::Debug for Supervisor {
 impl Supervisor {
     /// A supervisor of `config` with nothing running; in a pair, it starts as the standby. `ids` must never give the
     /// same id twice.
-    pub fn new(config: Arc<Config>, ids: impl FnMut() -> LaunchId + Send + 'static) -> Self {
+    pub(crate) fn new(config: Arc<Config>, ids: impl FnMut() -> LaunchId + Send + 'static) -> Self {
         let apps = config.applications.iter().map(|app| AppState::new(Arc::clone(app))).collect();
-        Self {
+        let mut supervisor = Self {
             routes: Routes::new(config.applications.iter().cloned().map(Some)),
             apps,
             launches: BTreeMap::new(),
@@ -96,7 +99,9 @@ impl Supervisor {
             count_request: None,
             stage: if config.pair.is_some() { Stage::StandingBy } else { Stage::Running },
             config,
-        }
+        };
+        supervisor.mark_served_watches(&served_watches::ServedWatches::default());
+        supervisor
     }
 
     /// Processes an event that happened at `now`, and returns the actions to execute, in order. Never blocks.
@@ -104,7 +109,7 @@ impl Supervisor {
     /// The caller must execute all actions of one event before it reports the results of launches, so that the journal
     /// has the same order as the decisions. Once the results for an [`Event::Notified`] are handled too, its message
     /// may be consumed, because any launch that could not start is remembered.
-    pub fn handle(&mut self, event: Event, now: Instant) -> Vec<Action> {
+    pub(crate) fn handle(&mut self, event: Event, now: Instant) -> Vec<Action> {
         let mut actions = Vec::new();
         let out = &mut actions;
         match event {
@@ -117,7 +122,10 @@ impl Supervisor {
             }
             Event::Unfit { launch, reason } => self.unfit(launch, reason, now, out),
             Event::Exited { launch, outcome } => self.exited(launch, outcome, now, out),
-            Event::Adopted { launch, app, pid } => self.adopted(launch, app, pid, now, out),
+            Event::Adopted { launch, app, pid, service, target } => {
+                self.adopted(launch, app, pid, now, out);
+                self.restore_source(launch, &service, target);
+            }
             Event::Remembered { app, listener, target } => {
                 self.remembered(app, Source { listener, target }, now, out);
             }
@@ -131,27 +139,13 @@ impl Supervisor {
             Event::ReloadRefused { faults } => Self::reload_refused(faults, out),
             Event::ShutdownRequested => self.shutdown_requested(now, out),
             Event::Tick => self.tick(now, out),
-        }
-        actions
-    }
-
-    /// The same as [`handle`](Self::handle), including the events that only the daemon sends.
-    pub(crate) fn handle_any(&mut self, event: AnyEvent, now: Instant) -> Vec<Action> {
-        let mut actions = Vec::new();
-        match event {
-            AnyEvent::General(event) => return self.handle(event, now),
-            AnyEvent::Feed(event) => return self.handle_feed_event(event, now),
-            AnyEvent::WatchInspected(seen) => self.watch_inspected(&seen, now, &mut actions),
-            AnyEvent::Adopted { launch, app, pid, service, target } => {
-                self.adopted(launch, app, pid, now, &mut actions);
-                self.restore_source(launch, &service, target);
-            }
-            AnyEvent::Outlived { launch } => self.outlived(launch, now, &mut actions),
-            AnyEvent::Called { launch } => self.called(launch),
-            AnyEvent::Handled { launch } => self.handled(launch),
-            AnyEvent::Recovered { app } => self.recovered(&app, now, &mut actions),
-            AnyEvent::QueueSeen { app, listener, is_enabled } => {
-                self.queue_seen(&app, listener, is_enabled, now, &mut actions);
+            Event::Feed(event) => return self.handle_feed_event(event, now),
+            Event::WatchInspected(seen) => self.watch_inspected(&seen, now, out),
+            Event::Outlived { launch } => self.outlived(launch, now, out),
+            Event::Reported { launch, progress } => self.reported(launch, progress, now),
+            Event::Recovered { app } => self.recovered(&app, now, out),
+            Event::QueueSeen { app, listener, is_enabled } => {
+                self.queue_seen(&app, listener, is_enabled, now, out)
             }
         }
         actions
@@ -159,14 +153,15 @@ impl Supervisor {
 
     /// When [`Event::Tick`] is due next, if anything waits for time to pass.
     #[must_use]
-    pub fn wake_at(&self) -> Option<Instant> {
+    pub(crate) fn wake_at(&self) -> Option<Instant> {
         self.limit_deadlines().chain(self.stop_deadlines()).min()
     }
 
     /// The number of running or starting processes of the application at `index`. Applications are numbered in the
     /// order in which they were added, starting with the first configuration. A removed application keeps its index.
     #[must_use]
-    pub fn running(&self, index: usize) -> u32 {
+    #[cfg(test)]
+    pub(crate) fn running(&self, index: usize) -> u32 {
         self.apps.get(index).map_or(0, |state| state.slots.occupied())
     }
 
@@ -178,7 +173,8 @@ impl Supervisor {
 
     /// Whether a notification for the application at `index` waits to be acted on.
     #[must_use]
-    pub fn is_pending(&self, index: usize) -> bool {
+    #[cfg(test)]
+    pub(crate) fn is_pending(&self, index: usize) -> bool {
         self.apps.get(index).is_some_and(|state| state.slots.is_pending())
     }
 
@@ -273,6 +269,7 @@ impl Supervisor {
         let Source { listener, target } =
             state.last.clone().expect("permits are given for a notification, which is kept");
         state.queue.is_short |= state.queue.may_be_disabled();
+        state.is_cold = state.slots.occupied() as usize == permits.len();
         for permit in permits {
             let launch = (self.ids)();
             state.policy.launched(now);
@@ -296,8 +293,7 @@ impl Supervisor {
                 has_old_connection: false,
                 had_disabled_queue: state.queue.is_disabled(),
                 has_read_a_message: false,
-                has_called: false,
-                has_handled: false,
+                reported: None,
                 needs_successor: false,
             };
 
@@ -428,15 +424,14 @@ impl Supervisor {
         }));
 
         if self.stage == Stage::Running {
-            let Launch { app, ending, needs_successor, had_disabled_queue, has_handled, .. } = launch;
+            let Launch { app, ending, needs_successor, had_disabled_queue, reported, .. } = launch;
             let is_blameless = launch.has_old_connection || launch.has_read_a_message;
             let ended = Ended {
                 launch: id,
                 app,
                 ending,
                 is_blameless,
-                has_called: launch.has_called,
-                has_handled,
+                reported,
                 had_disabled_queue,
                 needs_successor,
                 lasted,

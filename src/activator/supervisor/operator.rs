@@ -38,25 +38,23 @@ pub enum OperatorRecord {
 /// The processes of one application.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct AppCount<'a> {
+pub(crate) struct AppCount<'a> {
     /// Its name.
-    pub app: &'a str,
+    pub(crate) app: &'a str,
     /// Processes that run or are being started.
-    pub running: u32,
+    pub(crate) running: u32,
     /// Whether a notification waits to be acted on.
-    pub is_pending: bool,
+    pub(crate) is_pending: bool,
     /// Whether an operator has paused it.
-    pub is_paused: bool,
+    pub(crate) is_paused: bool,
     /// Whether restarts have stopped after too many consecutive failures.
-    pub has_given_up: bool,
+    pub(crate) has_given_up: bool,
     /// The number of consecutive failures; 0 after a successful exit.
-    pub failures: u32,
+    pub(crate) failures: u32,
     /// When the failures expire unless another occurs: `backoff.reset_after` after the end of the last backoff.
-    pub failures_until: Option<Instant>,
+    pub(crate) failures_until: Option<Instant>,
     /// End of the pause after the last failure, if it has not passed.
-    pub next_launch: Option<Instant>,
-    /// Whether a reload has added its queue, and that is a watch's.
-    pub(crate) has_added_watch: bool,
+    pub(crate) next_launch: Option<Instant>,
 }
 
 impl AppCount<'_> {
@@ -71,7 +69,6 @@ impl AppCount<'_> {
             failures,
             failures_until,
             next_launch,
-            has_added_watch,
         } = self;
         AppCount {
             app: "",
@@ -82,7 +79,6 @@ impl AppCount<'_> {
             failures,
             failures_until,
             next_launch,
-            has_added_watch,
         }
     }
 }
@@ -110,7 +106,7 @@ impl fmt::Display for OperatorRecord {
 
 impl Supervisor {
     /// How many processes each application has, in no particular order.
-    pub fn counts(&self) -> impl Iterator<Item = AppCount<'_>> {
+    pub(crate) fn counts(&self) -> impl Iterator<Item = AppCount<'_>> {
         self.apps.iter().map(|state| AppCount {
             app: &state.app.name,
             running: state.slots.occupied(),
@@ -120,7 +116,6 @@ impl Supervisor {
             failures: state.policy.failures_to_report(),
             failures_until: state.policy.told_until(),
             next_launch: state.policy.pause_until(),
-            has_added_watch: state.added_watch.is_some(),
         })
     }
 

@@ -56,6 +56,7 @@ impl Supervisor {
 #[cfg(test)]
 mod tests {
     use super::super::testing::{config, counting_ids, notice};
+    use super::super::tests::adopted;
     use super::super::{Action, Event, Supervisor};
     use crate::activator::config::{Config, PairSettings};
     use crate::activator::launch::{LaunchId, Outcome, Source, Target};
@@ -143,7 +144,7 @@ mod tests {
         let now = Instant::now();
         let mut one = Supervisor::new(paired(&[""]), counting_ids(0));
         let launch = LaunchId::from_u128(9);
-        let left = one.handle(Event::Adopted { launch, app: "app0".to_owned(), pid: 7 }, now);
+        let left = one.handle(adopted(launch, "app0", 7), now);
         assert_eq!(asked(&left), ["kill 7"]);
         one.handle(Event::Exited { launch, outcome: Outcome::Unknown }, now);
         assert_eq!(asked(&one.handle(Event::ShutdownRequested, now)), ["stop"]);

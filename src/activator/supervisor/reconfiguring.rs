@@ -28,7 +28,7 @@ impl Supervisor {
             out.push(Action::Log(Record::Reconfigured { change: change.clone() }));
             self.act_on_change(change, now, out);
         }
-        self.mark_added_watches(&served_watches);
+        self.mark_served_watches(&served_watches);
         self.routes =
             Routes::new(self.apps.iter().map(|state| (!state.is_retired).then(|| Arc::clone(&state.app))));
         for launch in self.ids_of_launches() {

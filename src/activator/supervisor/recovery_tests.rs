@@ -1,7 +1,7 @@
 //! Launches after an outage, a legacy handler's exit, a rename and an adoption.
 
 use super::tests::{Bench, config, id, notice, orders, records};
-use super::{Action, AnyEvent, Event};
+use super::{Action, Event};
 use crate::activator::launch::{LaunchId, Outcome, Target};
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ fn fail(bench: &mut Bench, launch: LaunchId) -> Vec<Action> {
 }
 
 fn recover(bench: &mut Bench) -> Vec<Action> {
-    bench.supervisor.handle_any(AnyEvent::Recovered { app: "app0".to_owned() }, bench.now)
+    bench.supervisor.handle(Event::Recovered { app: "app0".to_owned() }, bench.now)
 }
 
 fn rename(bench: &mut Bench, keys: &str, name: &str) -> Vec<Action> {
@@ -112,9 +112,7 @@ fn an_adopted_process_counts_under_any_name_and_its_successor_gets_the_servers_n
     for name in ["app0", "earlier"] {
         let mut bench = Bench::new(&["args = [\"%sqlserver%\"]"]);
         let (app, service, target) = (name.to_owned(), "//n".to_owned(), Target::from(&notice("S", "q0")));
-        bench
-            .supervisor
-            .handle_any(AnyEvent::Adopted { launch: id(9), app, pid: 44, service, target }, bench.now);
+        bench.supervisor.handle(Event::Adopted { launch: id(9), app, pid: 44, service, target }, bench.now);
         assert_eq!(bench.supervisor.running(0), 1);
 
         let actions = bench.handle(Event::Exited { launch: id(9), outcome: Outcome::Unknown });

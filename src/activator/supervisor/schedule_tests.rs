@@ -3,7 +3,7 @@
 //! Each schedule has a fixed seed, which a failure reports. The reference model is as simple as possible: it tracks the
 //! ordered launches, the running processes, and when a notification was last left unanswered.
 
-use super::tests::{config, counting_ids, notice};
+use super::tests::{adopted, config, counting_ids, notice};
 use super::{Action, Event, Record, Supervisor};
 use crate::activator::launch::{LaunchId, Outcome, Target};
 use std::collections::BTreeMap;
@@ -142,7 +142,7 @@ impl World {
         begun.values().for_each(|app| kept[*app] = true);
         // The model's invariants hold only once all processes are adopted, so this part bypasses the checks.
         for (launch, app) in self.running.clone() {
-            self.supervisor.handle(Event::Adopted { launch, app: format!("app{app}"), pid: 1 }, self.now);
+            self.supervisor.handle(adopted(launch, &format!("app{app}"), 1), self.now);
         }
         for app in (0..APPS.len()).filter(|app| kept[*app]) {
             let target = Target::from(&notice("S", &format!("q{app}")));

@@ -10,11 +10,11 @@
 /// permits than `max`.
 #[derive(Debug, PartialEq, Eq)]
 #[must_use = "a permit that is dropped occupies its slot for ever; give it back with `Slots::release`"]
-pub struct LaunchPermit(());
+pub(crate) struct LaunchPermit(());
 
 /// The slots of one application.
 #[derive(Debug)]
-pub struct Slots {
+pub(crate) struct Slots {
     min: u32,
     max: u32,
     occupied: u32,
@@ -24,14 +24,14 @@ pub struct Slots {
 impl Slots {
     /// Slots of which none is occupied. A `max` of 0 is taken as 1, a `min` above `max` as `max`.
     #[must_use]
-    pub fn new(min: u32, max: u32) -> Self {
+    pub(crate) fn new(min: u32, max: u32) -> Self {
         let max = max.max(1);
         Self { min: min.min(max), max, occupied: 0, pending: false }
     }
 
     /// Returns the launch permits for a notification, and for a pending one if there is one. If there are not enough
     /// free slots, a notification is pending afterwards.
-    pub fn notified(&mut self) -> Vec<LaunchPermit> {
+    pub(crate) fn notified(&mut self) -> Vec<LaunchPermit> {
         let free = self.max.saturating_sub(self.occupied);
         let for_this = if self.occupied == 0 { self.min.max(1) } else { 1 };
         let wanted = for_this + u32::from(self.pending);
@@ -41,41 +41,41 @@ impl Slots {
 
     /// Occupies a slot for a process that is still running from before a restart. This may exceed `max`. In that case
     /// nothing is started until enough processes have exited.
-    pub fn adopt(&mut self) -> LaunchPermit {
+    pub(crate) fn adopt(&mut self) -> LaunchPermit {
         self.occupy()
     }
 
     /// Occupies slots until `count` of them, or at most `max`, are occupied.
-    pub fn fill(&mut self, count: u32) -> Vec<LaunchPermit> {
+    pub(crate) fn fill(&mut self, count: u32) -> Vec<LaunchPermit> {
         let missing = count.min(self.max).saturating_sub(self.occupied);
         (0..missing).map(|_| self.occupy()).collect()
     }
 
     /// Takes back the permit of a process that has ended or was never started.
-    pub fn release(&mut self, permit: LaunchPermit) {
+    pub(crate) fn release(&mut self, permit: LaunchPermit) {
         let LaunchPermit(()) = permit;
         self.occupied = self.occupied.checked_sub(1).expect("every permit was counted when it was given");
     }
 
     /// Remembers a notification that could not be acted on.
-    pub fn remember(&mut self) {
+    pub(crate) fn remember(&mut self) {
         self.pending = true;
     }
 
     /// Discards the pending notification.
-    pub fn forget(&mut self) {
+    pub(crate) fn forget(&mut self) {
         self.pending = false;
     }
 
     /// Changes the limits, as in [`new`](Self::new). Processes above a lower `max` stay; nothing is started
     /// until enough have ended.
-    pub fn resize(&mut self, min: u32, max: u32) {
+    pub(crate) fn resize(&mut self, min: u32, max: u32) {
         self.max = max.max(1);
         self.min = min.min(self.max);
     }
 
     /// Acts on a pending notification if a slot is free.
-    pub fn take_pending(&mut self) -> Vec<LaunchPermit> {
+    pub(crate) fn take_pending(&mut self) -> Vec<LaunchPermit> {
         if !self.pending || self.occupied >= self.max {
             return Vec::new();
         }
@@ -85,19 +85,19 @@ impl Slots {
 
     /// Processes running or being started.
     #[must_use]
-    pub fn occupied(&self) -> u32 {
+    pub(crate) fn occupied(&self) -> u32 {
         self.occupied
     }
 
     /// The maximum number of concurrent processes.
     #[must_use]
-    pub fn max(&self) -> u32 {
+    pub(crate) fn max(&self) -> u32 {
         self.max
     }
 
     /// Whether a notification waits to be acted on.
     #[must_use]
-    pub fn is_pending(&self) -> bool {
+    pub(crate) fn is_pending(&self) -> bool {
         self.pending
     }
 

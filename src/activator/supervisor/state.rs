@@ -2,9 +2,10 @@
 //!
 //! It has only the rules that concern a single application. The parent module changes it.
 
-use super::added_watches::AddedWatch;
 use super::disabled_queue::QueueSwitch;
 use super::record::Record;
+use super::served_watches::ServedWatch;
+use super::workers::Reported;
 use crate::activator::config::Application;
 use crate::activator::launch::{ImageStamp, Source, Target};
 use crate::activator::supervisor::exit_policy::ExitPolicy;
@@ -23,14 +24,16 @@ pub(super) struct AppState {
     pub(super) queue: QueueSwitch,
     /// Why the last launch failed, until one succeeds. The same reason is not logged again.
     pub(super) last_failure: Option<(String, Option<ImageStamp>)>,
+    /// Whether its latest processes were launched when none ran, and have not caused a count of the backlog yet.
+    pub(super) is_cold: bool,
     /// Whether an operator has paused the application.
     pub(super) paused: bool,
     /// The most feeds that the settings of its job queue can keep busy. 0 while that queue is paused.
     job_limit: Option<u32>,
     /// Whether it was removed from the configuration. Its remaining processes are being stopped.
     pub(super) is_retired: bool,
-    /// Set if a reload has given this activator the application's queue, and that is a watch's.
-    pub(super) added_watch: Option<AddedWatch>,
+    /// Set if the application's queue is a watch's.
+    pub(super) served_watch: Option<ServedWatch>,
     /// Mismatched server names that have already been logged.
     pub(super) strange_servers: HashSet<String>,
 }
@@ -62,10 +65,8 @@ pub(super) struct Launch {
     pub(super) had_disabled_queue: bool,
     /// Whether its feed has reported that it has read a message.
     pub(super) has_read_a_message: bool,
-    /// Whether it is a worker that has reported the call of a handler.
-    pub(super) has_called: bool,
-    /// Whether it is a worker that has reported a success.
-    pub(super) has_handled: bool,
+    /// `None` unless it is a worker that has written to its report.
+    pub(super) reported: Option<Reported>,
     /// Whether another handler is to start when this one has exited, even if it has not failed.
     pub(super) needs_successor: bool,
 }
@@ -116,10 +117,11 @@ impl AppState {
             queue: QueueSwitch::default(),
             last: None,
             last_failure: None,
+            is_cold: false,
             paused: false,
             job_limit: None,
             is_retired: false,
-            added_watch: None,
+            served_watch: None,
             strange_servers: HashSet::default(),
         }
     }
@@ -139,7 +141,7 @@ impl AppState {
     pub(super) fn is_held(&self) -> bool {
         self.paused
             || self.job_limit == Some(0)
-            || self.added_watch.as_ref().is_some_and(AddedWatch::must_wait)
+            || self.served_watch.as_ref().is_some_and(ServedWatch::must_wait)
     }
 
     pub(super) fn limit_jobs(&mut self, limit: Option<u32>) {

@@ -44,8 +44,7 @@ impl Supervisor {
             has_old_connection: false,
             had_disabled_queue: false,
             has_read_a_message: false,
-            has_called: false,
-            has_handled: false,
+            reported: None,
             needs_successor: false,
         };
         self.launches.insert(launch, adopted);

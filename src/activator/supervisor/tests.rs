@@ -104,6 +104,12 @@ pub(super) fn remembers(actions: &[Action]) -> bool {
     actions.iter().any(|action| matches!(action, Action::Remember { .. }))
 }
 
+/// The adoption of a process that was launched for the queue of its application, such as `q0` for `app0`.
+pub(super) fn adopted(launch: LaunchId, app: &str, pid: u32) -> Event {
+    let target = Target::from(&notice("S", &app.replace("app", "q")));
+    Event::Adopted { launch, app: app.to_owned(), pid, service: "//n".to_owned(), target }
+}
+
 pub(super) fn id(value: u128) -> LaunchId {
     LaunchId::from_u128(value)
 }
@@ -252,7 +258,7 @@ fn a_failed_launch_is_remembered_and_tried_again_ever_more_slowly() {
 #[test]
 fn adopted_processes_are_counted_and_kept_notifications_acted_on() {
     let mut bench = Bench::new(&["max = 1"]);
-    bench.handle(Event::Adopted { launch: id(900), app: "app0".to_owned(), pid: 44 });
+    bench.handle(adopted(id(900), "app0", 44));
     let target = Target::from(&notice("S", "q0"));
     let kept = Event::Remembered { app: "app0".to_owned(), listener: 0, target: target.clone() };
     assert!(orders(&bench.handle(kept)).is_empty());
@@ -267,7 +273,7 @@ fn adopted_processes_are_counted_and_kept_notifications_acted_on() {
 #[test]
 fn a_process_of_an_application_that_is_gone_is_watched_and_ended() {
     let mut bench = Bench::new(&["max = 1"]);
-    let gone = Event::Adopted { launch: id(901), app: "gone".to_owned(), pid: 45 };
+    let gone = adopted(id(901), "gone", 45);
     let actions = bench.handle(gone);
     assert!(records(&actions)[0].contains("): application gone is no longer configured"));
     assert!(actions.contains(&Action::Terminate { launch: id(901), pid: 45 }));
@@ -297,7 +303,7 @@ fn what_was_kept_for_another_queue_is_forgotten_and_for_a_disabled_application_i
 fn what_ends_unseen_or_when_told_to_may_not_have_received_so_its_notification_is_kept() {
     let mut bench = Bench::new(&["max = 1", "kind = \"feed\"", "kind = \"resident\""]);
     for (launch, app) in [(900, "app0"), (901, "app1")] {
-        bench.handle(Event::Adopted { launch: id(launch), app: app.to_owned(), pid: 44 });
+        bench.handle(adopted(id(launch), app, 44));
         let ended = bench.handle(Event::Exited { launch: id(launch), outcome: Outcome::Unknown });
         let order = &orders(&ended)[0];
         assert_eq!(order.app.name, app, "another one looks, without a pause");

@@ -67,11 +67,8 @@ impl JobTables {
 impl Admin<'_> {
     /// The table of jobs. It fails if the database has none, or if this login may not read it.
     pub(crate) async fn job_table(self) -> Result<JobTable> {
-        let row = self.only_row(&texts::job_columns()).await?;
-        match row.get::<Option<i32>>("jobs")? {
-            Some(_) => Ok(JobTable::Jobs { has_holder: row.get::<Option<i32>>("holder")?.is_some() }),
-            None => Err(needs_upgrade("the columns for jobs")),
-        }
+        self.rows(&texts::check_table()).await?;
+        Ok(JobTable::Jobs)
     }
 
     /// The tables of retries, requeued letters and jobs that exist. It fails if this login can read none of them.
@@ -107,7 +104,8 @@ impl Admin<'_> {
     /// The matching jobs that follow the id `after` in the order of their table.
     pub(crate) async fn list_jobs(
         self,
-        (table, filter): (JobTable, &Selector),
+        table: JobTable,
+        filter: &Selector,
         after: Option<i64>,
         limit: u32,
         body: BodyPart,
@@ -123,7 +121,7 @@ impl Admin<'_> {
     /// One job with its body.
     pub(crate) async fn job(self, table: JobTable, id: i64) -> Result<Option<Job>> {
         let filter = Selector::of_id(id);
-        Ok(self.list_jobs((table, &filter), None, 1, BodyPart::Whole).await?.pop())
+        Ok(self.list_jobs(table, &filter, None, 1, BodyPart::Whole).await?.pop())
     }
 
     /// The record that a job has left when it became a dead letter.
@@ -170,7 +168,8 @@ impl Admin<'_> {
     /// `limit` groups, the largest first.
     pub(crate) async fn group_jobs(
         self,
-        (table, filter): (JobTable, &Selector),
+        table: JobTable,
+        filter: &Selector,
         by_error: bool,
         limit: u32,
     ) -> Result<Vec<JobGroup>> {
@@ -206,7 +205,7 @@ impl Admin<'_> {
             return Ok(Vec::new());
         }
         let selector = Selector { ids: Some(ids.to_vec()), ..Selector::default() };
-        let left = self.list_jobs((table, &selector), None, JOB_BATCH, BodyPart::Nothing).await?;
+        let left = self.list_jobs(table, &selector, None, JOB_BATCH, BodyPart::Nothing).await?;
         let is_left = |id: &i64| left.iter().any(|job| job.id == *id);
         Ok(ids.iter().map(|id| if is_left(id) { JobOutcome::Locked } else { JobOutcome::Gone }).collect())
     }

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use super::{
-    activator_checks, disabled_queues, job_control, later, notification_queue, queues, repairs, search,
-    selected, stored_messages,
+    activator_checks, disabled_queues, handler_runs, job_control, later, leases, notification_queue, queues,
+    repairs, search, selected, stored_messages,
 };
+use crate::admin::handler_runs::HandlerRun;
+use crate::admin::leases::NewHolder;
 use crate::admin::{Place, Selector};
 use crate::client::{ConversationHandle, QueueLocation, QueueName};
 
@@ -21,13 +23,13 @@ pub(crate) fn texts() -> Vec<String> {
     statements.extend(super::destinations::examples(handle));
     statements.extend(repairs::examples());
     let texts = statements.iter().map(|statement| statement.text().to_owned());
-    texts.chain(search_texts()).chain(activator_texts()).collect()
+    texts.chain(search_texts()).chain(activator_texts()).chain(activator_table_texts()).collect()
 }
 
 fn search_texts() -> Vec<String> {
-    let mut statements = vec![search::has_column(&Place::Jobs, "first_reason")];
+    let mut statements = Vec::new();
     for place in Place::all(["[dbo].[a ]]queue]".to_owned()]) {
-        statements.push(search::search(&place, "it's", place.further_error(), 1, 1));
+        statements.push(search::search(&place, "it's", 1, 1));
     }
     let selector =
         Selector { ids: Some(vec![1, 2]), older_than: Some(Duration::ZERO), ..Selector::default() };
@@ -60,4 +62,30 @@ fn activator_texts() -> Vec<String> {
         notification_queue::survey(&queue, &["a".to_owned(), "b".to_owned()]).text().to_owned(),
         notification_queue::wait_for_message(&queue, Duration::from_secs(1)),
     ]
+}
+
+fn activator_table_texts() -> Vec<String> {
+    let id = uuid::Uuid::from_u128(6);
+    let new_holder = NewHolder { id, host: "h".to_owned(), lasts: Duration::from_secs(2) };
+    let run = HandlerRun {
+        launch_id: id,
+        app: "a".to_owned(),
+        host: "h".to_owned(),
+        pid: Some(7),
+        ended: std::time::SystemTime::UNIX_EPOCH.into(),
+        seconds: Some(0.5),
+        exit_code: None,
+        signal: Some(9),
+        stderr_tail: String::new(),
+    };
+
+    let statements = [
+        handler_runs::keep_run(&run),
+        handler_runs::forget_runs(Duration::from_secs(1), 1000),
+        leases::see_lease("//n"),
+        leases::take_lease("//n", 7, &new_holder),
+        leases::renew_lease("//n", id),
+        leases::release_lease("//n", id),
+    ];
+    statements.iter().map(|statement| statement.text().to_owned()).collect()
 }

@@ -6,8 +6,10 @@ pub(crate) mod destinations;
 pub(crate) mod disabled_queues;
 #[cfg(test)]
 pub(crate) mod examples;
+pub(crate) mod handler_runs;
 pub(crate) mod job_control;
 pub(crate) mod later;
+pub(crate) mod leases;
 pub(crate) mod notification_queue;
 pub(crate) mod places;
 pub(crate) mod queues;

@@ -105,7 +105,7 @@ impl Place {
         format!("LEFT({error}, CHARINDEX({MARKER}, {error} + {MARKER}) - 1)")
     }
 
-    /// A column with another error, which the tables of older versions lack.
+    /// A column with another error.
     pub(crate) fn further_error(&self) -> Option<&'static str> {
         match self {
             Self::Schedules => Some("rejection"),

@@ -12,7 +12,7 @@ pub(crate) const BODY_BYTES: i32 = 65_536;
 
 impl Place {
     /// Those of `id`, `name`, `queue`, `service`, `state`, `error`, `due`, `since`, `conversation`, `sequence` and
-    /// `body_length` that it has. The tables of all released versions have these columns.
+    /// `body_length` that it has.
     fn columns(&self) -> String {
         const IN_DIALOG: &str = "conversation_handle AS conversation, message_sequence_number AS sequence";
         const TO: &str = "to_service_name AS service";
@@ -75,19 +75,13 @@ impl Place {
 }
 
 /// Two result sets: up to `matches` messages among the first `rows`, and one row about what was not searched.
-/// It searches the body, the error, the column `further_error` and the name of a schedule. A `webhook-id` also finds its message.
-pub(crate) fn search(
-    place: &Place,
-    text: &str,
-    further_error: Option<&str>,
-    rows: i32,
-    matches: i32,
-) -> Statement<'static> {
+/// It searches the body, the errors and the name of a schedule. A `webhook-id` also finds its message.
+pub(crate) fn search(place: &Place, text: &str, rows: i32, matches: i32) -> Statement<'static> {
     let has_arrived =
         matches!(place, Place::Queue(_) | Place::Retries | Place::Jobs | Place::DeadLetters | Place::History);
     let id = WebhookId::parse(text).filter(|_| has_arrived);
     let text = Searched::new("@searched", text);
-    let errors = [place.error()].into_iter().chain(further_error).filter(|error| *error != NO_ERROR);
+    let errors = [place.error()].into_iter().chain(place.further_error()).filter(|error| *error != NO_ERROR);
     let columns = errors.chain((*place == Place::Schedules).then_some("name"));
     let mut conditions: Vec<String> =
         columns.map(|column| text.in_text(column)).chain([text.in_body()]).collect();
@@ -111,12 +105,4 @@ pub(crate) fn search(
         );
     }
     statement.bind_int("@rows", rows).bind_int("@matches", matches).bind_int("@bytes", BODY_BYTES)
-}
-
-/// One row if the table has this column. A table that hides its columns cannot be read either.
-pub(crate) fn has_column(place: &Place, column: &str) -> Statement<'static> {
-    Statement::look(format!(
-        "SELECT 1 AS found WHERE COL_LENGTH(N'{}', N'{column}') IS NOT NULL;",
-        place.name()
-    ))
 }

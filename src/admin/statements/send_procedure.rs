@@ -11,7 +11,6 @@ pub(crate) struct ProcedureCall {
     pub(crate) from: String,
     pub(crate) to: String,
     /// The job queue to which these services belong. The procedure then checks that the target exists.
-    /// It needs schema version 7.
     pub(crate) queue: Option<String>,
     pub(crate) contract: Option<String>,
     pub(crate) key: Option<String>,

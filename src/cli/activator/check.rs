@@ -39,10 +39,8 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
     let services = counted(loaded.config.notifications.len(), "notification service");
     let applications = counted(loaded.config.applications.len(), "application");
     let summary = format!("valid, {services}, {applications}");
-    for app in loaded.config.applications.iter().filter(|app| app.enabled) {
-        for problem in programs::obstacle(app).into_iter().chain(programs::windows_line_end(app)) {
-            terminal::remark(format_args!("warning: application {}: {problem}", app.name));
-        }
+    if !check_programs(&loaded.config) {
+        return Ok(ExitStatus::NotWell);
     }
     for folder in source_folders(file, &loaded.config) {
         warn_of_old_modules(&folder);
@@ -51,6 +49,25 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
         terminal::say(format_args!("{}: {summary}", file.display()));
     }
     if arguments.live { live(&loaded, arguments.json) } else { Ok(ExitStatus::Done) }
+}
+
+/// Prints the problems of the applications' programs, and returns whether all of them pass.
+///
+/// A missing program is only a warning, because it may be installed before the first launch.
+fn check_programs(config: &Config) -> bool {
+    let mut have_passed = true;
+    for app in config.applications.iter().filter(|app| app.enabled) {
+        if let Some(problem) = programs::fatal_line_end(app) {
+            terminal::remark(format_args!("error: application {}: {problem}", app.name));
+            have_passed = false;
+            continue;
+        }
+
+        for problem in programs::obstacle(app).into_iter().chain(programs::windows_line_end(app)) {
+            terminal::remark(format_args!("warning: application {}: {problem}", app.name));
+        }
+    }
+    have_passed
 }
 
 /// Where a runtime module can be: beside the configuration, in a working directory, or beside a handler's script.
@@ -69,7 +86,7 @@ fn source_folders(file: &Path, config: &Config) -> BTreeSet<PathBuf> {
 }
 
 fn live(loaded: &Loaded, json: bool) -> Result<ExitStatus, CliError> {
-    let mut findings = block_on_until_interrupted(async { Ok(check_live(&loaded.config).await) })?;
+    let mut findings = block_on_until_interrupted(|| async { Ok(check_live(&loaded.config).await) })?;
     for finding in findings
         .iter_mut()
         .filter(|finding| loaded.is_xml && finding.id == WarningId::ReenableMissing.as_str())

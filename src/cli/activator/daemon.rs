@@ -111,7 +111,7 @@ pub(super) fn reload(arguments: &ReloadArguments) -> Result<ExitStatus, CliError
 
 /// Sends the request to the daemon and prints its answer. A rejected request is an error.
 fn answer(daemon: &Daemon, request: Request, shown: Shown) -> Result<ExitStatus, CliError> {
-    let Some(Answered { answer, state_dir }) = block_on_until_interrupted(daemon.ask(request))? else {
+    let Some(Answered { answer, state_dir }) = block_on_until_interrupted(|| daemon.ask(request))? else {
         return Ok(ExitStatus::NotWell);
     };
     match answer {

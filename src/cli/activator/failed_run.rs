@@ -6,18 +6,19 @@ use crate::activator::launch::Outcome;
 use crate::activator::{Run, kept_output, last_lines_of};
 use std::path::Path;
 
-/// How a process ends that does not handle the request to exit. The history cannot tell a stop from a timeout.
+/// How a process ends that does not handle the request to exit.
 const TERMINATED: Outcome = Outcome::Signal(15);
 
 /// Describes the newest failure of these runs, which are sorted newest first. If that may have been only a stop, the
 /// newest other failure follows.
 pub(super) fn newest_failure(runs: &[Run], state_dir: &Path) -> Option<String> {
-    let mut failures = runs.iter().filter(|run| run.outcome.is_failure());
+    let mut failures = runs.iter().filter(|run| run.is_failure());
     let newest = failures.next()?;
     let mut text = format!("newest failure: {}", describe(newest, state_dir));
 
-    if newest.outcome == TERMINATED
-        && let Some(earlier) = failures.find(|run| run.outcome != TERMINATED)
+    let may_be_a_stop = |run: &Run| run.outcome == TERMINATED && !run.timed_out;
+    if may_be_a_stop(newest)
+        && let Some(earlier) = failures.find(|run| !may_be_a_stop(run))
     {
         text += &format!("\n\nearlier failure: {}", describe(earlier, state_dir));
     }
@@ -28,7 +29,7 @@ fn describe(run: &Run, state_dir: &Path) -> String {
     let [out, err] = kept_output(state_dir, run.launch_id);
     let stdout = out.as_deref().and_then(|file| last_lines_of(file).ok()).unwrap_or_default();
 
-    let mut lines = vec![format!("{} at {}, launch {}", run.outcome.in_brief(), run.ended, run.launch_id)];
+    let mut lines = vec![format!("{} at {}, launch {}", run.in_brief(), run.ended, run.launch_id)];
     for (stream, file, end) in [("standard output", out, &stdout), ("standard error", err, &run.stderr_tail)]
     {
         lines.push(match file {
@@ -56,6 +57,7 @@ mod tests {
             ended: "noon".to_owned(),
             seconds: None,
             outcome,
+            timed_out: false,
             stderr_tail: output.to_owned(),
         };
         let runs = [

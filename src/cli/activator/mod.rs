@@ -23,7 +23,7 @@ pub(super) use launch::{
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
     /// Write a configuration, its SQL script and optionally a first handler or HTTP receiver; the same as `ssbroker init`
-    Init(init::Arguments),
+    Init(Box<init::Arguments>),
     /// Run the activator until SIGTERM or SIGINT; a second signal kills the running handlers
     #[command(after_help = "Example:\n  ssbroker activator run --config activator.toml")]
     Run(run::ForegroundArguments),

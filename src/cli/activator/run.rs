@@ -73,7 +73,7 @@ pub(super) fn run(
         .map_err(|error| CliError::usage("cannot open the log file").because(error).or_refused())?;
     // `Activator::run` cannot do this: the observer would also get the errors in an embedding program's own SQL.
     crate::client::observe_refusals(crate::cli::compile_errors::log_once);
-    block_on(async move {
+    block_on(|| async move {
         let mut signals = StopSignals::listen()?;
         let (stop, stops) = tokio::sync::mpsc::channel(2);
         tokio::spawn(async move {

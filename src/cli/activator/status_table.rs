@@ -64,7 +64,7 @@ pub(super) fn history(runs: &[Run]) -> String {
             run.ended.clone(),
             run.pid.map(|pid| pid.to_string()).unwrap_or_default(),
             run.seconds.map_or_else(|| "unknown".to_owned(), |seconds| format!("{seconds:.3} s")),
-            run.outcome.in_brief(),
+            run.in_brief(),
             run.stderr_tail.lines().last().unwrap_or_default().to_owned(),
         ]
     }));

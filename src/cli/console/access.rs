@@ -80,7 +80,10 @@ impl Access {
 
     /// The port is not compared, because a tunnel or a container changes it.
     fn is_own_host(&self, host: &str) -> bool {
-        let Some(authority) = host.parse::<Authority>().ok().filter(|_| !host.contains('@')) else {
+        if host.contains('@') {
+            return false;
+        }
+        let Some(authority) = host.parse::<Authority>().ok() else {
             return false;
         };
         let name = authority.host();

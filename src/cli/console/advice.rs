@@ -66,7 +66,7 @@ fn comment_in<'a>(text: &'a str, marker: &str, is_sql: bool) -> Option<(&'a str,
 }
 
 /// The text with a capital letter and a full stop. `None` if it is empty.
-fn sentence(text: &str) -> Option<String> {
+pub(super) fn sentence(text: &str) -> Option<String> {
     let text = text.trim();
     let mut characters = text.chars();
     let end = if text.ends_with(['.', ';', '?']) { "" } else { "." };

@@ -4,7 +4,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use quick_xml::events::{BytesText, Event};
 
 use crate::cli::preview::hex_lines;
-use crate::client::{Body, Envelope, Text, detect};
+use crate::client::{Body, Envelope, SentAs, Text, detect};
 use crate::printable;
 
 /// A larger body is neither indented nor editable.
@@ -116,9 +116,8 @@ fn editable_text(content: &Body) -> Option<Text<'_>> {
 fn encode(submitted: &str, like: &Text<'_>) -> Result<Vec<u8>, String> {
     let text =
         if like.text.contains("\r\n") { submitted.to_owned() } else { submitted.replace("\r\n", "\n") };
-    let lacks = |character| format!("the body's encoding, {}, has no character {character:?}", like.charset);
-    let mark = if like.has_mark { like.charset.mark() } else { &[] };
-    Ok([mark, &like.charset.encode(&text).map_err(lacks)?].concat())
+    let sent_as = if like.has_mark { SentAs::Marked(like.charset) } else { SentAs::Chosen(like.charset) };
+    sent_as.encode(&text).map(Body::into_bytes).map_err(|error| error.to_string())
 }
 
 fn indent(text: &str) -> Option<(&'static str, String)> {
@@ -256,7 +255,9 @@ mod tests {
     #[test]
     fn an_edit_keeps_the_encoding_or_is_rejected() {
         assert_eq!(edited(&Body::utf16("hello"), "bye").unwrap(), Body::utf16("bye"));
-        assert!(edited(&Body::bytes(*b"K\xf6ln"), "Киев").unwrap_err().contains("has no character"));
+        assert_eq!(edited(&Body::utf16("hello"), "歯").unwrap().to_text().unwrap(), "歯");
+        let declared = Body::xml("<?xml version='1.0' encoding='windows-1252'?><a>Köln</a>").unwrap();
+        assert!(edited(&declared, "<a>Киев</a>").unwrap_err().contains("has no character"));
         assert!(edited(&Body::bytes(42_i32.to_be_bytes()), "2a f").unwrap_err().contains("hexadecimal"));
     }
 }

@@ -9,7 +9,7 @@ use super::observation::rows_in;
 use super::reasons;
 use super::visit::{Fields, Visit};
 use super::waiting::Source;
-use crate::admin::jobs::{BodyPart, JOB_BATCH, Job, JobState, JobTable};
+use crate::admin::jobs::{BodyPart, JOB_BATCH, Job, JobChange, JobState, JobTable};
 use crate::admin::{Selector, parse_searched};
 use crate::cli::exit::CliError;
 use crate::client::{Broker, Error, ErrorKind, QueueName};
@@ -23,6 +23,41 @@ pub(super) struct Selection {
     pub(super) filter: Selector,
     /// The pattern of the last error.
     pub(super) pattern: Option<String>,
+    pub(super) only: Option<Only>,
+}
+
+/// The rows that one of the overview's totals counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Only {
+    Jobs,
+    /// The messages and jobs that have failed and get another attempt.
+    Retries,
+}
+
+impl Only {
+    pub(super) const FIELD: &'static str = "only";
+
+    pub(super) fn word(self) -> &'static str {
+        match self {
+            Self::Jobs => "jobs",
+            Self::Retries => "retries",
+        }
+    }
+
+    fn from_word(word: &str) -> Result<Self, CliError> {
+        let found = [Self::Jobs, Self::Retries].into_iter().find(|only| only.word() == word);
+        found.ok_or_else(|| CliError::usage("the list can show only jobs or only retries"))
+    }
+
+    fn includes(self, table: JobTable, error: Option<&str>) -> bool {
+        let is_job = Source::of(table) == Source::Jobs;
+        // A cancelled job that is requeued keeps this reason, but has not failed.
+        let (_, cancelled) = JobChange::Cancel.cause_and_reason();
+        match self {
+            Self::Jobs => is_job,
+            Self::Retries => error.map_or(!is_job, |error| !error.starts_with(cancelled)),
+        }
+    }
 }
 
 impl Selection {
@@ -41,13 +76,16 @@ impl Selection {
             either: search.map(parse_searched).transpose().map_err(CliError::usage)?,
             ..Selector::default()
         };
-        Ok(Self { filter, pattern: fields.get("reason").map(str::to_owned) })
+        let only = fields.get(Only::FIELD).map(Only::from_word).transpose()?;
+        Ok(Self { filter, pattern: fields.get("reason").map(str::to_owned), only })
     }
 
     pub(super) fn to_fields(&self) -> Vec<(&'static str, String)> {
-        let Self { filter: Selector { queue, state, either, .. }, pattern } = self.clone();
+        let Self { filter: Selector { queue, state, either, .. }, pattern, only } = self.clone();
         let state = state.map(|state| state.word().to_owned());
-        let fields = [("queue", queue), ("state", state), ("reason", pattern), ("q", either)];
+        let only = only.map(|only| only.word().to_owned());
+        let fields =
+            [("queue", queue), ("state", state), ("reason", pattern), ("q", either), (Only::FIELD, only)];
         fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
@@ -55,8 +93,14 @@ impl Selection {
         Self { filter: Selector { state, ..self.filter.clone() }, ..self.clone() }
     }
 
-    fn has_error(&self, error: Option<&str>) -> bool {
-        self.pattern.is_none() || self.pattern == error.map(pattern_of)
+    /// Whether it has a condition that the server does not check.
+    pub(super) fn depends_on_error(&self) -> bool {
+        self.pattern.is_some() || self.only == Some(Only::Retries)
+    }
+
+    fn includes(&self, table: JobTable, error: Option<&str>) -> bool {
+        let has_pattern = self.pattern.is_none() || self.pattern == error.map(pattern_of);
+        has_pattern && self.only.is_none_or(|only| only.includes(table, error))
     }
 }
 
@@ -64,7 +108,7 @@ impl Selection {
 /// otherwise cover the jobs that the operator has filtered out.
 pub(super) fn search_fields(query: &Fields) -> Vec<(&'static str, String)> {
     let given = |name: &'static str| Some((name, query.get(name)?.to_owned()));
-    ["state", "reason", "q"].into_iter().filter_map(given).collect()
+    ["state", "reason", "q", Only::FIELD].into_iter().filter_map(given).collect()
 }
 
 /// The fields of a page's search, with its queue.
@@ -125,7 +169,8 @@ pub(super) async fn tables(visit: &Visit) -> Result<Vec<JobTable>, Error> {
 /// The first `limit` selected rows after a row, and whether there are more.
 pub(super) async fn rows(
     broker: &Broker,
-    (tables, selection): (&[JobTable], &Selection),
+    tables: &[JobTable],
+    selection: &Selection,
     start: Option<RowKey>,
     limit: usize,
     body: BodyPart,
@@ -135,11 +180,11 @@ pub(super) async fn rows(
         let mut after = start.filter(|start| start.0 == Source::of(table)).map(|start| start.1);
         while found.len() <= limit {
             let missing = u32::try_from(limit + 1 - found.len()).unwrap_or(JOB_BATCH);
-            let size = if selection.pattern.is_some() { JOB_BATCH } else { missing.min(JOB_BATCH) };
-            let page = broker.admin().list_jobs((table, &selection.filter), after, size, body).await?;
+            let size = if selection.depends_on_error() { JOB_BATCH } else { missing.min(JOB_BATCH) };
+            let page = broker.admin().list_jobs(table, &selection.filter, after, size, body).await?;
             let is_last = page.len() < size as usize;
             after = page.last().map(|job| job.id);
-            found.extend(page.into_iter().filter(|job| selection.has_error(job.error.as_deref())));
+            found.extend(page.into_iter().filter(|job| selection.includes(table, job.error.as_deref())));
             if is_last {
                 break;
             }
@@ -203,11 +248,11 @@ pub(super) async fn summary(
     let mut groups = Vec::new();
     let mut is_sample = false;
     for &table in tables {
-        let mut found = broker.admin().group_jobs((table, &filter), by_error, MAX_ERRORS).await?;
+        let mut found = broker.admin().group_jobs(table, &filter, by_error, MAX_ERRORS).await?;
         let is_cut = found.len() == MAX_ERRORS as usize;
-        found.retain(|group| selection.has_error(group.error.as_deref()));
-        let totals = match is_cut && selection.pattern.is_none() {
-            true => Some(broker.admin().group_jobs((table, &filter), false, MAX_ERRORS).await?),
+        found.retain(|group| selection.includes(table, group.error.as_deref()));
+        let totals = match is_cut && !selection.depends_on_error() && selection.includes(table, None) {
+            true => Some(broker.admin().group_jobs(table, &filter, false, MAX_ERRORS).await?),
             false => None,
         };
         for group in totals.as_ref().unwrap_or(&found) {

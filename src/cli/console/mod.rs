@@ -8,6 +8,7 @@ mod access;
 mod actions;
 mod advice;
 mod body;
+mod counters;
 mod databases;
 mod depths;
 mod ids;
@@ -58,6 +59,9 @@ pub(super) struct Arguments {
     /// Also show the applications of the activator that runs with this configuration
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
+    /// Also show the applications of the activator with this state folder, which overrides that of --config
+    #[arg(long, value_name = "DIR")]
+    state: Option<PathBuf>,
     /// Read the access token from this file [default: a new token at each start]
     #[arg(long, value_name = "FILE")]
     token_file: Option<PathBuf>,
@@ -77,7 +81,10 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
         )));
     }
 
-    let state_dir = arguments.config.as_deref().map(config::state_dir).transpose();
+    let state_dir = match arguments.state {
+        Some(folder) => Ok(Some(folder)),
+        None => arguments.config.as_deref().map(config::state_dir).transpose(),
+    };
     let settings = Settings {
         listen: arguments.listen,
         is_read_only: arguments.read_only,

@@ -176,8 +176,11 @@ impl Observation {
     pub(super) fn waiting_to_be_sent(&self) -> Total {
         let transmitting = self.outbox.iter().filter(|row| row.place == TRANSMISSION_QUEUE);
         let is_cut = transmitting.map(|row| row.messages).sum::<i64>() >= i64::from(HELD_MESSAGES);
-        let is_unread =
-            self.snapshot.unread.iter().any(|it| ["held", "outgoing", "overdue"].contains(&&*it.part));
+        let is_unread = self
+            .snapshot
+            .unread
+            .iter()
+            .any(|it| ["held", "pumps", "outgoing", "overdue"].contains(&&*it.part));
         let is_complete = self.snapshot.server.is_owner && !is_cut && !is_unread;
         Total { count: self.outbox.iter().map(|row| row.messages).sum(), is_complete }
     }

@@ -5,11 +5,12 @@
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::counters::{Counters, Start};
 use super::depths::Depths;
 use super::lock;
 use super::observation::{Observation, Reading};
@@ -18,8 +19,9 @@ use super::timelines::Timelines;
 use super::visit::Loaded;
 use super::waiting;
 use crate::activator::control::{Answer, ask_last_known_status};
-use crate::activator::status::{AppStatus, Status};
+use crate::activator::status::Status;
 use crate::cli::exit::{CliError, ExitStatus};
+use crate::cli::schedule::add::parse_moment;
 use crate::cli::terminal;
 use crate::client::Broker;
 use crate::client::inspect::Snapshot;
@@ -33,6 +35,8 @@ pub(super) const REST: u32 = 5;
 pub(super) const IDLE_AFTER: Duration = Duration::from_secs(30);
 /// How long a request waits for a new snapshot before it shows the previous one.
 pub(super) const FRESH_TIMEOUT: Duration = Duration::from_secs(3);
+/// A page says how old its snapshot is from this age on.
+const LATE_AFTER: Duration = Duration::from_secs(20);
 /// An older snapshot no longer shows the current state.
 const OUTDATED_AFTER: Duration = Duration::from_secs(60);
 /// After this time a poll reports the server as unreachable.
@@ -48,7 +52,7 @@ pub(super) struct Polled {
     /// When that snapshot was taken.
     pub(super) observed: Instant,
     pub(super) failure: Option<Failure>,
-    /// The activator's status, or why it is unknown. `None` without `--config`.
+    /// The activator's status, or why it is unknown. `None` without `--config` and `--state`.
     pub(super) activator: Option<Loaded<Arc<Status>>>,
     /// How old the activator's oldest inspection of a queue was at this poll.
     activator_age: Option<Duration>,
@@ -58,6 +62,15 @@ pub(super) struct Polled {
 impl Polled {
     pub(super) fn is_current(&self) -> bool {
         self.failure.is_none() && self.observed.elapsed() < OUTDATED_AFTER
+    }
+
+    pub(super) fn is_late(&self) -> bool {
+        self.observed.elapsed() >= LATE_AFTER
+    }
+
+    /// The activator's status, if it has answered.
+    pub(super) fn status(&self) -> Option<&Status> {
+        self.activator.as_ref()?.as_deref().ok()
     }
 
     /// The age of what the activator's status says about its queues.
@@ -77,13 +90,10 @@ pub(super) struct Failure {
 #[derive(Default)]
 pub(super) struct History {
     pub(super) depths: Depths,
-    /// By queue id.
-    pub(super) depth_rates: Rates<i32>,
+    pub(super) depth_rates: Rates,
     /// The same with each queue's unfinished jobs, which only a full snapshot has.
-    pub(super) unfinished_rates: Rates<i32>,
-    /// Keyed by the activator's start time and the application's name, because a restart resets the counters.
-    pub(super) handled: Rates<(String, String)>,
-    pub(super) failed: Rates<(String, String)>,
+    pub(super) unfinished_rates: Rates,
+    pub(super) counters: Counters,
     pub(super) timelines: Timelines,
 }
 
@@ -257,14 +267,12 @@ impl Poll {
     }
 
     fn record_counters(&self, status: &Status) {
-        let counts = |count: fn(&AppStatus) -> Option<u64>| {
-            let key = |app: &AppStatus| (status.started.clone(), app.name.clone());
-            status.apps.iter().filter_map(move |app| Some((key(app), i64::try_from(count(app)?).ok()?)))
-        };
-        let mut history = self.history();
-        let now = self.started.elapsed();
-        history.handled.record(now, counts(|app| app.handled));
-        history.failed.record(now, counts(|app| app.failed));
+        let now = Instant::now().into_std();
+        let started = parse_moment(&status.started).ok();
+        let age = started.and_then(|started| SystemTime::now().duration_since(started).ok());
+
+        let start = Start { text: &status.started, at: age.and_then(|age| now.checked_sub(age)) };
+        self.history().counters.record(now, start, &status.apps);
     }
 }
 
@@ -324,7 +332,7 @@ mod tests {
         poll.wake.notify_one();
         poll.wait_and_poll().await;
 
-        let samples = poll.history().timelines.of("orders", poll.uptime());
+        let samples = poll.history().timelines.of("orders").unwrap().samples(poll.uptime());
         assert_eq!(samples.iter().map(|sample| sample.running).collect::<Vec<_>>(), [Some(0), Some(0)]);
         assert_eq!(poll.latest.borrow().started, poll.started, "the second poll has taken no full snapshot");
 

@@ -20,17 +20,30 @@ pub(super) struct Sample {
     pub(super) waiting: Option<u64>,
     /// `None` if the activator has not answered.
     pub(super) running: Option<u64>,
+    /// The limits at that moment, if the activator has answered. An endpoint has no `min`.
+    pub(super) min: Option<u64>,
+    pub(super) max: Option<u64>,
 }
 
 /// By the application's name, so that a timeline continues after a restart of the activator.
 #[derive(Default)]
 pub(super) struct Timelines(HashMap<String, Timeline>);
 
-#[derive(Default)]
-struct Timeline {
-    /// `database.schema.queue` in lower case.
-    queue: String,
+/// It has all that a chart needs, so that the chart stays while the activator is down.
+#[derive(Clone, Default)]
+pub(super) struct Timeline {
+    /// `database.schema.queue`.
+    pub(super) queue: String,
+    /// Whether it is an HTTP endpoint, which has no processes.
+    pub(super) is_endpoint: bool,
     samples: VecDeque<Sample>,
+}
+
+impl Timeline {
+    /// The oldest first.
+    pub(super) fn samples(&self, now: Duration) -> Vec<Sample> {
+        self.samples.iter().filter(|sample| now.saturating_sub(sample.at) <= WINDOW).copied().collect()
+    }
 }
 
 impl Timelines {
@@ -44,23 +57,31 @@ impl Timelines {
         }
 
         let depths = snapshot.map(depths_by_name).unwrap_or_default();
-        let running: HashMap<&str, u32> =
-            apps.into_iter().flatten().map(|app| (app.name.as_str(), app.running)).collect();
+        let by_name: HashMap<&str, &AppStatus> =
+            apps.into_iter().flatten().map(|app| (app.name.as_str(), app)).collect();
 
-        for (name, Timeline { queue, samples }) in &mut self.0 {
+        for (name, Timeline { queue, is_endpoint, samples }) in &mut self.0 {
+            let app = by_name.get(name.as_str());
             samples.retain(|sample| now.saturating_sub(sample.at) <= WINDOW);
             samples.push_back(Sample {
                 at: now,
-                waiting: depths.get(queue).copied(),
-                running: running.get(name.as_str()).copied().map(u64::from),
+                waiting: depths.get(&queue.to_lowercase()).copied(),
+                running: app.map(|app| app.running.into()),
+                min: if *is_endpoint { None } else { app.map(|app| app.min.into()) },
+                max: app.map(|app| app.max.into()),
             });
         }
     }
 
-    /// The samples of an application, with the oldest first.
-    pub(super) fn of(&self, app: &str, now: Duration) -> Vec<Sample> {
-        let samples = self.0.get(app).into_iter().flat_map(|timeline| &timeline.samples);
-        samples.filter(|sample| now.saturating_sub(sample.at) <= WINDOW).copied().collect()
+    pub(super) fn of(&self, app: &str) -> Option<&Timeline> {
+        self.0.get(app)
+    }
+
+    /// The applications that the activator had when it last answered, in alphabetical order.
+    pub(super) fn names(&self) -> Vec<String> {
+        let mut names: Vec<String> = self.0.keys().cloned().collect();
+        names.sort_unstable();
+        names
     }
 
     /// Keeps a timeline for each of these applications, and forgets all others.
@@ -68,7 +89,9 @@ impl Timelines {
         let mut previous = std::mem::take(&mut self.0);
         for app in apps {
             let samples = previous.remove(&app.name).unwrap_or_default().samples;
-            self.0.insert(app.name.clone(), Timeline { queue: app.queue.to_lowercase(), samples });
+            let timeline =
+                Timeline { queue: app.queue.clone(), is_endpoint: app.requests.is_some(), samples };
+            self.0.insert(app.name.clone(), timeline);
         }
     }
 }
@@ -105,7 +128,8 @@ mod tests {
     }
 
     fn values(timelines: &Timelines, now: Duration) -> Vec<(Option<u64>, Option<u64>)> {
-        timelines.of("orders", now).iter().map(|sample| (sample.waiting, sample.running)).collect()
+        let samples = timelines.of("orders").map(|timeline| timeline.samples(now)).unwrap_or_default();
+        samples.iter().map(|sample| (sample.waiting, sample.running)).collect()
     }
 
     #[test]
@@ -133,5 +157,22 @@ mod tests {
 
         timelines.record(now, None, Some(&[]));
         assert_eq!(values(&timelines, now), []);
+    }
+
+    #[test]
+    fn each_sample_keeps_the_limits_of_its_moment() {
+        let now = Duration::ZERO;
+        let mut raised = apps(0);
+        raised[0].min = 2;
+        raised[0].max = 8;
+
+        let mut timelines = Timelines::default();
+        timelines.record(now, None, Some(&apps(0)));
+        timelines.record(now, None, None);
+        timelines.record(now, None, Some(&raised));
+
+        let samples = timelines.of("orders").unwrap().samples(now);
+        let limits: Vec<_> = samples.iter().map(|sample| sample.min.zip(sample.max)).collect();
+        assert_eq!(limits, [Some((1, 3)), None, Some((2, 8))]);
     }
 }

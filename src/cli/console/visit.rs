@@ -1,8 +1,8 @@
 //! One request for a page: its database and parameters, the latest snapshot, its links, and reads with a time limit.
 
 use std::str::FromStr;
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, SystemTime};
 
 use axum::extract::FromRequestParts;
 use axum::http::Uri;
@@ -95,6 +95,8 @@ pub(super) struct Visit {
     pub(super) progress: Option<Progress>,
     pub(super) path: String,
     is_refresh: bool,
+    /// When the first part was read that does not update by itself.
+    read_at: OnceLock<SystemTime>,
 }
 
 impl FromRequestParts<Arc<Console>> for Visit {
@@ -115,6 +117,7 @@ impl FromRequestParts<Arc<Console>> for Visit {
             progress,
             path: parts.uri.path().to_owned(),
             is_refresh: parts.headers.contains_key(REFRESH_HEADER),
+            read_at: OnceLock::new(),
         };
         match problem {
             None => Ok(visit),
@@ -170,6 +173,11 @@ impl Visit {
         address(&self.path, path, [])
     }
 
+    /// `None` if the page has read nothing apart from the poll.
+    pub(super) fn read_at(&self) -> Option<SystemTime> {
+        self.read_at.get().copied()
+    }
+
     /// Reads from the server for a part of the page that does not update by itself. A refresh reads nothing, so an
     /// open tab adds no load.
     pub(super) async fn read<T, E>(&self, read: impl Future<Output = Result<T, E>>) -> Loaded<T>
@@ -179,6 +187,8 @@ impl Visit {
         if self.is_refresh {
             return Err(String::new());
         }
+
+        self.read_at.get_or_init(SystemTime::now);
         if self.polled.failure.as_ref().is_some_and(|failure| failure.is_unreachable) {
             return Err("The server cannot be reached. Reload this page when it is back.".to_owned());
         }

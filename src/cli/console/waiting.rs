@@ -8,8 +8,8 @@ use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::{Broker, Error};
 
-/// Older schemas have no index for requeued dead letters, and new ones are only marked as requeued while there is no
-/// retry table. So if the retry table exists, a dead-letter table with more rows than this is not searched.
+/// No index finds requeued dead letters, and letters are only marked as requeued while there is no retry table.
+/// So if the retry table exists, a dead-letter table with more rows than this is not searched.
 const SEARCHED_LETTERS: i64 = 10_000;
 
 /// Where a message waits.
@@ -39,7 +39,7 @@ impl Source {
         match table {
             JobTable::Retries => Self::Retries,
             JobTable::Requeued => Self::Requeued,
-            JobTable::Jobs { .. } | JobTable::Finished => Self::Jobs,
+            JobTable::Jobs | JobTable::Finished => Self::Jobs,
         }
     }
 

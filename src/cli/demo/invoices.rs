@@ -1,8 +1,8 @@
 //! The shop's invoices, which show how the activator scales: a [`Launch`] worker, and a burst for it every minute.
 //!
-//! The activator launches `MIN` processes, and adds one every five seconds. A burst lasts long enough to keep `MAX` of
-//! them busy for about ten seconds, which is how often the console polls while no page is open. No invoice waits for
-//! 30 seconds, which the console would call a backlog. The handler only sleeps.
+//! The application scales as one from `init` does: the activator launches `MIN` processes, and a second later one for
+//! each waiting dialog, up to `MAX`. A burst keeps those busy for longer than the console's pause between two polls. No
+//! invoice waits for 30 seconds, which the console would call a backlog. The handler only sleeps.
 
 use std::path::Path;
 use std::time::Duration;
@@ -20,7 +20,10 @@ pub(super) const OBJECTS: &str = "
     CREATE QUEUE dbo.InvoiceQueue WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
     CREATE SERVICE [//shop/invoices] ON QUEUE dbo.InvoiceQueue ([DEFAULT]);
     CREATE EVENT NOTIFICATION InvoiceActivation ON QUEUE dbo.InvoiceQueue FOR QUEUE_ACTIVATION
-        TO SERVICE '//ssbroker/Notifications', 'current database';";
+        TO SERVICE '//ssbroker/Notifications', 'current database';
+    CREATE EVENT NOTIFICATION InvoiceDisabled ON QUEUE dbo.InvoiceQueue FOR BROKER_QUEUE_DISABLED
+        TO SERVICE '//ssbroker/Notifications', 'current database';
+    EXEC ssbroker.set_target N'//shop/invoices', N'shared';";
 
 const MIN: u32 = 2;
 const MAX: u32 = 5;
@@ -37,7 +40,7 @@ const SPACING: Duration = Duration::from_secs(2);
 pub(super) fn application(program: &Path) -> String {
     format!(
         "name = \"{APPLICATION}\"\non = {{ database = \"{DATABASE}\", schema = \"dbo\", queue = \"InvoiceQueue\" }}\n\
-         command = {program}\nargs = [\"demo-worker\"]\nmin = {MIN}\nmax = {MAX}\n",
+         command = {program}\nargs = [\"demo-worker\"]\nmin = {MIN}\nmax = {MAX}\nscale = \"backlog\"\n",
         program = toml::Value::from(program.display().to_string()),
     )
 }

@@ -13,6 +13,8 @@ pub(super) const OBJECTS: &str = "
     CREATE SERVICE [//shop/mail] ON QUEUE dbo.MailQueue ([DEFAULT]);
     CREATE QUEUE dbo.ReportQueue WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
     CREATE SERVICE [//shop/reports] ON QUEUE dbo.ReportQueue ([DEFAULT]);
+    EXEC ssbroker.set_target N'//shop/mail', N'shared';
+    EXEC ssbroker.set_target N'//shop/reports', N'shared';
     EXEC ssbroker.set_jobs @queue = N'dbo.MailQueue', @rate = N'120/m', @keep_seconds = 600;
     EXEC ssbroker.set_jobs @queue = N'dbo.ReportQueue', @max_running = 1, @keep_seconds = 3600;";
 
@@ -28,7 +30,8 @@ const UNKNOWN: &str = "heidi@example.org";
 const MAIL_INTERVAL: Duration = Duration::from_secs(4);
 /// Longer than the interval, so that some job is always running.
 const MAIL_WORK: Duration = Duration::from_secs(5);
-const REPORT_WORK: Duration = Duration::from_secs(40);
+/// The first scheduled report can wait for the seeded one, and a wait of 30 seconds would be a backlog.
+const REPORT_WORK: Duration = Duration::from_secs(20);
 const HOUR: Duration = Duration::from_secs(3600);
 
 /// The body of a mail job, which ends with the address.

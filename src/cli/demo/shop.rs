@@ -31,6 +31,9 @@ const OBJECTS: &str = "CREATE TABLE dbo.Orders (id int IDENTITY PRIMARY KEY, ite
     CREATE QUEUE dbo.ShippingQueue; CREATE SERVICE [//shop/shipping] ON QUEUE dbo.ShippingQueue ([DEFAULT]);
     CREATE EVENT NOTIFICATION ShippingActivation ON QUEUE dbo.ShippingQueue FOR QUEUE_ACTIVATION
         TO SERVICE '//ssbroker/Notifications', 'current database';
+    CREATE EVENT NOTIFICATION ShippingDisabled ON QUEUE dbo.ShippingQueue FOR BROKER_QUEUE_DISABLED
+        TO SERVICE '//ssbroker/Notifications', 'current database';
+    EXEC ssbroker.set_target N'//shop/orders', N'shared';
     EXEC ssbroker.set_target N'//shop/shipping', N'shared';";
 
 /// Sending this order instead would log its failure after the console's address.
@@ -48,8 +51,11 @@ const ITEMS: [&str; 5] = ["teapot", "saucer", "kettle", "strainer", "cup"];
 /// The orders of successive bursts, and the time between two.
 const BURSTS: [usize; 8] = [6, 14, 20, 9, 0, 12, 2, 0];
 const BURST_INTERVAL: Duration = Duration::from_secs(3);
-/// The workers are slow enough for a burst to show in the charts of their queues.
-const WORK: Duration = Duration::from_millis(220);
+/// The workers are slow enough for a burst to show in the charts of their queues. Each is busy for less than half of the
+/// time, so that no backlog grows on a slow machine.
+const WORK: Duration = Duration::from_millis(160);
+/// Once the table is full, each order causes two changes.
+const WORK_ON_CHANGE: Duration = Duration::from_millis(80);
 const ACTIVATOR_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Deserialize)]
@@ -81,7 +87,7 @@ pub(super) async fn run(stage: &Stage) -> Result<(), CliError> {
     let shipping = broker.sender("//shop/orders", "//shop/shipping");
     let orders = broker.worker("dbo.OrderQueue", with_state(shipping, take_order));
     let changes = broker.worker("ssbroker_watch.Orders", |_: Delivery| async {
-        tokio::time::sleep(WORK * 3 / 2).await;
+        tokio::time::sleep(WORK_ON_CHANGE).await;
         HandlerResult::Ok(())
     });
     let shop = async {

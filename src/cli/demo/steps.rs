@@ -5,7 +5,7 @@ use std::fmt::Display;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::Arguments;
-use crate::activator::supervisor::Record;
+use crate::activator::Record;
 use crate::cli::terminal;
 use crate::client::counted;
 

@@ -4,75 +4,58 @@ use crate::client::inspect::Snapshot;
 use crate::client::{Broker, CREATE_TABLES};
 use crate::printable;
 
-/// The rule for a service about which nothing is known, and whose dialogs the pump could not close.
-const DEFAULT_RULE: &str = "shared by default";
-
 /// Asks the pump for the target's rule. This is no check, so a failure appears only in the line.
 pub(super) async fn line(broker: Option<&Broker>, service: &str, snapshot: &Snapshot) -> String {
     let answer = match broker {
-        None => "only the server knows whether it is shared, separate or unknown; run this without a file"
-            .to_owned(),
+        None => "only the server knows whether it is shared or separate; run this without a file".to_owned(),
         Some(broker) => match broker.admin().reader_of_service(service).await {
-            Ok(reader) => explain(reader.basis.as_deref(), place_of(service, snapshot)),
-            Err(error) => format!("cannot read whether it is shared, separate or unknown: {error}"),
+            Ok(reader) => explain(reader.basis.as_deref(), is_elsewhere(service, snapshot)),
+            Err(error) => format!("cannot read whether it is shared or separate: {error}"),
         },
     };
     printable::line(&format!("target {service}: {answer}")).into_owned()
 }
 
-/// Where a service is, as far as this login can see.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
-    Here,
-    Elsewhere,
-    Unseen,
-}
-
-fn place_of(service: &str, snapshot: &Snapshot) -> Place {
-    if snapshot.services.iter().any(|it| it.name == service) {
-        Place::Here
-    } else if snapshot.server.sees_definitions {
-        Place::Elsewhere
-    } else {
-        Place::Unseen
-    }
+/// Whether this login can be sure that the database has no such service.
+fn is_elsewhere(service: &str, snapshot: &Snapshot) -> bool {
+    snapshot.server.sees_definitions && snapshot.services.iter().all(|it| it.name != service)
 }
 
 /// `rule` is a result of `rule_with_queue` in `sql/pump/04-targets.sql`, or `None` if this login finds no pump.
-fn explain(rule: Option<&str>, place: Place) -> String {
+fn explain(rule: Option<&str>, is_elsewhere: bool) -> String {
     let Some(rule) = rule else {
         return format!(
-            "this login finds no pump in this database, and without the pump every target is shared; install it with {CREATE_TABLES}"
+            "this login finds no pump in this database, so each sender must declare the target shared or ask for a \
+             dialog for each message; install the pump with {CREATE_TABLES}"
         );
     };
 
-    let explained = match (rule, place) {
-        ("shared by setting", _) => "shared, because ssbroker.set_target has set that",
-        ("separate by setting", _) => "separate, because ssbroker.set_target has set that",
-        ("separate by end", _) => {
-            "separate, because code outside ssbroker has ended one of its shared dialogs"
+    let explained = match rule {
+        "shared by setting" => "shared, because ssbroker.set_target has set that",
+        "shared by record" => "shared, because its queue is recorded as one that ssbroker reads",
+        "shared by upgrade" => "shared, because it was in use when an upgrade changed the default",
+        "separate by setting" => "separate, because ssbroker.set_target has set that",
+        "separate by end" => "separate, because code outside ssbroker has ended its dialogs",
+        "separate by procedure" => "separate, because its queue has an activation procedure",
+        "separate for now" => {
+            "separate for now, because it has another queue, other code has ended its dialogs once, or an upgrade has \
+             found keys in use; the keys of Rust senders still share dialogs"
         }
-        ("separate by procedure", _) => "separate, because its queue has an activation procedure",
-        ("shared by record", _) => "shared, because its queue is recorded as one that ssbroker reads",
-        ("shared by upgrade", _) => {
-            "shared, because an upgrade has found that its procedure keeps dialogs open"
+        "unknown" => {
+            "separate by default, because ssbroker has not read its queue and ssbroker.set_target has set nothing"
         }
-        ("unknown", _) => {
-            "unknown, because ssbroker has not read its queue and ssbroker.set_target has set nothing"
+        "undecided" => {
+            return "sending fails until ssbroker.set_target has set shared or separate, because the service is not in \
+                    this database, or a route leads out of it"
+                .to_owned();
         }
-        (DEFAULT_RULE, Place::Here) => {
-            "shared by default, because a route leads out of this database, the service is ssbroker's own, or the pump is outdated"
-        }
-        (DEFAULT_RULE, Place::Elsewhere) => "shared by default",
-        (DEFAULT_RULE, Place::Unseen) => {
-            "shared by default, as is a service that is not in this database; this login cannot see where it is"
-        }
-        // A later schema version may have further rules.
-        (other, _) => other,
+        // Another schema version has other rules.
+        other => other,
     };
 
-    match place {
-        Place::Elsewhere => format!("{explained}; the service is not in this database"),
-        Place::Here | Place::Unseen => explained.to_owned(),
+    if is_elsewhere {
+        format!("{explained}; the service is not in this database")
+    } else {
+        explained.to_owned()
     }
 }

@@ -35,7 +35,7 @@ pub(in crate::cli) async fn run(
 /// What to say if no waiting message was found.
 pub(super) fn without_rows(seen: &Snapshot) -> &'static str {
     let is_unread =
-        seen.unread.iter().any(|it| ["held", "outgoing", "overdue", DELIVERY].contains(&&*it.part));
+        seen.unread.iter().any(|it| ["held", "pumps", "outgoing", "overdue", DELIVERY].contains(&&*it.part));
     if seen.server.is_owner && !is_unread {
         "no message waits to be sent"
     } else {

@@ -42,7 +42,7 @@ impl<'a> Changing<'a> {
     /// Like `apply`, for the rows of any table.
     pub(super) async fn apply_in(&mut self, table: JobTable, mut ids: &[i64]) -> Result<(), CliError> {
         let change = match table {
-            JobTable::Jobs { .. } => return self.apply(ids).await,
+            JobTable::Jobs => return self.apply(ids).await,
             JobTable::Requeued => RowChange::OfRequeued(self.change),
             JobTable::Retries | JobTable::Finished => RowChange::OfRetry(self.change),
         };

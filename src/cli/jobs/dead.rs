@@ -15,14 +15,14 @@ use crate::cli::{inspect, terminal};
 use crate::client::{Broker, DeadLetter, DeadLetterCause, Error, ErrorKind, QueueName};
 
 /// What has become of a message.
-pub(super) enum Fate {
+pub(in crate::cli) enum Fate {
     Dead(Box<DeadLetter>),
     /// It waits, runs or has finished.
     Job(Box<Job>),
 }
 
 /// Finds the job with this id, wherever it is now.
-pub(super) async fn fate_of(broker: &Broker, id: &JobId) -> Result<Fate, CliError> {
+pub(in crate::cli) async fn fate_of(broker: &Broker, id: &JobId) -> Result<Fate, CliError> {
     let stored = match id.place {
         Place::Retries => broker.admin().job(JobTable::Retries, id.number).await?,
         Place::DeadLetters => broker.admin().job(JobTable::Requeued, id.number).await?,
@@ -120,7 +120,7 @@ pub(super) async fn locate(broker: &Broker, message: &Selector) -> Result<Option
 async fn stored_job(broker: &Broker, message: &Selector) -> Result<Option<Fate>, CliError> {
     let admin = broker.admin();
     for table in admin.unfinished_tables().await?.readable.into_iter().chain([JobTable::Finished]) {
-        let mut jobs = match admin.list_jobs((table, message), None, 1, BodyPart::Whole).await {
+        let mut jobs = match admin.list_jobs(table, message, None, 1, BodyPart::Whole).await {
             Err(error) if error.kind() == ErrorKind::ObjectMissing => continue,
             jobs => jobs?,
         };

@@ -127,7 +127,7 @@ pub(super) async fn list(
         }
         if jobs.len() <= arguments.max as usize {
             jobs.extend(
-                broker.admin().list_jobs((table, &selector), None, to_fetch(arguments.max), body).await?,
+                broker.admin().list_jobs(table, &selector, None, to_fetch(arguments.max), body).await?,
             );
         }
     }

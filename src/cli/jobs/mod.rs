@@ -5,7 +5,7 @@
 mod add;
 pub(super) mod backlog;
 pub(super) mod change;
-mod dead;
+pub(super) mod dead;
 mod incoming;
 pub(super) mod list;
 #[cfg(test)]

@@ -28,7 +28,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     let selector = arguments.purge.narrow(arguments.filter.resolve(&broker, ShortNames::Rejected).await?);
     if !arguments.purge.yes {
         let jobs =
-            broker.admin().list_jobs((JobTable::Finished, &selector), None, LISTED, BodyPart::Start).await?;
+            broker.admin().list_jobs(JobTable::Finished, &selector, None, LISTED, BodyPart::Start).await?;
         list::print(&jobs, false, "no finished job matches")?;
     }
     arguments.purge.run(&broker, &Place::History, &selector, "finished jobs").await

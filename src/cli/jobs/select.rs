@@ -204,9 +204,9 @@ impl Selected<'_> {
         let mut jobs = Vec::new();
         let mut count = 0;
         for (table, selector) in self.parts().await? {
-            jobs.extend(admin.list_jobs((table, &selector), None, LISTED, BodyPart::Start).await?);
+            jobs.extend(admin.list_jobs(table, &selector, None, LISTED, BodyPart::Start).await?);
             count += admin
-                .group_jobs((table, &selector), false, u32::MAX)
+                .group_jobs(table, &selector, false, u32::MAX)
                 .await?
                 .iter()
                 .map(|it| it.count)
@@ -303,11 +303,11 @@ impl Selected<'_> {
         let mut skipped = 0;
 
         for &table in &self.tables {
-            if self.change == JobChange::Run || matches!(table, JobTable::Jobs { .. }) {
+            if self.change == JobChange::Run || matches!(table, JobTable::Jobs) {
                 parts.push((table, self.selector.clone()));
                 continue;
             }
-            for group in self.broker.admin().group_jobs((table, &self.selector), false, u32::MAX).await? {
+            for group in self.broker.admin().group_jobs(table, &self.selector, false, u32::MAX).await? {
                 let part = (table, Selector { queue: Some(group.queue.clone()), ..self.selector.clone() });
                 if of_jobs.iter().all(|jobs| jobs.queue != group.queue) {
                     skipped += group.count;
@@ -344,7 +344,7 @@ impl Selected<'_> {
         loop {
             let after = found.last().map(|id| id.number);
             let jobs =
-                self.broker.admin().list_jobs((table, selector), after, JOB_BATCH, BodyPart::Nothing).await;
+                self.broker.admin().list_jobs(table, selector, after, JOB_BATCH, BodyPart::Nothing).await;
             let jobs = jobs.map_err(|error| self.changing.stopped(error))?;
             let ids: Vec<i64> = jobs.iter().map(|job| job.id).collect();
             found.extend(jobs.iter().map(JobId::of));

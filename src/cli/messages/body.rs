@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use clap::ValueEnum;
 
 use super::body_forms::{check_json, check_xml, from_base64, from_hex};
-use super::encoding::text_encoding;
+use super::encoding::EncodingParser;
 use super::parse_line::LineFormat;
 use crate::activator::config::BodyEncoding;
 use crate::activator::text::file;
 use crate::cli::exit::CliError;
 use crate::cli::input::{self, InputArguments};
-use crate::client::{Body, Charset, MessageTypeName};
+use crate::client::{Body, Charset, MessageTypeName, SentAs, declared_charset};
 
 /// The default limit for a body from a file or stdin.
 const BODY_LIMIT: u64 = 256 << 20;
@@ -27,8 +27,9 @@ pub(in crate::cli) struct BodyArguments {
     /// --encoding or --code-page is given
     #[arg(long = "as", value_name = "FORM")]
     form: Option<Form>,
-    /// Encoding in which text and JSON are sent; utf-16 is what N'..' gives in T-SQL [default: utf-16]
-    #[arg(long, value_name = "NAME", value_parser = text_encoding())]
+    /// Encoding in which text and JSON are sent: utf-16, which N'..' gives in T-SQL, utf-8, or a code page such as
+    /// windows-1252 [default: utf-16]
+    #[arg(long, value_name = "NAME", value_parser = EncodingParser::Text, hide_possible_values = true)]
     pub(super) encoding: Option<BodyEncoding>,
     #[command(flatten)]
     pub(super) input: InputArguments,
@@ -101,11 +102,11 @@ impl BodyArguments {
 
     /// How `send --lines` reads its lines.
     pub(super) fn line_format(&self, message_type: MessageTypeName) -> LineFormat {
-        LineFormat { message_type, encoding: self.charset(), max_depth: self.max_depth }
+        LineFormat { message_type, encoding: self.sent_as(), max_depth: self.max_depth }
     }
 
-    fn charset(&self) -> Charset {
-        self.named_charset().unwrap_or(Charset::Utf16)
+    fn sent_as(&self) -> SentAs {
+        self.named_charset().map_or(SentAs::DEFAULT, SentAs::Named)
     }
 
     fn named_charset(&self) -> Option<Charset> {
@@ -126,7 +127,8 @@ impl BodyArguments {
             let reason = input::suggest_code_page(error);
             input::cannot_read(path).because(format!("{reason}; --as bytes sends it unchanged"))
         })?;
-        if form == Form::Xml && decoded.encoding == file::Encoding::Declared {
+        let is_as_declared = !decoded.has_mark && declared_charset(&bytes) == Some(decoded.charset);
+        if form == Form::Xml && is_as_declared {
             check_xml(&decoded.text, self.max_depth).map_err(CliError::usage)?;
             return Ok(Body::bytes(bytes));
         }
@@ -136,7 +138,7 @@ impl BodyArguments {
 
     fn convert(&self, text: String, form: Form) -> Result<Body, String> {
         let encode = |text: String| {
-            Body::text_in(&text, self.charset()).map(Body::into_bytes).map_err(|error| error.to_string())
+            self.sent_as().encode(&text).map(Body::into_bytes).map_err(|error| error.to_string())
         };
         let bytes = match form {
             Form::Bytes => text.into_bytes(),
@@ -170,6 +172,7 @@ mod tests {
     fn a_body_is_what_its_form_says() {
         for (body, form, bytes) in [
             ("ä", Form::Text, &b"\xe4\0"[..]),
+            ("歯", Form::Text, b"\xff\xfeok"),
             ("ä", Form::Bytes, b"\xc3\xa4"),
             ("[]", Form::Json, b"[\0]\0"),
             ("<a>ä<b/></a>", Form::Xml, "<a>ä<b/></a>".as_bytes()),
@@ -187,7 +190,7 @@ mod tests {
             ("{", Form::Json, "not valid JSON: EOF"),
             ("[{\"a\":[]}]", Form::Json, "more than 2 levels deep; raise the limit with --max-depth"),
             ("<a>", Form::Xml, "not closed"),
-            ("<a>\n</b>", Form::Xml, "line 2, at byte"),
+            ("<a>\n</b>", Form::Xml, "line 2, column 1"),
             ("text", Form::Xml, "no element"),
             ("<a><b><c/></b></a>", Form::Xml, "--max-depth"),
             ("0x1", Form::Hex, "hexadecimal"),

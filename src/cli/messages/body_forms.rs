@@ -2,9 +2,8 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use quick_xml::events::Event;
 
-use crate::cli::input::excerpt;
+use crate::client::checked_xml_depth;
 
 /// Decodes hexadecimal digits, with or without `0x`. They may be wrapped or grouped.
 pub(super) fn from_hex(text: &str) -> Result<Vec<u8>, String> {
@@ -50,28 +49,11 @@ pub(super) fn check_json_depth(json: &str, max_depth: usize) -> Result<(), Strin
 /// Rejects text that is not an XML document.
 pub(super) fn check_xml(document: &str, max_depth: usize) -> Result<(), String> {
     let invalid = |reason: &str| Err(format!("the body is not valid XML: {reason}"));
-    let mut reader = quick_xml::Reader::from_str(document);
-    let mut depth = 0_usize;
-    let mut has_element = false;
-    loop {
-        match reader.read_event() {
-            Ok(Event::Start(_) | Event::Empty(_)) if depth == max_depth => return Err(too_deep(max_depth)),
-            Ok(Event::Start(_)) => {
-                depth += 1;
-                has_element = true;
-            }
-            Ok(Event::Empty(_)) => has_element = true,
-            Ok(Event::End(_)) => depth -= 1,
-            Ok(Event::Eof) if depth > 0 => return invalid("an element is not closed"),
-            Ok(Event::Eof) if !has_element => return invalid("it has no element"),
-            Ok(Event::Eof) => return Ok(()),
-            Ok(_) => {}
-            Err(error) => {
-                let at = usize::try_from(reader.error_position()).unwrap_or(usize::MAX);
-                let line = document.bytes().take(at).filter(|byte| *byte == b'\n').count() + 1;
-                return invalid(&format!("line {line}, at byte {at}: {}", excerpt(&error.to_string())));
-            }
-        }
+    match checked_xml_depth(document) {
+        Err(problem) => invalid(&problem),
+        Ok(Some(0)) => invalid("it has no element"),
+        Ok(Some(depth)) if depth > max_depth => Err(too_deep(max_depth)),
+        Ok(_) => Ok(()),
     }
 }
 

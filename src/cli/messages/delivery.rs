@@ -12,6 +12,10 @@ use crate::diagnosis::is_held_by_failure;
 /// How many messages of a failed conversation are searched for its Error, which overtakes the others.
 const PEEKED: u32 = 10;
 
+/// A user who leaves out FROM makes the body the target.
+const ARGUMENTS: &str = "the arguments of `send` are FROM TO [BODY]";
+const SEE_DOCTOR: &str = "see `ssbroker doctor`";
+
 /// Why messages have not arrived.
 pub(super) enum Trouble {
     /// They never will.
@@ -72,9 +76,8 @@ pub(super) async fn of_destination(
     destination: &Destination,
     reason: &str,
 ) -> Result<Option<Trouble>, Error> {
-    let admin = broker.admin();
     let to = &destination.to;
-    let target = admin.target(to).await?;
+    let target = broker.admin().target(to).await?;
     if let Some(cause) = wrong_contract(destination, &target) {
         return Ok(Some(Trouble::Failed(format!("no message can be delivered: {cause}"))));
     }
@@ -85,26 +88,49 @@ pub(super) async fn of_destination(
     if let Some(reason) = target.obstacle.or(reason) {
         parts.push(format!("messages to \"{to}\" are not delivered yet: {reason}"));
     }
+    if let Some(text) = unknown_target(broker, destination, &target).await? {
+        parts.push(text);
+    } else if parts.is_empty() {
+        return Ok(None);
+    } else if target.is_known || target.sees_all {
+        parts.push(SEE_DOCTOR.to_owned());
+    } else {
+        parts.push(format!("{ARGUMENTS}; {SEE_DOCTOR}"));
+    }
+    Ok(Some(Trouble::Held(parts.join("; "))))
+}
+
+/// Prints what the catalog shows to be wrong with the destination of rejected messages.
+pub(super) async fn explain_rejection(broker: &Broker, destination: &Destination) {
+    let Ok(target) = broker.admin().target(&destination.to).await else { return };
+    if let Some(cause) = wrong_contract(destination, &target) {
+        terminal::remark(cause);
+    } else if let Ok(Some(text)) = unknown_target(broker, destination, &target).await {
+        terminal::remark(text);
+    }
+}
+
+/// Names the service that the user may have meant, if the target is certainly unknown. It prints a tip for a job queue.
+async fn unknown_target(
+    broker: &Broker,
+    destination: &Destination,
+    target: &Target,
+) -> Result<Option<String>, Error> {
+    let admin = broker.admin();
+    let to = &destination.to;
     let is_unknown = !target.is_known
         && (target.sees_all || is_target_missing(broker, &destination.from, to).await)
         && !admin.is_in_other_database(to).await?;
-    if is_unknown {
-        short_name::suggest_adding(broker, &[to.as_str()]).await;
-        parts.push(target.not_found(to));
-    }
-    if parts.is_empty() {
+    if !is_unknown {
         return Ok(None);
     }
 
-    // A user who leaves out FROM makes the body the target.
-    if is_unknown || !(target.is_known || target.sees_all) {
-        parts.push("the arguments of `send` are FROM TO [BODY]".to_owned());
-    }
-    let meant = if is_unknown { admin.meant_target(destination).await? } else { None };
-    parts.push(
-        meant.map_or_else(|| "see `ssbroker doctor`".to_owned(), |name| format!("did you mean \"{name}\"?")),
-    );
-    Ok(Some(Trouble::Held(parts.join("; "))))
+    short_name::suggest_adding(broker, &[to.as_str()]).await;
+    let advice = match admin.meant_target(destination).await? {
+        Some(name) => format!("did you mean \"{name}\"?"),
+        None => SEE_DOCTOR.to_owned(),
+    };
+    Ok(Some(format!("{}; {ARGUMENTS}; {advice}", target.not_found(to))))
 }
 
 /// Returns `None` if the login may not read the cause, or if a reader has taken the Error message.
@@ -125,13 +151,16 @@ async fn cause_of_failure(
 }
 
 /// Names the contracts of a target that is known to reject the sender's.
-pub(super) async fn rejected_contract(broker: &Broker, destination: &Destination) -> Option<String> {
+async fn rejected_contract(broker: &Broker, destination: &Destination) -> Option<String> {
     wrong_contract(destination, &broker.admin().target(&destination.to).await.ok()?)
 }
 
 fn wrong_contract(destination: &Destination, target: &Target) -> Option<String> {
     let contract = destination.contract.as_ref()?;
-    let accepted = target.contracts.as_ref().filter(|_| target.refuses(contract))?;
+    if !target.refuses(contract) {
+        return None;
+    }
+    let accepted = target.contracts.as_ref()?;
     let advice = if accepted.is_empty() {
         "it has no contract, so it can only send".to_owned()
     } else {

@@ -13,7 +13,8 @@ use crate::admin::send_procedure::ProcedureCall;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
 use crate::client::{
-    Broker, ConversationGroup, ConversationHandle, Dialog, DialogBuilder, Error, OutgoingMessage, SendOutcome,
+    Broker, ConversationGroup, ConversationHandle, Dialog, DialogBuilder, Error, ErrorKind, OutgoingMessage,
+    SendOutcome,
 };
 
 /// What a new dialog is begun with.
@@ -94,8 +95,11 @@ impl Way {
         is_separate: bool,
     ) -> Result<Self, Error> {
         let dialog = options.describe(&broker, &destination.from, &destination.to);
-        let lines = LineDialogs::new(broker.clone(), destination.clone(), dialog, is_separate).await?;
-        Ok(Self { broker, destination: Some(destination), state: State::Lines(Box::new(lines)) })
+        let lines = LineDialogs::new(broker.clone(), destination.clone(), dialog, is_separate).await;
+        if lines.as_ref().is_err_and(|error| error.kind() == ErrorKind::Config) {
+            delivery::explain_rejection(&broker, &destination).await;
+        }
+        Ok(Self { broker, destination: Some(destination), state: State::Lines(Box::new(lines?)) })
     }
 
     /// Uses an existing conversation.
@@ -173,10 +177,7 @@ impl Way {
         }
 
         if let Some(destination) = &self.destination {
-            delivery::rejected_contract(&self.broker, destination)
-                .await
-                .into_iter()
-                .for_each(terminal::remark);
+            delivery::explain_rejection(&self.broker, destination).await;
         } else if let Ok(Some(Trouble::Failed(cause))) = self.check().await {
             terminal::remark(cause);
         }
@@ -202,15 +203,14 @@ impl Way {
         Ok(ExitStatus::Done)
     }
 
-    /// Warns if other code has ended the dialog on which this command has sent its lines.
-    pub(super) async fn warn_if_ended(&self) {
+    /// Reports whether other code has ended the dialog on which this command has sent its lines.
+    pub(super) async fn report_if_ended(&self) -> bool {
         let shared = match &self.state {
             State::Lines(lines) => lines.shared(),
             _ => self.conversation(),
         };
-        if let Some(conversation) = shared {
-            sharing::warn_if_ended(&self.broker, conversation).await;
-        }
+        let Some(conversation) = shared else { return false };
+        sharing::report_if_ended(&self.broker, conversation).await
     }
 
     async fn check(&self) -> Result<Option<Trouble>, Error> {

@@ -3,7 +3,7 @@
 use futures_util::{StreamExt, stream};
 
 use super::deleted_error::print_deleted;
-use super::losses::{LossCounter, Losses};
+use super::losses::{LossCounter, Losses, WayOut};
 use crate::admin::ending::DeletedError;
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
@@ -13,7 +13,6 @@ use crate::cli::terminal;
 use crate::client::counted;
 use crate::client::{
     Broker, ConversationFilter, ConversationHandle, ConversationState, ConversationSummary, Error, ErrorKind,
-    ServiceName,
 };
 
 /// Returns a row if conversations may be hidden from this login.
@@ -29,10 +28,9 @@ const EXAMPLES: &str = "Examples:
   ssbroker end --service //shop/web --state disconnected-inbound
   ssbroker end --service //shop/web --state disconnected-inbound --yes
 
-Ending a conversation deletes its unread messages. It also deletes those in the transmission queue
-if the conversation has failed or the peer has ended it, and with --error or --cleanup. While the queue
-is disabled, it deletes the peer's pending messages too. The command then shows how many, and needs
---yes. It prints each Error message that it deletes.
+Ending a conversation deletes its unread messages, and gives up those in the transmission queue. While
+the queue is disabled, it deletes the peer's pending messages too. The command then shows how many, and
+needs --yes. It prints each Error message that it deletes.
 
 A filter never selects conversations that carry event notifications.";
 
@@ -136,16 +134,17 @@ impl EndArguments {
             None | Some(ConversationState::DisconnectedOutbound | ConversationState::Closed)
         );
 
-        if is_open && !self.yes && !self.cleanup {
+        if is_open && undelivered.pending == Some(0) && !self.yes && !self.cleanup {
             match broker.admin().end_if_empty(conversation, self.error()).await {
                 Ok(Some(error)) => {
                     print_deleted(conversation, &error);
-                    warn_of_pending(
-                        undelivered.pending.filter(|_| !state.is_some_and(ConversationState::is_finished)),
-                    );
                     return Ok(ExitStatus::Done);
                 }
-                Ok(None) => return Err(needs_yes(conversation, self.count(broker, conversation).await?)),
+                // RECEIVE has found messages, even if this login cannot count them.
+                Ok(None) => {
+                    let losses = self.count(broker, conversation).await?;
+                    return Err(needs_yes(conversation, losses, WayOut::Receive));
+                }
                 // Messages that cannot be received may still be counted.
                 Err(error) if error.queue_is_disabled() || error.kind() == ErrorKind::PermissionDenied => {}
                 Err(error) => return Err(error.into()),
@@ -166,7 +165,7 @@ impl EndArguments {
             )));
         }
         if !self.yes && !losses.is_nothing() {
-            return Err(needs_yes(conversation, losses));
+            return Err(needs_yes(conversation, losses, losses.way_out()));
         }
 
         print_deleted(conversation, &self.end_one(broker, conversation).await?);
@@ -177,10 +176,13 @@ impl EndArguments {
     }
 
     async fn count(&self, broker: &Broker, conversation: ConversationHandle) -> Result<Losses, Error> {
-        let Some(state) = broker.admin().undelivered(conversation).await?.state else {
+        let undelivered = broker.admin().undelivered(conversation).await?;
+        let Some(state) = undelivered.state else {
             return Ok(Losses::UNKNOWN);
         };
-        self.counter(broker).count(broker.admin().service_of(conversation).await?, conversation, state).await
+
+        let service = broker.admin().service_of(conversation).await?;
+        self.counter(broker).count(service, conversation, state, undelivered.pending).await
     }
 
     /// Lists the first page of conversations, and counts the conversations and messages of all pages.
@@ -198,7 +200,9 @@ impl EndArguments {
                 if found <= u64::from(PAGE) {
                     terminal::say(format_args!("{conversation}  {state:?}  {service} -> {far_service}"));
                 }
-                losses.add(counter.count(ServiceName::new(service).ok(), *conversation, *state).await?);
+            }
+            for one in counter.count_page(&page).await? {
+                losses.add(one);
             }
         }
         let listed = u64::from(PAGE).min(found);
@@ -221,13 +225,10 @@ impl EndArguments {
             let Some(last) = page.last() else { break };
             after = Some(last.conversation);
 
-            let mut counted = Vec::new();
-            for ConversationSummary { conversation, state, service, .. } in &page {
-                let losses = counter.count(ServiceName::new(service).ok(), *conversation, *state).await?;
-                counted.push((*conversation, losses));
-            }
+            let conversations = page.iter().map(|listed| listed.conversation);
+            let counted = conversations.zip(counter.count_page(&page).await?);
 
-            let ending = counted.into_iter().map(|(conversation, losses)| async move {
+            let ending = counted.map(|(conversation, losses)| async move {
                 self.end_one(broker, conversation).await.map(|error| (conversation, error, losses))
             });
             let mut outcomes = stream::iter(ending).buffer_unordered(SIDE_BY_SIDE);
@@ -270,21 +271,16 @@ impl EndArguments {
     }
 }
 
-/// The server still delivers the pending messages of a conversation that was working when it was ended.
-fn warn_of_pending(pending: Option<u64>) {
-    if let Some(count @ 1..) = pending {
-        terminal::remark(format_args!(
-            "warning: this conversation still has {} to deliver. The server keeps trying, but drops what is left if \
-             the conversation fails first. `ssbroker outbox` shows the cause",
-            counted(count, "message")
-        ));
-    }
-}
-
-fn needs_yes(conversation: ConversationHandle, losses: Losses) -> CliError {
+fn needs_yes(conversation: ConversationHandle, losses: Losses, way_out: WayOut) -> CliError {
+    let way_out = match way_out {
+        WayOut::Receive => format!("take them with `ssbroker receive QUEUE --conversation {conversation}`"),
+        WayOut::Wait => "wait for them with `ssbroker drain --wait 1m`".to_owned(),
+        WayOut::Inspect => "see why they are pending with `ssbroker outbox`".to_owned(),
+        WayOut::Count => "use a login that can count them, such as a member of db_owner".to_owned(),
+    };
     CliError::failed(format!(
-        "conversation {conversation} was not ended, because that would delete {losses}; take them with \
-         `ssbroker receive QUEUE --conversation {conversation}`, or add --yes to delete them"
+        "conversation {conversation} was not ended, because that would delete {losses}; {way_out}, or add --yes to \
+         delete them"
     ))
 }
 

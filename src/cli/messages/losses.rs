@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::cli::terminal;
-use crate::client::{Broker, ConversationHandle, ConversationState, Error, ServiceName};
+use crate::client::{Broker, ConversationHandle, ConversationState, ConversationSummary, Error, ServiceName};
 
 /// Messages of the application that END CONVERSATION deletes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -13,22 +12,53 @@ pub(super) struct Losses {
     unread: u64,
     /// In the transmission queue.
     pending: u64,
+    /// Those of `pending` that the server still tries to deliver after the end. It deletes them if the dialog then fails.
+    on_their_way: u64,
     /// In the transmission queue of the other side, because our queue is disabled.
     incoming: u64,
     /// Whether there may be more that this login cannot count.
     is_incomplete: bool,
 }
 
+/// What a user can do about the messages that an end would delete.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum WayOut {
+    /// Some are on the queue.
+    Receive,
+    /// All are pending, and the server still tries to deliver them.
+    Wait,
+    /// Some are pending, and waiting may not be enough.
+    Inspect,
+    /// None is known, but this login cannot count them all.
+    Count,
+}
+
 impl Losses {
     /// For a conversation about which this login can see nothing.
-    pub(super) const UNKNOWN: Self = Self { unread: 0, pending: 0, incoming: 0, is_incomplete: true };
+    pub(super) const UNKNOWN: Self =
+        Self { unread: 0, pending: 0, on_their_way: 0, incoming: 0, is_incomplete: true };
 
     /// Whether it is certain that nothing is deleted.
     pub(super) fn is_nothing(self) -> bool {
         self == Self::default()
     }
 
+    /// What the user can do instead of deleting the messages.
+    pub(super) fn way_out(self) -> WayOut {
+        let undelivered = self.pending + self.incoming;
+        if self.unread > 0 {
+            WayOut::Receive
+        } else if undelivered == 0 {
+            WayOut::Count
+        } else if undelivered == self.on_their_way {
+            WayOut::Wait
+        } else {
+            WayOut::Inspect
+        }
+    }
+
     pub(super) fn add(&mut self, other: Self) {
+        self.on_their_way += other.on_their_way;
         self.unread += other.unread;
         self.pending += other.pending;
         self.incoming += other.incoming;
@@ -39,11 +69,14 @@ impl Losses {
 impl fmt::Display for Losses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} unread and {} pending messages", self.unread, self.pending + self.incoming)?;
+        if self.on_their_way > 0 {
+            write!(f, " (the server still tries to deliver {}, until the dialog fails)", self.on_their_way)?;
+        }
         if self.incoming > 0 {
             write!(f, " ({} from the other side, which arrive if you enable the queue)", self.incoming)?;
         }
         if self.is_incomplete {
-            f.write_str(", and any that this login has no permission to count")?;
+            f.write_str(", and any that this login cannot count")?;
         }
         Ok(())
     }
@@ -52,72 +85,71 @@ impl fmt::Display for Losses {
 /// Counts losses. It reads the queue of each service once.
 pub(super) struct LossCounter<'a> {
     broker: &'a Broker,
-    /// Whether pending messages of an active conversation are deleted too, as by an error or a cleanup.
+    /// Whether pending messages of an active conversation are deleted at once, as by an error or a cleanup.
     is_abrupt: bool,
     /// The only conversation that will be asked about, if there is just one.
     only: Option<ConversationHandle>,
     unread: BTreeMap<ServiceName, Option<BTreeMap<ConversationHandle, u64>>>,
     incoming: BTreeMap<ServiceName, BTreeMap<ConversationHandle, Option<u64>>>,
-    has_warned: bool,
 }
 
 impl<'a> LossCounter<'a> {
     pub(super) fn new(broker: &'a Broker, is_abrupt: bool, only: Option<ConversationHandle>) -> Self {
-        Self {
-            broker,
-            is_abrupt,
-            only,
-            unread: BTreeMap::new(),
-            incoming: BTreeMap::new(),
-            has_warned: false,
-        }
+        Self { broker, is_abrupt, only, unread: BTreeMap::new(), incoming: BTreeMap::new() }
     }
 
-    /// Counts the messages that ending a conversation of this service would delete.
+    /// Counts the messages that ending each of these conversations would delete.
+    pub(super) async fn count_page(&mut self, page: &[ConversationSummary]) -> Result<Vec<Losses>, Error> {
+        let conversations: Vec<_> = page.iter().map(|listed| listed.conversation).collect();
+        let pending_counts = self.broker.admin().pending_counts(&conversations).await?;
+
+        let mut counted = Vec::new();
+        for ConversationSummary { conversation, state, service, .. } in page {
+            let pending = pending_counts.get(conversation).copied().flatten();
+            counted.push(self.count(ServiceName::new(service).ok(), *conversation, *state, pending).await?);
+        }
+        Ok(counted)
+    }
+
+    /// Counts the messages that ending a conversation of this service would delete, given how many are pending on it.
     pub(super) async fn count(
         &mut self,
         service: Option<ServiceName>,
         conversation: ConversationHandle,
         state: ConversationState,
+        pending: Option<u64>,
     ) -> Result<Losses, Error> {
         let incoming = match &service {
             Some(service) => self.count_incoming(service, conversation).await?,
-            None => 0,
+            None => Some(0),
         };
         let unread = match service {
             Some(service) => self.count_unread(service, conversation).await?,
             None => None,
         };
-        let pending = match self.is_abrupt || state.is_finished() {
-            true => self.broker.admin().undelivered(conversation).await?.pending,
-            false => Some(0),
-        };
+
+        let is_deleted_at_once = self.is_abrupt || state.is_finished();
         Ok(Losses {
             unread: unread.unwrap_or(0),
             pending: pending.unwrap_or(0),
-            incoming,
-            is_incomplete: unread.is_none() || pending.is_none(),
+            on_their_way: if is_deleted_at_once { 0 } else { pending.unwrap_or(0) },
+            incoming: incoming.unwrap_or(0),
+            is_incomplete: unread.is_none() || pending.is_none() || incoming.is_none(),
         })
     }
 
-    /// No login can count the messages of another server, so an unknown count only gets a warning.
+    /// `None` if the queue is disabled, and this login cannot count. No login can count the messages of another server.
     async fn count_incoming(
         &mut self,
         service: &ServiceName,
         conversation: ConversationHandle,
-    ) -> Result<u64, Error> {
+    ) -> Result<Option<u64>, Error> {
         if !self.incoming.contains_key(service) {
             let counts = self.broker.admin().incoming_counts(service, self.only).await?;
             self.incoming.insert(service.clone(), counts);
         }
         let count = self.incoming.get(service).and_then(|counts| counts.get(&conversation)).copied();
-        if count == Some(None) && !std::mem::replace(&mut self.has_warned, true) {
-            terminal::remark(format_args!(
-                "warning: the queue of {service} is disabled, and this login cannot count the messages that the other \
-                 side has yet to deliver. Ending a conversation discards them"
-            ));
-        }
-        Ok(count.flatten().unwrap_or(0))
+        Ok(count.unwrap_or(Some(0)))
     }
 
     async fn count_unread(

@@ -12,7 +12,7 @@ use super::body_forms::{check_json_depth, from_base64, from_hex};
 use crate::activator::text::nearest::nearest;
 use crate::activator::{AnsweredBody, HeaderValues};
 use crate::cli::input::excerpt;
-use crate::client::{Body, Charset, Envelope, MessageTypeName, OutgoingMessage};
+use crate::client::{Body, Charset, Envelope, MessageTypeName, OutgoingMessage, SentAs};
 
 const LINE_FORM: &str = r#"write each line as {"body": BODY} or {"type": "NAME", "body": BODY}, where BODY is a string or any JSON"#;
 const BODY_FORMS: &str = r#"write {"text": "..", "encoding": "utf-8"}, {"base64": ".."} or {"hex": ".."}, or put the JSON into a string"#;
@@ -37,7 +37,7 @@ pub(super) struct LineFormat {
     /// The message type for lines that do not specify one.
     pub(super) message_type: MessageTypeName,
     /// The encoding for text that does not specify one.
-    pub(super) encoding: Charset,
+    pub(super) encoding: SentAs,
     pub(super) max_depth: usize,
 }
 
@@ -100,12 +100,12 @@ impl LineFormat {
             [(key, digits)] if key == "hex" => from_hex(&string(digits.get(), key)?),
             // Parsing a huge array or object only to reject it would take many times its size in memory.
             all if all.iter().any(|(_, value)| value.get().starts_with(['[', '{'])) => Err(invalid()),
-            _ => serde_json::from_str::<AnsweredBody>(json).map_err(|_| invalid())?.into_bytes(self.encoding),
+            _ => serde_json::from_str::<AnsweredBody>(json).map_err(|_| invalid())?.to_bytes(self.encoding),
         }
     }
 
     fn encode(&self, text: &str) -> Result<Body, String> {
-        Body::text_in(text, self.encoding).map_err(|error| error.to_string())
+        self.encoding.encode(text).map_err(|error| error.to_string())
     }
 }
 
@@ -222,9 +222,10 @@ impl<'de> Visitor<'de> for Fields<'de> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Charset, LineFormat, MessageTypeName};
+    use super::{Charset, LineFormat, MessageTypeName, SentAs};
 
-    fn format(encoding: Charset) -> LineFormat {
+    fn format(charset: Charset) -> LineFormat {
+        let encoding = SentAs::Chosen(charset);
         LineFormat { message_type: MessageTypeName::new("DEFAULT").unwrap(), encoding, max_depth: 3 }
     }
 

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::body::BodyArguments;
 use super::deleted_error::print_error;
 use super::dialog::DialogArguments;
-use super::encoding::any_encoding;
+use super::encoding::EncodingParser;
 use super::line::line;
 use super::output;
 use crate::activator::Decoding;
@@ -30,7 +30,7 @@ const ENCODING_HELP: &str = "Encoding of the request and of the reply. With utf-
     this option the reply's encoding is detected [default: utf-16]";
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES, mut_arg("encoding", |option| option.value_parser(any_encoding()).help(ENCODING_HELP)))]
+#[command(after_help = EXAMPLES, mut_arg("encoding", |option| option.value_parser(EncodingParser::TextOrBytes).help(ENCODING_HELP)))]
 pub(in crate::cli) struct RequestArguments {
     /// Service that sends the request; the reply arrives in its queue
     from: String,

@@ -7,7 +7,7 @@ use super::body::BodyArguments;
 use super::dialog::{DialogArguments, Way, destination};
 use super::line_source::Source;
 use super::send_lines;
-use super::sharing_risk::{self, SharedBy};
+use super::sharing_risk;
 use crate::activator::config::parse_duration;
 use crate::admin::send_procedure::ProcedureCall;
 use crate::cli::environment::Environment;
@@ -25,13 +25,14 @@ const EXAMPLES: &str = r#"Examples:
 
 With --lines, each line is {"body": BODY} or {"type": "NAME", "body": BODY}. BODY is a string, any
 JSON, {"base64": ".."} or {"hex": ".."}. The lines that `receive`, `peek` and `dlq show` print are
-accepted too. All lines share one dialog, so a target that ends it after the first message deletes
-the others. --dialog-per-message avoids that, but keeps no order and prints no conversation. It is
-implied for a separate target: by ssbroker.set_target, an activation procedure, or an earlier end.
+accepted too. The lines share one dialog if the target is shared: by ssbroker.set_target, or because
+a consumer of ssbroker reads it. Otherwise each gets its own, which keeps no order and prints no
+conversation. Without the pump, choose --share-dialog or --dialog-per-message.
 The lines of a pipe are sent as they arrive. After a signal, those already read are still sent.
 
-It exits with 1 if the dialog has failed, as when the target does not accept the contract. It warns
-and exits with 0 if the target is unknown or the server holds the message, which may still arrive.
+It exits with 1 if the dialog has failed, as when the target does not accept the contract, or if
+other code has ended the dialog of the lines. It warns and exits with 0 if it finds no such target
+or the server holds the message, which may still arrive.
 
 The dialog stays open until both sides have ended it; `ssbroker end` ends ours.
 
@@ -70,6 +71,9 @@ pub(in crate::cli) struct SendArguments {
     /// With --lines, begin a dialog for each line, for a target that ends the conversation after each message
     #[arg(long, requires = "lines", conflicts_with_all = ["conversation", "key", "delay"])]
     dialog_per_message: bool,
+    /// With --lines, send all lines in order on one dialog, for a target that never ends a conversation first
+    #[arg(long, requires = "lines", conflicts_with_all = ["conversation", "key", "delay", "dialog_per_message"])]
+    share_dialog: bool,
     #[command(flatten)]
     server: ServerArguments,
 }
@@ -235,15 +239,15 @@ impl SendArguments {
                 if self.lines
                     && let Ok(destination) = broker.admin().destination_of(conversation).await
                 {
-                    sharing_risk::warn(&broker, &destination, SharedBy::Conversation).await;
+                    sharing_risk::warn(&broker, &destination).await;
                 }
                 return Ok(Way::go_on(broker, conversation));
             }
         };
         let destination = destination(from, to, self.dialog.contract.as_deref());
 
-        if self.lines && self.key.is_some() {
-            sharing_risk::warn(&broker, &destination, SharedBy::Key).await;
+        if self.share_dialog {
+            broker.share_dialogs(to);
         }
         if self.key.is_some() || self.delay.is_some() {
             let call = ProcedureCall {

@@ -115,9 +115,7 @@ async fn send_batches(
         failure = failure.or(batch.failure);
     }
 
-    if progress.sent > 1 {
-        way.warn_if_ended().await;
-    }
+    let may_have_lost = progress.sent > 1 && way.report_if_ended().await;
     if stop.is_cancelled() {
         if progress.sent > 0
             && let Err(undelivered) = way.report_delivery().await
@@ -144,6 +142,6 @@ async fn send_batches(
             }
             Err(error)
         }
-        None => ending.map(|done| if rejected == 0 { done } else { ExitStatus::NotWell }),
+        None => ending.map(|done| if rejected == 0 && !may_have_lost { done } else { ExitStatus::NotWell }),
     }
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::delivery::{self, Trouble};
-use super::sharing_risk::{self, SharedBy};
 use crate::admin::destinations::Destination;
 use crate::cli::terminal;
 use crate::client::{
@@ -35,9 +34,8 @@ impl LineDialogs {
     ) -> Result<Self, Error> {
         let dialog = OwnDialog::new(broker.dialog_pool(PoolOptions::default())?, dialog)?;
         let mut lines = Self { broker, destination, dialog, is_separate, failed_before: None };
-        if lines.may_share().await? {
-            sharing_risk::warn(&lines.broker, &lines.destination, SharedBy::Default).await;
-        }
+        // A rejection must come before any line is read from a pipe.
+        lines.may_share().await?;
         Ok(lines)
     }
 
@@ -144,18 +142,19 @@ impl LineDialogs {
     }
 }
 
-/// Warns if other code has ended the lines' dialog. That is no error, because a reader may end it after the last line,
-/// and nothing shows how many lines it has received.
-pub(super) async fn warn_if_ended(broker: &Broker, conversation: ConversationHandle) {
+/// Reports whether other code has ended the lines' dialog. Nothing shows how many lines its reader had received by then.
+pub(super) async fn report_if_ended(broker: &Broker, conversation: ConversationHandle) -> bool {
     use ConversationState::{Closed, DisconnectedInbound, DisconnectedOutbound};
 
     // The check of the delivery comes next, and reports a status that cannot be read.
-    let Ok(status) = broker.admin().undelivered(conversation).await else { return };
-    if matches!(status.state, Some(DisconnectedInbound | DisconnectedOutbound | Closed)) {
+    let Ok(status) = broker.admin().undelivered(conversation).await else { return false };
+    let has_ended = matches!(status.state, Some(DisconnectedInbound | DisconnectedOutbound | Closed));
+    if has_ended {
         terminal::remark(format_args!(
-            "warning: other code has ended conversation {}, so lines may be lost. Check what the target has handled; \
+            "other code has ended conversation {}, so lines may be lost. Check what the target has handled; \
              --dialog-per-message protects the lines from a reader that ends each conversation",
             conversation.as_uuid()
         ));
     }
+    has_ended
 }

@@ -106,7 +106,8 @@ fn read(row: &Row, to: &ServiceName) -> Result<PooledDialog, CliError> {
         Some(names_broker) => Some(DialogOptions { names_broker, encrypts: false }),
         None => DialogOptions::of_group(
             row.get::<Uuid>("conversation_group")?.into(),
-            (&ServiceName::new(&from_service)?, to),
+            &ServiceName::new(&from_service)?,
+            to,
             &ContractName::new(row.get::<String>("contract")?)?,
             broker.as_deref(),
         ),

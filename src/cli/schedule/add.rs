@@ -210,7 +210,7 @@ async fn print_next_runs(broker: &Broker, subject: Subject<'_>) -> Result<(), Er
 }
 
 /// A time without an offset is rejected, because the zones of the user, the program and the server can all differ.
-fn parse_moment(text: &str) -> Result<SystemTime, &'static str> {
+pub(in crate::cli) fn parse_moment(text: &str) -> Result<SystemTime, &'static str> {
     // SQL Server writes 2030-01-31 09:00:00.0000000 +01:00.
     let text = text.trim().replace(" +", "+").replace(" -", "-").replace(" Z", "Z").replacen(' ', "T", 1);
     let moment =

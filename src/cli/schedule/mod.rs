@@ -2,7 +2,7 @@
 //!
 //! `list` reads them, `previous` finds their last runs and `change` changes them, also for the console.
 
-mod add;
+pub(super) mod add;
 pub(super) mod change;
 pub(super) mod list;
 pub(super) mod previous;

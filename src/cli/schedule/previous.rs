@@ -58,7 +58,7 @@ pub(super) struct Subject<'a> {
 }
 
 /// Returns one description for each subject. An error becomes the reason of an unknown place, because a list or a
-/// change must also work with an older schema or fewer permissions.
+/// change must also work with fewer permissions.
 pub(super) async fn describe_all(broker: &Broker, subjects: &[Subject<'_>]) -> Vec<Description> {
     let mut descriptions = Vec::new();
     for chunk in subjects.chunks(PER_REQUEST) {
@@ -82,7 +82,7 @@ pub(in crate::cli) async fn is_target_missing(broker: &Broker, from: &str, to: &
     describe(broker, Subject { from, name: "", to: Some(to) }).await.is_target_missing
 }
 
-/// Whether [`is_target_missing`] can find that out with this login and this schema.
+/// Whether [`is_target_missing`] can find that out with this login.
 pub(in crate::cli) async fn can_check_target(broker: &Broker, from: &str, to: &str) -> bool {
     read(broker, &[Subject { from, name: "", to: Some(to) }]).await.is_ok()
 }

@@ -415,7 +415,11 @@ impl From<String> for Fault {
 
 /// The count and the comment of a line that begins with `GO`.
 fn separator(line: &str) -> Option<(&str, &str)> {
-    let rest = line.get(2..).filter(|_| line[..2].eq_ignore_ascii_case("go"))?;
+    let (word, rest) = line.split_at_checked(2)?;
+    if !word.eq_ignore_ascii_case("go") {
+        return None;
+    }
+
     let comment = ["--", "/*"].iter().filter_map(|mark| rest.find(mark)).min().unwrap_or(rest.len());
     let (count, comment) = rest.split_at(comment);
     (count.is_empty() || count.starts_with(char::is_whitespace)).then_some((count.trim(), comment))

@@ -2,13 +2,10 @@
 
 use crate::cli::exit::CliError;
 use crate::cli::terminal;
-use crate::client::setup::describe_loss;
+use crate::client::setup::{describe_loss, kept_targets};
 use crate::client::statements::setup_tables::with_lock_timeout;
 use crate::client::{Broker, Inventory, Part, SCHEMA_VERSION};
 use crate::diagnosis::damaged_indexes;
-
-/// The version that has brought separate targets.
-const FIRST_WITH_SEPARATE_TARGETS: i32 = 5;
 
 pub(in crate::cli) struct Installation {
     pub(super) inventory: Inventory,
@@ -114,30 +111,11 @@ impl Installation {
         }
     }
 
-    /// Lists the targets that the upgrade has recorded, and the separate ones if they were shared before it.
+    /// Lists the targets that the upgrade has left shared.
     pub(in crate::cli) async fn list_targets(&self, broker: &Broker) -> Result<(), CliError> {
-        if !self.inventory.shares_unknown_targets() {
-            return Ok(());
-        }
-        let were_all_shared =
-            self.inventory.version(Part::Send).is_some_and(|version| version < FIRST_WITH_SEPARATE_TARGETS);
-
-        let seen = broker.look_at(&["targets"]).await?;
-        if let Some(unread) = seen.unread.first() {
-            terminal::remark(format_args!("cannot list the shared and separate targets: {}", unread.reason));
-        }
-        for target in seen.targets.iter().filter(|it| it.rule == "shared by record") {
-            terminal::remark(format_args!(
-                "the service {} stays shared; if its reader ends conversations, make it separate with ssbroker.set_target",
-                target.service
-            ));
-        }
-        for target in seen.targets.iter().filter(|it| were_all_shared && it.is_separate()) {
-            terminal::remark(format_args!(
-                "the target {} is now separate, so each message gets a dialog of its own; if it keeps its dialogs open, \
-                 make it shared again with ssbroker.set_target",
-                target.service
-            ));
+        if self.inventory.shares_by_default() {
+            let mut session = broker.sessions().get().await?;
+            kept_targets(&mut session).await?.into_iter().for_each(terminal::remark);
         }
         Ok(())
     }

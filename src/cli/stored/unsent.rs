@@ -8,19 +8,19 @@ use crate::admin::repairs::Start;
 use crate::admin::{Place, Selector};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
+use crate::cli::inspect;
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::purge::{Purge, selection};
 use crate::cli::selector::{LISTED, TextArguments};
 use crate::cli::server::ServerArguments;
-use crate::cli::{inspect, terminal};
-use crate::client::{Broker, DialogPool, Error, PoolOptions, UnsentMessage, counted};
+use crate::client::{Broker, DialogPool, Error, ErrorKind, PoolOptions, UnsentMessage};
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
     /// List unsent messages, oldest first
     #[command(after_help = "Example:\n  ssbroker unsent list --json")]
     List(ListArguments),
-    /// Send unsent messages again, in order; those that fail again return to the list
+    /// Send unsent messages again; those that fail again return to the list with new numbers
     #[command(after_help = "Examples:\n  ssbroker unsent resend 1\n  ssbroker unsent resend --all --yes")]
     Resend(ResendArguments),
     /// Delete unsent messages; none of ssbroker's roles permits this
@@ -129,7 +129,7 @@ pub(in crate::cli) struct Resender {
 
 impl Resender {
     pub(in crate::cli) fn new(broker: &Broker) -> Result<Self, Error> {
-        // One dialog for each destination keeps the order, unless the target is separate.
+        // One dialog for each destination keeps the order, if the target is shared.
         let pool = |encrypts| broker.dialog_pool(PoolOptions::default().width(1).encryption(encrypts));
         Ok(Self { plain: pool(false)?, encrypted: pool(true)? })
     }
@@ -144,19 +144,25 @@ impl Resender {
         if sent.as_ref().is_err_and(|error| error.status() == ExitStatus::Unreachable) {
             return sent;
         }
-        let closed = self.plain.close().await.and(self.encrypted.close().await);
+        let closed = close(&self.plain).await.and(close(&self.encrypted).await);
         let outcome = sent?;
-        let returned = self.plain.stats().unsent + self.encrypted.stats().unsent;
-        if returned == 0 || closed.as_ref().is_err_and(Error::is_unreachable) {
-            return Ok(closed.map(|()| outcome)?);
+        match closed {
+            Ok(()) => Ok(outcome),
+            Err(error) if error.kind() == ErrorKind::MessageRefused => {
+                Err(CliError::from(error).after("sending has failed again, so fix the cause first"))
+            }
+            Err(error) => Err(error.into()),
         }
-        if let Err(error) = closed {
-            terminal::complain(&error);
+    }
+}
+
+/// Without the pump, the pool has a dialog for each message. Ending thousands can take longer than one call may.
+async fn close(pool: &DialogPool) -> Result<(), Error> {
+    loop {
+        let open_before = pool.stats().open;
+        match pool.close().await {
+            Err(error) if error.kind() == ErrorKind::Timeout && pool.stats().open < open_before => {}
+            closed => return closed,
         }
-        Err(CliError::failed(format!(
-            "{} failed again and went back to ssbroker.unsent with a new number; fix the cause that `ssbroker unsent \
-             list` shows",
-            counted(returned, "message")
-        )))
     }
 }

@@ -10,6 +10,7 @@ use super::installing::install;
 use super::journal::JOURNAL;
 use super::problem::{Outcome, Problem, same};
 use crate::cli::server::CONNECTION;
+use crate::client::connect::Declaration;
 use crate::client::{Batch, Body, Broker, BrokerOptions, MessageKind, Receiver, Sender};
 
 /// The services of a check: `a_#` sends to `b_#`, which is shared as if a worker had read its queue.
@@ -97,7 +98,9 @@ impl Scratch {
         }
     }
 
+    /// With the pump, the target is shared by its record.
     pub(super) fn sender(&self, broker: &Broker) -> Sender {
+        broker.sessions().declared_targets().insert(&self.name("b_#"), Declaration::WithoutPump);
         broker.sender(self.name("a_#"), self.name("b_#"))
     }
 

@@ -17,11 +17,21 @@ const POLL: Duration = Duration::from_millis(100);
 /// How often progress is written to a log or a pipe, which get no progress bar.
 const REPORT: Duration = Duration::from_secs(10);
 
-const STATE: &str = "SELECT ISNULL(backfilled_rows, 0) AS done, last_error, CAST(last_repair AS int) AS repair, CAST(CASE WHEN backfill_step IS NULL THEN 0 ELSE 1
-    END AS bit) AS is_running, ISNULL([ssbroker_internal].[estimated_rows](OBJECT_ID(@P2)), 0) AS total,
-    has_hidden_rows, CAST((SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
-    WHERE hold_id = (SELECT fence_hold FROM [ssbroker_internal].[codes]) AND to_service_name IN (SELECT N'//ssbroker/watch/' + name
-    COLLATE Latin1_General_BIN2 FROM [ssbroker_internal].[watch_queues] WHERE watch_name = @P1)) AS bit) AS has_fence
+const STATE: &str = "SELECT ISNULL(backfilled_rows, 0) AS done, last_error, CAST(last_repair AS int) AS repair,
+    CAST(CASE WHEN backfill_step IS NULL THEN 0 ELSE 1 END AS bit) AS is_running,
+    ISNULL([ssbroker_internal].[estimated_rows](OBJECT_ID(@P2)), 0) AS total, has_hidden_rows,
+    CAST((
+        SELECT COUNT(*)
+        FROM (
+            SELECT to_service_name FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
+            WHERE hold_id = (SELECT fence_hold FROM [ssbroker_internal].[codes])
+            UNION ALL
+            SELECT to_service_name FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) WHERE cause = N'receive'
+        ) AS waiting
+        WHERE to_service_name IN (
+            SELECT N'//ssbroker/watch/' + name COLLATE Latin1_General_BIN2
+            FROM [ssbroker_internal].[watch_queues] WHERE watch_name = @P1)
+    ) AS bit) AS awaits_consumer
     FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE name = @P1;";
 
 async fn state(broker: &Broker, watch: &Watch) -> Result<Row, CliError> {
@@ -108,7 +118,7 @@ async fn wait(broker: &Broker, watch: &Watch) -> Result<(), CliError> {
             reported = Instant::now();
         }
 
-        if row.get::<bool>("has_fence")? && progressed.elapsed() >= CONSUMER_TIMEOUT {
+        if row.get::<bool>("awaits_consumer")? && progressed.elapsed() >= CONSUMER_TIMEOUT {
             bar.finish_and_clear();
             terminal::remark(
                 "the backfill continues by itself when the consumer has read the earlier events",

@@ -73,11 +73,9 @@ impl Backlog {
         let queue = snapshot.queues.iter().find(|queue| Some(queue.id) == id);
         let state = snapshot.watch_queues.iter().find(|it| Some(it.id) == id);
 
-        // Before version 3, `ssbroker.watch_states` counts nothing.
-        let counts = state.filter(|it| it.ready.is_some());
-        let count = |field: fn(&WatchQueue) -> i64| counts.map(field).or(id.is_none().then_some(0));
+        let count = |field: fn(&WatchQueue) -> i64| state.map(field).or(id.is_none().then_some(0));
         let unread =
-            queue.and_then(|it| it.depth).or(counts.and_then(|it| it.depth)).or(id.is_none().then_some(0));
+            queue.and_then(|it| it.depth).or(state.and_then(|it| it.depth)).or(id.is_none().then_some(0));
 
         let ages = [
             snapshot.contents.iter().find(|it| Some(it.queue) == id).and_then(|it| it.seconds),
@@ -92,7 +90,7 @@ impl Backlog {
             lag_seconds: sees_log.then(|| ages.into_iter().flatten().max().unwrap_or(0)),
             dead_letters: count(|it| it.dead_letters),
             retrying: count(|it| it.retrying),
-            is_known: sees_log && (id.is_none() || queue.is_some() && (counts.is_some() || server.is_owner)),
+            is_known: sees_log && (id.is_none() || queue.is_some() && (state.is_some() || server.is_owner)),
             service: (!is_queueless).then_some(service),
         }
     }

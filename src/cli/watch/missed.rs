@@ -33,7 +33,10 @@ pub(in crate::cli) async fn queues_with_dead_letters(
     let folded = |queue: &QueueName| queue.quoted().to_lowercase();
     let mut found = Vec::new();
     for it in broker.look_at(&["watches"]).await?.watch_queues {
-        let Some(watch) = it.watch.filter(|_| it.dead_letters > 0) else { continue };
+        if it.dead_letters == 0 {
+            continue;
+        }
+        let Some(watch) = it.watch else { continue };
         let queue = QueueName::in_schema(WATCH_SCHEMA, it.name.as_str())?;
         if only.is_none_or(|only| folded(only) == folded(&queue)) {
             found.push((watch, queue));

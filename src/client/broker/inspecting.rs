@@ -58,8 +58,7 @@ impl Broker {
     /// # Errors
     /// As [`has_ready_messages`](Self::has_ready_messages), if the error occurs for any one of the queues. Cancelling
     /// is safe.
-    #[doc(hidden)]
-    pub async fn ready_queues(&self, locations: &[QueueLocation]) -> Result<Vec<bool>> {
+    pub(crate) async fn ready_queues(&self, locations: &[QueueLocation]) -> Result<Vec<bool>> {
         queue::ready_queues(self.sessions(), locations).await
     }
 
@@ -68,8 +67,7 @@ impl Broker {
     /// # Errors
     /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) without VIEW SERVER STATE, and other server
     /// errors. Cancelling is safe.
-    #[doc(hidden)]
-    pub async fn queue_monitor(&self, database: &str, queue_id: i32) -> Result<Option<Monitor>> {
+    pub(crate) async fn queue_monitor(&self, database: &str, queue_id: i32) -> Result<Option<Monitor>> {
         queue::queue_monitor(self.sessions(), database, queue_id).await
     }
 

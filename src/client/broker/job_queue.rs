@@ -1,6 +1,7 @@
 //! A job queue under the one name that the command line and T-SQL also use.
 
 use super::Broker;
+use crate::client::connect::Declaration;
 use crate::client::error::{Error, Result};
 use crate::client::send::{Destination, Sender};
 use crate::client::setup::Topology;
@@ -77,9 +78,14 @@ impl JobQueue {
     }
 
     /// Returns the sender that adds jobs, alone or [in a transaction](crate::Transaction::send).
+    ///
+    /// In a database without the pump, the jobs share dialogs without a call of [`Broker::share_dialogs`].
     #[must_use]
     pub fn sender(&self) -> Sender {
-        let destination = self.names().and_then(|names| Destination::new(names.client, names.service));
+        let destination = self.names().and_then(|names| {
+            self.broker.sessions().declared_targets().insert(&names.service, Declaration::WithoutPump);
+            Destination::new(names.client, names.service)
+        });
         self.broker.opened().dialogs(&self.broker).sender_to(destination)
     }
 

@@ -13,7 +13,6 @@ mod sending;
 mod receiving;
 mod requests;
 
-mod activator_tables;
 mod inspecting;
 
 use std::fmt;

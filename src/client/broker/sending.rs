@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Broker;
+use crate::client::connect::Declaration;
 use crate::client::conversation;
 use crate::client::error::{Error, Result};
 use crate::client::send::{
@@ -20,6 +21,11 @@ impl Broker {
     ///
     /// Names may be strings or checked names; an invalid one is reported when something is sent.
     ///
+    /// Messages share dialogs only if the target is shared: by `ssbroker.set_target`, by
+    /// [`share_dialogs`](Self::share_dialogs), or because one of ssbroker's consumers is recorded as its reader. Otherwise
+    /// each gets a dialog of its own. A send that cannot use those fails with [`Config`](crate::ErrorKind::Config), and
+    /// sends nothing. That applies to a key, to a target outside the database, and in a database without the pump.
+    ///
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
@@ -35,6 +41,24 @@ impl Broker {
         Error: From<F::Error> + From<T::Error>,
     {
         self.opened().dialogs(self).sender(from, to)
+    }
+
+    /// Declares that the reader of this service never ends a conversation first, so that messages to it can share
+    /// dialogs. ssbroker's own consumers are such readers. **If the reader does end one, its unread messages are lost.**
+    ///
+    /// The declaration applies to all senders and pools of this broker, and needs no installed object. Only
+    /// `ssbroker.set_target` with `separate` outranks it. The pump does not know it, so it does not apply to the
+    /// delayed messages and schedules that the pump sends.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// broker.share_dialogs("//shop/orders");
+    /// broker.sender("//shop/web", "//shop/orders").key("customer 7").send("DEFAULT", "one teapot").await?;
+    /// # Ok(()) }
+    /// ```
+    pub fn share_dialogs(&self, service: &str) {
+        self.sessions().declared_targets().insert(service, Declaration::Always);
     }
 
     /// Begins a transaction in which statements and messages commit together.

@@ -4,6 +4,7 @@
 //! `session_pool` and `job_sessions` lend sessions, `login_gate` paces logins during an outage, and `entra` gets access
 //! tokens. Dialogs, queues and messages belong to higher layers.
 
+mod declared_targets;
 mod disruptions;
 #[cfg(feature = "entra")]
 mod entra;
@@ -19,6 +20,7 @@ mod session_pool;
 mod transport;
 mod validations;
 
+pub(crate) use declared_targets::Declaration;
 pub use instance::BrokerInstance;
 pub(crate) use instance::instance_of;
 pub(crate) use job_sessions::JobSessions;

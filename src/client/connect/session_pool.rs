@@ -15,6 +15,7 @@ use tokio::sync::{Semaphore, broadcast};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::declared_targets::DeclaredTargets;
 use super::disruptions::Disruptions;
 use super::job_sessions::JobSessions;
 use super::known_conversations::KnownConversations;
@@ -82,6 +83,7 @@ impl SessionPool {
             is_broker_disabled: Arc::default(),
             disruptions: Disruptions::default(),
             validations: Validations::default(),
+            declared_targets: DeclaredTargets::default(),
             known_conversations: KnownConversations::default(),
             closed: CancellationToken::new(),
         };
@@ -183,6 +185,10 @@ impl SessionPool {
 
     pub(crate) fn validations(&self) -> &Validations {
         &self.0.manager.validations
+    }
+
+    pub(crate) fn declared_targets(&self) -> &DeclaredTargets {
+        &self.0.manager.declared_targets
     }
 
     pub(crate) fn known_conversations(&self) -> &KnownConversations {
@@ -332,6 +338,7 @@ pub(crate) struct SessionManager {
     is_broker_disabled: Arc<AtomicBool>,
     disruptions: Disruptions,
     validations: Validations,
+    declared_targets: DeclaredTargets,
     known_conversations: KnownConversations,
     closed: CancellationToken,
 }

@@ -59,6 +59,18 @@ impl ErrorKeeper {
         self.store(session, message.conversation, &message.body, true).await
     }
 
+    /// Stores an error for the user who has to end its conversation, even if a handler has got it.
+    pub(super) async fn keep_for_owner(
+        &self,
+        session: &mut Session,
+        conversation: ConversationHandle,
+        error: &ErrorBody,
+    ) -> Result<()> {
+        let text = error.description.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+        let xml = format!("<Error><Code>{}</Code><Description>{text}</Description></Error>", error.code);
+        self.store(session, conversation, &Body::utf16(&xml), true).await
+    }
+
     async fn store(
         &self,
         session: &mut Session,

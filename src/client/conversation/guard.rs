@@ -81,6 +81,12 @@ pub(crate) async fn end(
         if leaves_copies {
             session.rollback_to(BEFORE_COPY).await?;
         }
+
+        // The dialog's owner, usually the pump, needs the code to decide which of these messages are sent again.
+        let is_denied = moved.as_ref().is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
+        if is_denied && let Some(error) = rule.error() {
+            errors::ErrorKeeper::default().keep_for_owner(session, conversation, error).await?;
+        }
         Ok(moved?.unwrap_or(report))
     };
     ending.await.map_err(|error: Error| error.during(format_args!("ending {conversation}")))
@@ -180,7 +186,8 @@ pub(crate) struct EndReports {
 /// With `commits`, the request also commits if it has ended every conversation, and begins an empty transaction.
 pub(crate) async fn attempt_each(
     session: &mut Session,
-    (queue, waiting_table): (&QueueName, Option<&'static str>),
+    queue: &QueueName,
+    waiting_table: Option<&'static str>,
     conversations: &[ConversationHandle],
     rule: &EndRule,
     commits: bool,

@@ -109,7 +109,7 @@ pub(crate) async fn send_many(
     opening: Opening<'_>,
     messages: &[&OutgoingMessage],
 ) -> Result<SendAnswer> {
-    send_unless_locked(session, scope, (opening, LockWait::Unlimited), None, messages).await
+    send_unless_locked(session, scope, opening, LockWait::Unlimited, None, messages).await
 }
 
 /// Like [`send_many`], but fails with a [lock timeout](Error::is_lock_timeout) and sends nothing if the dialog
@@ -117,7 +117,8 @@ pub(crate) async fn send_many(
 pub(crate) async fn send_unless_locked(
     session: &mut Session,
     scope: Scope,
-    opening: (Opening<'_>, LockWait),
+    opening: Opening<'_>,
+    wait: LockWait,
     check: Option<RuleCheck<'_>>,
     messages: &[&OutgoingMessage],
 ) -> Result<SendAnswer> {
@@ -127,13 +128,13 @@ pub(crate) async fn send_unless_locked(
     let chunks = split(&valid);
 
     let answer = match (scope, chunks.as_slice()) {
-        (_, [chunk]) => send_chunk(session, scope, opening, check, chunk).await,
+        (_, [chunk]) => send_chunk(session, scope, opening, wait, check, chunk).await,
         (Scope::Joined | Scope::Guest | Scope::UncheckedGuest, chunks) => {
-            send_chunks(session, scope, opening, check, chunks).await
+            send_chunks(session, scope, opening, wait, check, chunks).await
         }
         (Scope::Own, chunks) => {
             session.begin().await?;
-            let answer = send_chunks(session, Scope::Joined, opening, check, chunks).await;
+            let answer = send_chunks(session, Scope::Joined, opening, wait, check, chunks).await;
             match &answer {
                 Ok(answer) if !answer.rolled_back => session.commit().await?,
                 // A session that is not clean is discarded, which rolls back as well.
@@ -156,7 +157,7 @@ pub(crate) async fn send_as_guest(
     check_bodies(connection, messages.iter().copied())?;
     let rejections = Rejections::find(connection, messages).await?;
     let valid = rejections.others(messages.iter().copied());
-    let answer = send_chunks(connection, scope, (opening, LockWait::Unlimited), None, &split(&valid)).await?;
+    let answer = send_chunks(connection, scope, opening, LockWait::Unlimited, None, &split(&valid)).await?;
     Ok(rejections.add_to(answer))
 }
 
@@ -247,11 +248,12 @@ async fn run(
 async fn send_chunk(
     connection: &mut impl Connection,
     scope: Scope,
-    (opening, wait): (Opening<'_>, LockWait),
+    opening: Opening<'_>,
+    wait: LockWait,
     check: Option<RuleCheck<'_>>,
     chunk: &[&OutgoingMessage],
 ) -> Result<SendAnswer> {
-    let statement = statements::send_batch(scope, (opening, wait), chunk).after_check(check);
+    let statement = statements::send_batch(scope, opening, wait, chunk).after_check(check);
     let conversation = match opening {
         Opening::Existing(conversation) => Some(conversation),
         Opening::Begin(_) => None,
@@ -331,7 +333,8 @@ fn count_sent(chunk: &[&OutgoingMessage], answer: &SendAnswer) {
 async fn send_chunks(
     connection: &mut impl Connection,
     scope: Scope,
-    mut opening: (Opening<'_>, LockWait),
+    mut opening: Opening<'_>,
+    mut wait: LockWait,
     check: Option<RuleCheck<'_>>,
     chunks: &[&[&OutgoingMessage]],
 ) -> Result<SendAnswer> {
@@ -342,7 +345,8 @@ async fn send_chunks(
             whole.outcomes.extend((first..first + chunk.len()).map(outcome::SendOutcome::sent));
             continue;
         }
-        let answer = send_chunk(connection, scope, opening, check.filter(|_| first == 0), chunk).await?;
+        let answer =
+            send_chunk(connection, scope, opening, wait, check.filter(|_| first == 0), chunk).await?;
         whole.outcomes.extend(answer.outcomes.into_iter().map(|each| {
             let index = first + each.index();
             each.at(index)
@@ -352,7 +356,8 @@ async fn send_chunks(
         whole.rule = answer.rule.or(whole.rule);
         whole.origin = whole.origin.or(answer.origin);
         if let Some(conversation) = answer.conversation {
-            opening = (Opening::Existing(conversation), LockWait::Unlimited);
+            opening = Opening::Existing(conversation);
+            wait = LockWait::Unlimited;
         }
     }
     if whole.rolled_back {

@@ -43,7 +43,7 @@ impl Access {
         self.reads_view || self.runs_procedure
     }
 
-    /// The contract of a conversation's pending messages. The procedure of a schema before version 9 does not return it.
+    /// The contract of a conversation's pending messages.
     async fn read_contract(
         self,
         session: &mut Session,
@@ -140,9 +140,16 @@ pub(super) async fn copy_to_unsent(
         }
         after = *last;
         for (sequence, message) in &page {
-            let origin = (Some(conversation), Some(*sequence));
             let code = error.map(|error| error.code);
-            session.execute(&statements::note_unsent(&endpoint.spec, origin, message, code, &reason)).await?;
+            let statement = statements::note_unsent(
+                &endpoint.spec,
+                Some(conversation),
+                Some(*sequence),
+                message,
+                code,
+                &reason,
+            );
+            session.execute(&statement).await?;
         }
         copied += page.len() as u64;
     }

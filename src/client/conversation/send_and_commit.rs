@@ -35,7 +35,8 @@ pub(crate) enum CommitAttempt {
 /// `CommitUnknown` if the response was lost. After any other error nothing is committed.
 pub(crate) async fn send_and_commit(
     session: &mut Session,
-    (dialogs, checks_dialogs): (&[DialogSends<'_>], bool),
+    dialogs: &[DialogSends<'_>],
+    checks_dialogs: bool,
     wait: Option<Duration>,
     completion: Option<&Completion>,
     check: Option<RuleCheck<'_>>,
@@ -43,8 +44,7 @@ pub(crate) async fn send_and_commit(
     let count = dialogs.iter().map(|sends| sends.messages.len()).sum();
     let bytes = dialogs.iter().map(|sends| bytes_of(&sends.messages)).sum();
     let only_dialog = dialogs.first().filter(|_| dialogs.len() == 1).map(|sends| sends.dialog);
-    let statement =
-        committing::send_and_commit((dialogs, checks_dialogs), wait, completion).after_check(check);
+    let statement = committing::send_and_commit(dialogs, checks_dialogs, wait, completion).after_check(check);
     let span =
         if count > 0 { telemetry::send_span(only_dialog, count, bytes) } else { tracing::Span::none() };
     // The session does not write a request after an earlier one has failed, so that outcome is known.

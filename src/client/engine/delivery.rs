@@ -259,6 +259,8 @@ impl DeliveryRef<'_> {
     /// waiting, they are handled first and the conversation is ended after the last one.
     ///
     /// The dialogs of a [`Sender`] and of `ssbroker.send` are shared with other senders. On those, this does nothing.
+    /// For a sender in another database, the login needs the grants of `ssbroker setup print grants` to tell that. For a
+    /// sender on another server it cannot tell, so the target must not be declared shared there.
     ///
     /// # Errors
     /// None at present, because the server is asked only at the commit. Cancelling is safe.
@@ -268,17 +270,16 @@ impl DeliveryRef<'_> {
 
     /// Ends our side of the message's conversation with an error at the commit; `code` is positive.
     ///
-    /// Further messages of the conversation that are waiting move to the dead letters. If there are such
-    /// messages and no dead-letter table, this message returns to the queue and the worker stops with an error.
+    /// Further messages of the conversation that are waiting move to the dead letters. So does this one, unless it is a
+    /// request whose caller gets the error. If this login cannot store those dead letters, the handler's work is undone,
+    /// and the message stays in the queue.
     ///
     /// Ending with an error deletes pending messages. So after a reply, the conversation is ended in a second
     /// transaction, once that reply is delivered.
     ///
     /// The dialogs of a [`Sender`] and of `ssbroker.send` can be shared with other senders. While they are, this acts as
-    /// `HandlerError::refuse`: the handler's work is undone, and only this message is dead-lettered. If such a message has
-    /// a dialog of its own, which the pump manages, the work commits and the error is sent. The message is then also kept
-    /// as a dead letter, if the login can store one. So is a message whose conversation has already ended or failed,
-    /// because its error reaches no sender.
+    /// `HandlerError::refuse`: the handler's work is undone, and only this message is dead-lettered. On any other dialog,
+    /// the work commits and the error is sent.
     ///
     /// **A dialog no longer counts as shared once its pool has closed or retired it.** The messages behind this one then
     /// become dead letters too, and `ssbroker dlq requeue` runs them again. To reject only this message on any dialog,

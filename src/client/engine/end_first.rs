@@ -18,8 +18,8 @@ impl EndFirst {
     /// The warning for an end whose dialog may be shared.
     pub(crate) const UNKNOWN_INITIATOR: &str = "cannot inspect the initiator of a conversation that this consumer ends \
         first; if its sender reuses dialogs, as ssbroker's senders do, the end can delete messages; for an initiator \
-        in this database, run sql/07-sending.sql; in another one, this login needs VIEW DEFINITION there, and SELECT on \
-        ssbroker_internal.dialogs if that exists";
+        in this database, run sql/07-sending.sql; in another one of this server, run the script of \
+        `ssbroker setup print grants` with both databases and logins; on another server, keep the target separate";
 
     /// Asks for the end if this message calls for it. Call it only after a success, which is what a plain end tells the
     /// peer.

@@ -19,9 +19,9 @@
 //! `jobs` is the other kind of reader (`reading.rs`). It handles messages in no order, each under a lease.
 //!
 //! `shared.rs` holds the `state.rs` that all readers of one consumer share, and `health.rs` and `stats.rs` report it.
-//! `in_flight.rs` keeps two readers from trying one message. `absent_requesters.rs` decides when the replies of a
-//! disconnected requester may be taken over. `time_limit.rs` measures a handler's time, and `location.rs` says where
-//! a message is.
+//! `in_flight.rs` keeps two readers from trying one message, and `turns.rs` lets the last attempt after a crash run
+//! alone. `absent_requesters.rs` decides when the replies of a disconnected requester may be taken over.
+//! `time_limit.rs` measures a handler's time, and `location.rs` says where a message is.
 #![warn(clippy::match_bool, clippy::needless_for_each)]
 
 mod absent_requesters;
@@ -50,6 +50,7 @@ mod shared;
 mod state;
 mod stats;
 mod time_limit;
+mod turns;
 
 pub(crate) use absent_requesters::AbsentRequesters;
 pub(crate) use consumer::{Consumer, EndRequest, Outcome};

@@ -1,7 +1,7 @@
 //! The dead letter of a message whose handler ends the conversation with an error.
 //!
-//! The sender of a message on one of the pump's separate dialogs has no copy of it, and may never read the error. So the
-//! consumer keeps the body. Unlike a failure, this does not undo the handler's work.
+//! Only the caller of a request has a copy of its message, and any other sender may never read the error. So the consumer
+//! keeps the body. Unlike a failure, this does not undo the handler's work.
 
 use super::failure::{FailedAttempt, FailureKind};
 use super::shared::Engine;

@@ -92,8 +92,13 @@ impl Reply {
 
     async fn keep(&self, session: &mut Session, error: &Error) -> Result<Undelivered> {
         let code = error.server_number().and_then(|number| i32::try_from(number).ok());
-        let origin = (self.service.as_str(), self.contract.as_str());
-        let statement = consuming::keep_undelivered_reply(self.conversation, origin, &self.message, code);
+        let statement = consuming::keep_undelivered_reply(
+            self.conversation,
+            self.service.as_str(),
+            self.contract.as_str(),
+            &self.message,
+            code,
+        );
         let results = session.execute(&statement).await?;
         let is_kept = results.first_row().map(|row| row.get::<i32>("kept")).transpose()? == Some(1);
         Ok(Undelivered { conversation: self.conversation, is_kept })

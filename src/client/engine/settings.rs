@@ -30,6 +30,9 @@ pub(crate) struct EngineSettings {
     pub(crate) max_readers: usize,
     /// Whether a dead letter also ends its conversation with an error, if that has carried nothing else.
     pub(crate) notifies_sender: bool,
+    /// Whether a reader fails once the queue has only messages that wait for a dead-letter table. A consumer that exits
+    /// when it is idle would otherwise run for ever.
+    pub(crate) fails_when_blocked: bool,
     /// The consumer requests these ends itself.
     pub(crate) end_first: EndFirst,
     pub(crate) statement_timeout: Option<Duration>,
@@ -150,6 +153,7 @@ impl EngineSettings {
             shares_transactions: false,
             max_readers: 1,
             notifies_sender: false,
+            fails_when_blocked: false,
             end_first: EndFirst::Never,
             statement_timeout: None,
             takes_requeued: true,

@@ -15,12 +15,12 @@ use super::replies::{AcceptedReplies, Undelivered};
 use super::settings::{EngineSettings, Source};
 use super::state::State;
 use super::stats::{Counters, count_many};
-use crate::client::connect::{Session, SessionPool};
+use crate::client::connect::{Connection as _, Session, SessionPool};
 use crate::client::conversation::Ending;
 use crate::client::conversation::end_attempt::EndAttempt;
 use crate::client::conversation::errors::ErrorKeeper;
 use crate::client::conversation::guard::{EndReport, EndRule};
-use crate::client::error::{CREATE_TABLES, ErrorKind, Result};
+use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
 use crate::client::statements::{self, Statement, consuming};
 use crate::client::telemetry;
@@ -107,19 +107,26 @@ impl Engine {
     }
 
     /// Reads the queue's settings once, and warns if the server can disable it.
+    ///
+    /// It fails if ssbroker's objects are outdated. A consumer would otherwise notice that only when a message fails, and
+    /// its rollbacks could then disable the queue.
     pub(super) async fn check_queue(&self, sessions: &SessionPool) -> Result<()> {
         if self.facts.get().is_some() || matches!(self.settings.source, Source::Conversation(_)) {
             return Ok(());
         }
 
         let statement = consuming::queue_facts(&self.settings.queue, self.settings.records_services);
-        let results = match sessions.get().await?.execute(&statement).await {
+        let mut session = sessions.get().await?;
+        let results = match session.execute(&statement).await {
             // Another session is altering the queue. The next reader asks again.
             Err(error) if error.kind() == ErrorKind::Transient => return Ok(()),
             results => results?,
         };
         let Some(row) = results.first_row() else { return Ok(()) };
 
+        if row.get::<i32>("is_outdated")? == 1 {
+            return Err(Error::outdated_objects(session.database()));
+        }
         if let Some(error) = row.get::<Option<String>>("record_error")? {
             tracing::warn!(
                 queue = &*self.queue,
@@ -171,6 +178,11 @@ impl Engine {
     /// The last failure, if a dependency of the handler is blamed for it.
     pub(crate) fn pause_reason(&self) -> Option<String> {
         self.state().failures.pause_reason(Instant::now()).map(str::to_owned)
+    }
+
+    /// Describes a message that stays in its queue because no dead letter can be stored, if there is one.
+    pub(crate) fn kept_error(&self) -> Option<Error> {
+        self.state().failures.kept_error(Instant::now())
     }
 
     /// How many messages wait on the queue for their next attempt.
@@ -312,6 +324,14 @@ impl Engine {
         }
     }
 
+    /// Logs once that a dialog is ended although it may be shared. A handler may end a dialog with a single message
+    /// without this warning, because that is what a hand-written initiator usually sends.
+    pub(super) fn note_unknown_initiator(&self, conversation: ConversationHandle) {
+        if self.state().endings.note_unknown_initiator() {
+            tracing::warn!(queue = &*self.queue, %conversation, "{}", EndFirst::UNKNOWN_INITIATOR);
+        }
+    }
+
     /// Records the committed result of an attempt to end a conversation.
     pub(super) fn note_ending(&self, conversation: ConversationHandle, report: EndReport) {
         if report.ending == Ending::Ended {
@@ -326,8 +346,8 @@ impl Engine {
             );
         }
         let ends_first = self.settings.end_first != EndFirst::Never;
-        if ends_first && report.may_be_shared && self.state().endings.note_unknown_initiator() {
-            tracing::warn!(queue = &*self.queue, %conversation, "{}", EndFirst::UNKNOWN_INITIATOR);
+        if ends_first && report.may_be_shared {
+            self.note_unknown_initiator(conversation);
         }
         if report.dead_letters > 0 {
             self.counters.dead_lettered(&self.queue, report.dead_letters);

@@ -8,8 +8,10 @@ use super::health::Connections;
 use super::parallelism::Parallelism;
 use super::reader::{Candidate, Listing, Schedule};
 use super::settings::EngineSettings;
+use super::turns::Turns;
 use crate::client::conversation::denied_ends::DeniedEnds;
 use crate::client::runtime::{HashSet, Instant};
+use crate::client::statements::Selection;
 use crate::client::values::MessageKey;
 
 /// How many candidates one request names beyond those that it is to take, because others may have taken some.
@@ -20,6 +22,10 @@ pub(super) struct State {
     pub(super) parallelism: Parallelism,
     /// The first message of each conversation in a batch. The later messages cannot be redelivered without it.
     pub(super) in_flight: HashSet<MessageKey>,
+    /// The batches whose attempts are counted in advance, by their first message.
+    pub(super) turns: Turns<MessageKey>,
+    /// Where to receive the last attempt that the readers drain for, until one of them does so.
+    pub(super) last_attempt: Option<Selection>,
     pub(super) failures: FailureState,
     pub(super) listing: Listing,
     pub(super) connections: Connections,
@@ -40,6 +46,8 @@ impl State {
         Self {
             parallelism: Parallelism::default(),
             in_flight: HashSet::default(),
+            turns: Turns::default(),
+            last_attempt: None,
             failures: FailureState::new(settings.clone()),
             listing: Listing::default(),
             connections: Connections::default(),

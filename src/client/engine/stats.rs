@@ -85,7 +85,7 @@ pub(crate) struct Counters {
 
 impl Counters {
     /// Counts a call of a handler.
-    pub(crate) fn handled(&self, took: Duration) {
+    pub(crate) fn called(&self, took: Duration) {
         count(&self.calls);
         self.busy_nanoseconds
             .fetch_add(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX), Ordering::Relaxed);
@@ -146,7 +146,7 @@ mod tests {
         let counters = Counters::default();
         assert_eq!((counters.read().mean_call(), counters.read().readers_for(1.0)), (None, None));
         for took in [5, 15] {
-            counters.handled(Duration::from_millis(took));
+            counters.called(Duration::from_millis(took));
         }
         let stats = counters.read();
         assert_eq!((stats.calls, stats.mean_call()), (2, Some(Duration::from_millis(10))));

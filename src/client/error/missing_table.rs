@@ -11,7 +11,7 @@ const TABLES: [(&str, &str); 16] = [
     ("attempts", "05-dead-letters.sql"),
     ("dead_letters", "05-dead-letters.sql"),
     ("pool_dialogs", "06-shared-pool.sql"),
-    ("unsent", "07-sending.sql"),
+    ("unsent", "05-unsent.sql"),
     ("sent_messages", "07-sending.sql"),
     ("delayed_messages", "08-delayed-messages.sql"),
     ("waiters", "09-waiters.sql"),
@@ -56,6 +56,10 @@ mod tests {
             let script = std::fs::read_to_string(entry.path()).unwrap();
             for rest in script.split("CREATE TABLE [ssbroker].[").skip(1) {
                 let table = rest.split(']').next().unwrap();
+                // That script repeats the table, so that it can run alone.
+                if table == "unsent" && entry.file_name() == "07-sending.sql" {
+                    continue;
+                }
                 let error = ServerError::new(208, format!("Ungültiger Objektname \"ssbroker.{table}\"."));
                 let text = explain(&error).unwrap_or_else(|| panic!("{table} is not known"));
                 assert!(text.ends_with(entry.file_name().to_str().unwrap()), "{text}");

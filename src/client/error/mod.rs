@@ -8,6 +8,7 @@ mod failover;
 mod kind;
 mod missing_object;
 mod missing_table;
+mod outdated;
 pub mod server_codes;
 mod server_error;
 
@@ -20,6 +21,7 @@ use super::values::{Body, ConversationHandle, ErrorBody};
 
 pub use kind::ErrorKind;
 pub(crate) use missing_table::CREATE_TABLES;
+pub(crate) use outdated::UPGRADE_ADVICE;
 pub(crate) use server_codes::Advice;
 pub use server_error::ServerError;
 use server_error::one_line;
@@ -55,6 +57,8 @@ struct Inner {
 /// What the library has to know about an error beyond its public kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Detail {
+    /// The text has advice that replaces the usual one for the server's error.
+    OwnAdvice,
     /// A connection attempt has failed for a reason that may be temporary.
     MayConnectLater,
     /// An unreadable body is valid JSON, which only does not fit the type that was asked for.
@@ -62,6 +66,8 @@ enum Detail {
     UnreadReplies,
     /// The kind of object that the server has not found.
     Missing(&'static str),
+    /// One of ssbroker's objects lacks a column or a parameter.
+    MayBeOutdated,
 }
 
 impl Error {
@@ -158,6 +164,13 @@ impl Error {
     /// The same error with its own text changed.
     pub(crate) fn reworded(mut self, change: impl FnOnce(&str) -> String) -> Self {
         self.inner.text = change(&self.inner.text);
+        self
+    }
+
+    /// The same error with a text that says what to do, in place of the usual advice.
+    pub(crate) fn with_advice(mut self, text: String) -> Self {
+        self.inner.text = text;
+        self.inner.detail = Some(Detail::OwnAdvice);
         self
     }
 
@@ -297,6 +310,9 @@ impl Error {
     fn write_problem(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = one_line(&self.inner.text);
         let Some(server) = self.server() else { return f.write_str(&text) };
+        if self.inner.detail == Some(Detail::OwnAdvice) {
+            return write!(f, "{text} (server error {})", server.number);
+        }
         if !text.is_empty() {
             write!(f, "{text}: ")?;
         }
@@ -314,6 +330,8 @@ impl Error {
 
         if let Some(kind) = self.missing_kind() {
             write!(f, "; there is no such {kind}")?;
+        } else if self.advises_upgrade() {
+            write!(f, "; {UPGRADE_ADVICE}")?;
         } else if code.is_some() && !server.is_user_defined() {
             let advice =
                 self.advice().map_or("check whether it took effect before repeating it", Advice::text);

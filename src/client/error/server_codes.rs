@@ -953,14 +953,6 @@ catalogue! {
     TOO_MANY_REQUESTS = 49920, Transient, Retry, "the service is busy with too many requests";
     USER_ERROR = 50000, Statement, FixCall, "an error raised by a program";
 }
-
-/// Error 18487, which despite this name means that the password has expired.
-#[deprecated(note = "18487 is LOGIN_PASSWORD_EXPIRED")]
-pub const PASSWORD_MUST_CHANGE: u32 = 18487;
-/// Error 18488, which despite this name means that the password must be changed.
-#[deprecated(note = "18488 is LOGIN_PASSWORD_MUST_CHANGE")]
-pub const PASSWORD_EXPIRED: u32 = 18488;
-
 #[cfg(test)]
 mod tests {
     use super::*;

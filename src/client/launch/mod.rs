@@ -36,7 +36,7 @@ const IDLE: Duration = Duration::from_secs(2);
 /// | `SSBROKER_CONNECTION` | The connection string, for [`connect`](Self::connect). |
 /// | `SSBROKER_DATABASE`, `SSBROKER_SCHEMA`, `SSBROKER_QUEUE` | The queue. Its database replaces that of the connection. |
 /// | `SSBROKER_KIND` | With `resident`, the worker keeps running when the queue is empty. `feed` is an error. |
-/// | `SSBROKER_STOP_GRACE` | The milliseconds from the request to exit to the kill. Activators up to 0.9.0 do not set it, and 30 seconds are then assumed. |
+/// | `SSBROKER_STOP_GRACE` | The milliseconds from the request to exit to the kill. Default: 30 seconds. |
 ///
 /// Once it has connected, SIGTERM, or Ctrl-Break on Windows, stops its workers instead of ending the process. So return
 /// from `main` when the worker has stopped. It installs no logger, and never exits the process.
@@ -53,7 +53,8 @@ pub struct Launch {
 }
 
 impl Launch {
-    /// Connects with the activator's connection string, which needs `pass_connection = true` in `activator.toml`.
+    /// Connects with the connection string in `SSBROKER_CONNECTION`. In `activator.toml`, `env` sets that variable for a
+    /// login of the worker's own, and `pass_connection = true` passes the activator's.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::ErrorKind::Config) if a variable is missing or invalid, or if the application is of
@@ -63,8 +64,8 @@ impl Launch {
         Self::open(assignment, BrokerOptions::from_connection_string(&connection)?).await
     }
 
-    /// Connects with your own options, to the database of the queue. Use it for a login of the program's own, and with
-    /// `EAService.config`, which passes no connection string.
+    /// Connects with your own options, to the database of the queue. Use it with `EAService.config`, which passes no
+    /// connection string.
     ///
     /// # Errors
     /// As [`connect`](Self::connect). Cancelling is safe.

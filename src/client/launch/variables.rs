@@ -111,8 +111,8 @@ fn not_set(missing: &[&str]) -> Error {
     );
     if missing.contains(&CONNECTION) {
         text.push_str(
-            "; the activator passes its connection string only with `pass_connection = true` in activator.toml, so \
-             under EAService.config call `Launch::connect_with`",
+            "; the activator passes a connection string only if activator.toml sets it in `env`, or has \
+             `pass_connection = true`, so under EAService.config call `Launch::connect_with`",
         );
     }
     Error::config(text)

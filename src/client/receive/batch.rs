@@ -334,8 +334,9 @@ impl Batch {
     /// Ends our side with an error that the peer receives. `code` is positive. The server deletes the unread
     /// messages of the conversation and those in the transmission queue.
     ///
-    /// If this batch has the conversation's only message, and the pump manages the dialog or the peer has already ended
-    /// it, that message is also kept as a dead letter. The login must be able to store one.
+    /// If this batch has the conversation's only message, that message is also kept as a dead letter, unless it is a
+    /// request whose caller gets the error. If the login cannot store a dead letter, the conversation is ended all the
+    /// same, and only this batch has the message.
     ///
     /// # Errors
     /// Server errors, after which you should return the batch to the queue. Cancelling is safe.

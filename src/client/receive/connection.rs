@@ -86,14 +86,14 @@ impl ReceiverConnection {
     /// Dropping the future leaves it disconnected.
     pub(crate) async fn connected(&mut self) -> Result<&mut Session> {
         if self.session.is_none() {
-            let opened = self.reconnect().await?;
-            self.attach(opened)?;
+            let (session, instance) = self.reconnect().await?;
+            self.attach(session, instance)?;
         }
         Ok(self.session.as_mut().expect("the session was made above"))
     }
 
     /// Continues on this session, which has to lead to the same broker as the last one.
-    pub(crate) fn attach(&mut self, (session, instance): (Session, BrokerInstance)) -> Result<()> {
+    pub(crate) fn attach(&mut self, session: Session, instance: BrokerInstance) -> Result<()> {
         // A receiver that has started on a disabled broker continues until it loses its connection.
         if !instance.is_enabled && (self.is_lost() || self.instance.is_enabled) {
             return Err(Error::new(

@@ -109,7 +109,7 @@ impl Receive {
     /// is called.
     ///
     /// Unlike a worker, a receiver does not make its queue a shared target, because your program may end each
-    /// conversation. While the target is unknown, each message without a key arrives on its own dialog and in its own
+    /// conversation. While the target is separate by default, each message arrives on its own dialog and in its own
     /// batch, and the broker logs one warning. Choose with the procedure `ssbroker.set_target`: `shared` only if the
     /// queue's readers never end conversations, other than with [`Batch::end_if_finished`] or
     /// [`Batch::execute_and_commit`], and otherwise `separate`.
@@ -151,7 +151,7 @@ impl Receive {
         Ok(Receiver { asks, spec, connectivity, arrival, _stop: stop.drop_guard() })
     }
 
-    /// Sets the warning of an unknown target. Only the receivers of a user's program need it.
+    /// Sets the warning of a target that is separate by default. Only the receivers of a user's program need it.
     pub(crate) fn target_warning(self, target_warning: Option<TargetWarning>) -> Self {
         Self { target_warning, ..self }
     }
@@ -193,6 +193,7 @@ impl Receive {
 /// # let emulator = Emulator::start().await?;
 /// # let broker = ssbroker::Broker::connect(&emulator.connection_string("msdb")).await?;
 /// # broker.batch(OBJECTS).await?;
+/// # broker.share_dialogs("//shop/orders");
 /// # let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
 /// # orders.send("//shop/new-order", b"one teapot").await?;
 /// let mut receiver = broker.receive("dbo.OrderQueue").max_messages(100).open().await?;

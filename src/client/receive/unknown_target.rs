@@ -1,4 +1,4 @@
-//! The warning that a receiver's queue is an unknown target, to which each message takes a dialog of its own.
+//! The warning that a receiver's queue is separate by default, so that each message takes a dialog of its own.
 //!
 //! A worker records its queue as shared. A receiver must not, because its program may end each conversation, which would
 //! delete the other messages of a shared dialog.
@@ -33,7 +33,7 @@ impl TargetWarning {
         let results = match outcome {
             Ok(results) => results,
             Err(error) => {
-                tracing::debug!(queue, %error, "cannot check whether the queue is an unknown target");
+                tracing::debug!(queue, %error, "cannot check whether the queue is separate by default");
                 if !session.is_clean() {
                     connection.lose(&error);
                 }
@@ -55,7 +55,7 @@ impl TargetWarning {
         tracing::warn!(
             queue,
             ?services,
-            "the queue is an unknown target, so ssbroker sends each message without a key on its own dialog, and a batch \
+            "the queue is separate by default, so ssbroker sends each message to it on its own dialog, and a batch \
              holds only one. Choose a setting for each service. Only if its readers never end conversations, other than \
              with `end_if_finished` or `execute_and_commit`, run `ssbroker.set_target {}, N'shared'` in the database. \
              Otherwise choose N'separate', because ending a shared dialog deletes its unread messages",

@@ -7,6 +7,8 @@
 //! called TIME
 //! handled TIME
 //! failed TIME FAILURES_IN_A_ROW CONVERSATION SEQUENCE REASON
+//! failed-earlier TIME FAILURES_IN_A_ROW CONVERSATION SEQUENCE REASON
+//! waiting TIME
 //! slow TIME NOTICE
 //! receiving TIME
 //! retrying TIME ERROR
@@ -26,6 +28,8 @@ use crate::client::values::MessageKey;
 pub(crate) const VARIABLE: &str = "SSBROKER_REPORT";
 /// No report is longer than this many bytes.
 pub(crate) const SIZE: usize = 16 * 1024;
+/// The activator gives the file this length before it stops the process for a time limit. That overwrites nothing.
+pub(crate) const TIMED_OUT_SIZE: u64 = SIZE as u64 + 1;
 /// The hexadecimal digits of the checksum, with which a report begins.
 pub(crate) const CHECKSUM_LENGTH: usize = 16;
 
@@ -45,6 +49,10 @@ pub(crate) struct Events {
     pub(crate) handled: Option<u64>,
     /// The latest failures since then, each of another message, with the oldest first.
     pub(crate) failures: Vec<Failure>,
+    /// The latest failure before that success, which the activator may not have read in time.
+    pub(crate) earlier_failure: Option<Failure>,
+    /// When the process last had no message in flight.
+    pub(crate) waiting: Option<u64>,
     /// The latest notices about slow handlers, each with its time.
     pub(crate) notices: Vec<(u64, String)>,
     /// The latest state of a reader, with its time.
@@ -107,6 +115,9 @@ impl Events {
 
     pub(crate) fn add_success(&mut self, now: u64) {
         self.handled = Some(self.next_time(now));
+        if let Some(latest) = self.failures.pop() {
+            self.earlier_failure = Some(latest);
+        }
         self.failures.clear();
     }
 
@@ -119,6 +130,10 @@ impl Events {
             self.failures.remove(0);
         }
         self.failures.push(Failure { time, in_a_row, message, reason: one_line(reason) });
+    }
+
+    pub(crate) fn set_waiting(&mut self, now: u64) {
+        self.waiting = Some(self.next_time(now));
     }
 
     pub(crate) fn add_notice(&mut self, text: &str, now: u64) {
@@ -137,12 +152,22 @@ impl Events {
         self.reader = Some((self.next_time(now), ReaderState::Retrying(one_line(error))));
     }
 
+    /// The latest failure, even if a success has followed.
+    #[cfg(any(feature = "activator", test))]
+    pub(crate) fn latest_failure(&self) -> Option<&Failure> {
+        self.failures.last().or(self.earlier_failure.as_ref())
+    }
+
     /// The time of the latest event, or 0 if there is none.
     pub(crate) fn latest(&self) -> u64 {
         let failure = self.failures.last().map(|failure| failure.time);
         let notice = self.notices.last().map(|(time, _)| *time);
         let reader = self.reader.as_ref().map(|(time, _)| *time);
-        self.called.max(self.handled).max(failure).max(notice).max(reader).unwrap_or(0)
+        [self.called, self.handled, self.waiting, failure, notice, reader]
+            .into_iter()
+            .flatten()
+            .max()
+            .unwrap_or(0)
     }
 
     /// A reader tells new events by their time, so that must rise even if the clock is set back.
@@ -153,10 +178,9 @@ impl Events {
     pub(crate) fn encode(&self) -> String {
         let called = self.called.iter().map(|time| format!("called {time}\n"));
         let handled = self.handled.iter().map(|time| format!("handled {time}\n"));
-        let failures = self.failures.iter().map(|Failure { time, in_a_row, message, reason }| {
-            let (conversation, sequence) = message;
-            format!("failed {time} {in_a_row} {conversation} {sequence} {reason}\n")
-        });
+        let failures = self.failures.iter().map(|failure| failure.encode("failed"));
+        let earlier_failure = self.earlier_failure.iter().map(|failure| failure.encode("failed-earlier"));
+        let waiting = self.waiting.iter().map(|time| format!("waiting {time}\n"));
         let notices = self.notices.iter().map(|(time, text)| format!("slow {time} {text}\n"));
         let reader = self.reader.iter().map(|(time, state)| match state {
             ReaderState::Receiving => format!("receiving {time}\n"),
@@ -166,8 +190,8 @@ impl Events {
             format!("counts {handled} {retried} {dead_lettered}\n")
         });
 
-        let events = called.chain(handled).chain(failures).chain(notices).chain(reader);
-        let lines: String = events.chain(counts).collect();
+        let events = called.chain(handled).chain(failures).chain(earlier_failure).chain(waiting);
+        let lines: String = events.chain(notices).chain(reader).chain(counts).collect();
         let report = format!("{}\n{lines}\0", checksum(&lines));
         debug_assert!(report.len() <= SIZE);
         report
@@ -206,18 +230,30 @@ impl Events {
         match kind {
             "called" => self.called = Some(time),
             "handled" => self.handled = Some(time),
-            "failed" => {
-                let mut details = parts.next()?.splitn(4, ' ');
-                let in_a_row = details.next()?.parse().ok()?;
-                let message = (details.next()?.parse().ok()?, details.next()?.parse().ok()?);
-                self.failures.push(Failure { time, in_a_row, message, reason: details.next()?.to_owned() });
-            }
+            "failed" => self.failures.push(Failure::decode(time, parts.next()?)?),
+            "failed-earlier" => self.earlier_failure = Some(Failure::decode(time, parts.next()?)?),
+            "waiting" => self.waiting = Some(time),
             "slow" => self.notices.push((time, parts.next()?.to_owned())),
             "receiving" => self.reader = Some((time, ReaderState::Receiving)),
             "retrying" => self.reader = Some((time, ReaderState::Retrying(parts.next()?.to_owned()))),
             _ => {}
         }
         Some(())
+    }
+}
+
+impl Failure {
+    fn encode(&self, kind: &str) -> String {
+        let Self { time, in_a_row, message: (conversation, sequence), reason } = self;
+        format!("{kind} {time} {in_a_row} {conversation} {sequence} {reason}\n")
+    }
+
+    #[cfg(any(feature = "activator", test))]
+    fn decode(time: u64, details: &str) -> Option<Self> {
+        let mut details = details.splitn(4, ' ');
+        let in_a_row = details.next()?.parse().ok()?;
+        let message = (details.next()?.parse().ok()?, details.next()?.parse().ok()?);
+        Some(Self { time, in_a_row, message, reason: details.next()?.to_owned() })
     }
 }
 
@@ -264,8 +300,11 @@ mod tests {
         let kept: Vec<_> = events.failures.iter().map(|it| (it.message.1, it.in_a_row, it.time)).collect();
         assert_eq!(kept, [(2, 2, 101), (4, 5, 104), (3, 6, 105)]);
 
+        let earlier_failure = events.latest_failure().cloned();
         events.add_success(50);
-        assert_eq!(events, Events { handled: Some(106), ..Events::default() });
+        events.add_success(50);
+        assert_eq!(events, Events { handled: Some(107), earlier_failure, ..Events::default() });
+        assert_eq!(events.latest_failure().map(|failure| failure.time), Some(105));
     }
 
     #[test]
@@ -277,6 +316,10 @@ mod tests {
             events.add_failure(message(i64::MIN + number), &text, u64::MAX / 2);
             events.add_notice(&text, 0);
             events.add_call(0);
+            events.set_waiting(0);
+            if number == 50 {
+                events.add_success(0);
+            }
             events.set_retrying(&text, 0);
         }
 

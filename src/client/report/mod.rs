@@ -1,4 +1,4 @@
-//! The report in which a launched worker tells the activator about its calls, successes, failures and slow handlers.
+//! The report in which a launched worker tells the activator about its calls, successes, failures and waits.
 //!
 //! The activator creates a file for each launch, and names it in a variable. The worker overwrites the file with its
 //! latest events (`format.rs`). So the file never grows, needs no further disk space, and is still there for an activator
@@ -6,20 +6,23 @@
 
 pub(crate) mod format;
 
+use std::convert::Infallible;
 use std::fs::File;
 use std::io::{self, Seek, Write};
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
-use crate::client::runtime::system_time;
+use crate::client::runtime::{Instant, system_time};
 use crate::client::values::MessageKey;
-use format::{Events, MessageCounts};
+use format::{Events, MessageCounts, TIMED_OUT_SIZE};
 
 /// Successes in a row are written at most once in this many microseconds.
 const SUCCESS_INTERVAL: u64 = 100_000;
 /// Calls are written at most once in this many microseconds.
 const CALL_INTERVAL: u64 = 1_000_000;
+/// How often a process says that it has no message in flight.
+const WAITING_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A process is launched once, so all its workers share one report.
 static OF_PROCESS: OnceLock<Arc<Report>> = OnceLock::new();
@@ -32,13 +35,29 @@ pub(crate) struct Report(Mutex<Writer>);
 struct Writer {
     file: File,
     events: Events,
+    /// When the run of the worker began.
+    opened: Instant,
+    /// How many batches and jobs the process has in flight.
+    in_flight: usize,
+}
+
+/// Counts a batch or a job as in flight until it is dropped.
+pub(crate) struct InFlight<'a>(&'a Report);
+
+impl Drop for InFlight<'_> {
+    fn drop(&mut self) {
+        self.0.lock().in_flight -= 1;
+    }
 }
 
 impl Report {
     /// Opens a file that the activator has created.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        let file = File::options().write(true).open(path)?;
-        Ok(Self(Mutex::new(Writer { file, events: Events::default() })))
+        File::options().write(true).open(path).map(Self::in_file)
+    }
+
+    fn in_file(file: File) -> Self {
+        Self(Mutex::new(Writer { file, events: Events::default(), opened: Instant::now(), in_flight: 0 }))
     }
 
     /// Makes this the report of the process, unless that has one already.
@@ -106,6 +125,34 @@ impl Report {
         writer.write();
     }
 
+    /// Records that the process has taken a batch or a job, on which it could hang.
+    pub(crate) fn begin_work(&self) -> InFlight<'_> {
+        self.lock().in_flight += 1;
+        InFlight(self)
+    }
+
+    /// Keeps reporting that the process only waits, whenever it has no message in flight. One reader that waits is no
+    /// such sign, because it may wait for a handler that hangs.
+    pub(crate) async fn report_waits(report: Option<Arc<Self>>) -> Infallible {
+        let Some(report) = report else { return std::future::pending().await };
+        loop {
+            tokio::time::sleep(WAITING_INTERVAL).await;
+            let mut writer = report.lock();
+            if writer.in_flight == 0 {
+                writer.events.set_waiting(now());
+                writer.write();
+            }
+        }
+    }
+
+    /// Whether the activator is stopping this process for a time limit, and a call that has taken this long is to blame.
+    /// `timeout` stops healthy workers too, so the call must have taken over half of the run.
+    pub(crate) fn is_overdue(&self, call: Duration) -> bool {
+        let writer = self.lock();
+        let has_timed_out = writer.file.metadata().is_ok_and(|file| file.len() == TIMED_OUT_SIZE);
+        has_timed_out && call > writer.opened.elapsed() / 2
+    }
+
     fn lock(&self) -> MutexGuard<'_, Writer> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -150,14 +197,33 @@ mod tests {
 
         let bytes = std::fs::read(file.path()).unwrap();
         let events = Events::decode(&bytes).unwrap();
-        assert!(bytes.len() < 200 && events.handled.is_some() && events.failures.is_empty(), "{events:?}");
+        assert!(bytes.len() < 300 && events.handled.is_some() && events.failures.is_empty(), "{events:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_process_says_that_it_waits_only_while_it_has_no_message_in_flight() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let report = Arc::new(Report::open(file.path()).unwrap());
+        tokio::spawn(Report::report_waits(Some(Arc::clone(&report))));
+        let last_wait = async || {
+            tokio::time::sleep(2 * WAITING_INTERVAL).await;
+            Events::decode(&std::fs::read(file.path()).unwrap()).unwrap().waiting.unwrap()
+        };
+        let at_first = last_wait().await;
+
+        let hanging = report.begin_work();
+        drop(report.begin_work());
+        assert_eq!(last_wait().await, at_first);
+
+        drop(hanging);
+        assert!(last_wait().await > at_first);
     }
 
     #[test]
     fn a_report_that_cannot_be_written_leaves_the_notices_to_the_log() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let read_only = File::open(file.path()).unwrap();
-        let report = Report(Mutex::new(Writer { file: read_only, events: Events::default() }));
+        let report = Report::in_file(read_only);
 
         report.handled();
         report.failed(MESSAGE, "down");

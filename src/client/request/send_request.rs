@@ -226,13 +226,6 @@ impl Request {
         self
     }
 
-    /// The same as awaiting the request.
-    #[deprecated(since = "0.6.0", note = "await the request itself")]
-    #[doc(hidden)]
-    pub async fn send(self) -> Result<Reply> {
-        self.await
-    }
-
     /// Sends the request, and returns a pending reply to await later.
     ///
     /// # Errors

@@ -7,14 +7,14 @@
 //! sent in time.
 
 use std::future::Future;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use super::dialog_pool::{Attempt, BorrowedSlot, Destination, DialogPool, RowWork};
 use super::store_delayed::{Delayed, store_delayed};
 use crate::client::connect::Session;
 use crate::client::connect::SessionPool;
+use crate::client::conversation;
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
-use crate::client::conversation::{self, validation};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::runtime::{continue_in_task, random_fraction};
 use crate::client::statements::{self, DialogSpec, Due, DuePage, Opening, Scope};
@@ -40,49 +40,11 @@ pub struct DueSent {
 }
 
 impl DialogPool {
-    /// Stores messages to be sent after a delay, which the server measures. The resolution is one second with
-    /// [`run_delayed`](Self::run_delayed). Either all are stored or none.
-    ///
-    /// # Errors
-    /// `Config` for a delay of more than 68 years; `ObjectMissing` without the table of
-    /// `sql/08-delayed-messages.sql`; `MessageRefused` for a body that is too large or not valid;
-    /// `CommitUnknown` when the response was lost. Dropping the future leaves it unknown whether they are
-    /// kept.
-    #[deprecated(since = "0.6.0", note = "use `pool.sender(from, to).delay(delay)`")]
-    #[doc(hidden)]
-    pub async fn send_after(
-        &self,
-        destination: &Destination,
-        delay: Duration,
-        messages: &[OutgoingMessage],
-    ) -> Result<()> {
-        self.keep(destination, due_after(delay)?, messages).await
-    }
-
-    /// Stores messages to be sent at a point in time, by the server's clock. A time in the past means now. Either all
-    /// are stored or none. [`Sender::delay`](crate::Sender::delay) says what sends them, and takes a duration
-    /// instead.
-    ///
-    /// # Errors
-    /// `ObjectMissing` without the table of `sql/08-delayed-messages.sql`; `MessageRefused` for a body that is too
-    /// large or not valid; `CommitUnknown` when the response was lost. Dropping the future leaves it unknown whether
-    /// they are kept.
-    #[deprecated(since = "0.6.0", note = "use `Sender::delay` with the time that remains")]
-    #[doc(hidden)]
-    pub async fn send_at(
-        &self,
-        destination: &Destination,
-        moment: SystemTime,
-        messages: &[OutgoingMessage],
-    ) -> Result<()> {
-        self.keep(destination, Due::At(moment.into()), messages).await
-    }
-
     /// Sends messages whose time has come: those of one destination, at most 100, in order of their times, in
     /// one transaction. Call it until it returns 0 sent and unsent. A message that can never be sent, for
     /// example because its contract does not exist, goes to the table of unsent messages with the reason and
     /// does not hold up the others. Neither does a message whose dialog is locked. A message with a key to a target
-    /// that is set to separate is left to the pump, which keeps its order.
+    /// that is not shared is left to the pump, which keeps its order.
     ///
     /// # Errors
     /// As [`Sender::send_all`](crate::Sender::send_all); the messages stay in the table. Dropping the future leaves it
@@ -185,6 +147,7 @@ impl DialogPool {
         }
     }
 
+    /// Stores messages that have passed their checks, in one transaction.
     pub(super) async fn keep(
         &self,
         destination: &Destination,
@@ -192,9 +155,6 @@ impl DialogPool {
         messages: &[OutgoingMessage],
     ) -> Result<()> {
         let mut session = self.sessions().get().await?;
-        conversation::check_bodies(&*session, messages)?;
-        validation::require_valid(&mut *session, &Vec::from_iter(messages)).await?;
-
         let delayed: Vec<_> =
             messages.iter().map(|message| Delayed { pool: self, destination, due, message }).collect();
         session.begin().await?;
@@ -211,7 +171,7 @@ impl DialogPool {
 pub(super) fn due_after(delay: Duration) -> Result<Due> {
     let seconds = i32::try_from(delay.as_secs())
         .map_err(|_too_long| Error::config(format!("a message cannot be delayed by {delay:?}")))?;
-    Ok(Due::After { seconds, milliseconds: delay.subsec_millis().cast_signed() })
+    Ok(Due { seconds, milliseconds: delay.subsec_millis().cast_signed() })
 }
 
 /// A stored delayed message.
@@ -356,7 +316,7 @@ async fn note_unsent(session: &mut Session, spec: &DialogSpec, kept: &Kept, erro
     let reason = error.to_string();
     let spec = DialogSpec { encryption: spec.encryption || kept.requires_encryption, ..spec.clone() };
     let sequence_number = kept.destination.order_key().is_none().then_some(0);
-    let note = statements::note_unsent(&spec, (None, sequence_number), &kept.message, code, &reason);
+    let note = statements::note_unsent(&spec, None, sequence_number, &kept.message, code, &reason);
     let noted = session.execute(&note).await;
     noted.map(drop).map_err(|error| error.during("storing a rejected message in ssbroker.unsent"))
 }
@@ -406,9 +366,7 @@ fn kept(mut row: Row) -> Result<Kept> {
         _ => Vec::new(),
     };
 
-    // The tables of earlier versions lack the column.
-    let requires_encryption = row.value("requires_encryption").is_ok()
-        && row.get::<Option<bool>>("requires_encryption")? == Some(true);
+    let requires_encryption = row.get::<Option<bool>>("requires_encryption")? == Some(true);
     Ok(Kept {
         id: row.get("id")?,
         destination,

@@ -46,9 +46,14 @@ impl DestinationCheck {
 
         let to = &spec.to;
         let contract = spec.contract.as_ref().map_or("DEFAULT", ContractName::as_str);
-        let refusal = target.refuses(contract).then(|| {
-            format!("service {to} does not accept the contract {contract}; name its contract with `Sender::contract`")
-        });
+        let advice = if target.contracts.as_ref().is_some_and(Vec::is_empty) {
+            "it has no contract, so it can only send"
+        } else {
+            "name its contract with `Sender::contract`"
+        };
+        let refusal = target
+            .refuses(contract)
+            .then(|| format!("service {to} does not accept the contract {contract}; {advice}"));
         let absence =
             is_missing.then(|| format!("{}; check its name and its case", target.not_found(to.as_str())));
         Ok(Self { refusal, absence, obstacle: target.obstacle.map(describe), procedure })
@@ -74,10 +79,10 @@ impl DestinationCheck {
 }
 
 /// Whether this database certainly has neither the service nor a route to it. `described` is the row of the procedure
-/// `describe_schedule`, which counts the default routes from schema version 10 on.
+/// `describe_schedule`.
 fn is_unknown_here(target: &Target, described: Option<&Row>) -> Result<bool> {
     let Some(row) = described else { return Ok(!target.is_known && !target.may_be_here) };
-    let hides_no_route = row.get::<i32>("default_routes").map_or(target.sees_all, |count| count == 0);
+    let hides_no_route = row.get::<i32>("default_routes")? == 0;
     Ok(hides_no_route && !target.is_known && !row.get::<bool>("is_target_known")?)
 }
 

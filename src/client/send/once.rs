@@ -30,7 +30,7 @@ pub enum SendOnce {
 impl DialogPool {
     /// Sends messages in order on one dialog of the pool, each unless a message with its identifier was sent
     /// before. One transaction, up to 100 messages a round trip. Identifiers are compared over all
-    /// destinations of the database. A separate target gets a dialog for each message, and so no order.
+    /// destinations of the database. A target that is not shared gets a dialog for each message, and so no order.
     ///
     /// Two calls with one identifier at the same time: the second waits for the first and then returns
     /// `AlreadySent`.

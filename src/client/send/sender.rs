@@ -206,8 +206,8 @@ impl Sender {
     /// [`Transaction::send`](crate::Transaction::send), or [`Delivery::send_to`](crate::Delivery::send_to) in a
     /// handler.
     ///
-    /// Concurrent calls with a message of up to 64 KiB share a round trip and a commit, unless the pool is
-    /// [shared](crate::client::sending::PoolOptions::shared). A call that is alone waits for nothing.
+    /// Concurrent calls with a message of up to 64 KiB share a round trip and a commit. A call that is alone waits for
+    /// nothing.
     ///
     /// A call takes its place among those of its key when it is first polled. It then continues even if it is not polled
     /// again, so it holds up no other. With a [`delay`](Self::delay), concurrent calls keep no order, so await each before

@@ -33,16 +33,16 @@ impl Delayed<'_> {
 /// Stores the messages in order. After an error, the transaction may contain some of them.
 pub(super) async fn store_delayed(session: &mut Session, messages: &[Delayed<'_>]) -> Result<(), NotSent> {
     let rows: Vec<DelayedRow<'_>> = messages.iter().map(Delayed::row).collect();
-    let encrypted: Vec<usize> = (0..rows.len()).filter(|index| rows[*index].spec.encryption).collect();
-    let records_encryption = check_encryption(session, messages, &encrypted).await?;
+    check_encryption(session, messages, &rows).await?;
+    for (index, Delayed { pool, destination, .. }) in messages.iter().enumerate() {
+        pool.check_delay(session, destination).await.map_err(|error| NotSent { index, error })?;
+    }
 
     for request in split(&rows) {
         let start = request.start;
-        insert(session, &rows[request], records_encryption).await.map_err(|NotSent { index, error }| {
-            NotSent {
-                index: start + index,
-                error: error.during("storing a message in ssbroker.delayed_messages"),
-            }
+        insert(session, &rows[request]).await.map_err(|NotSent { index, error }| NotSent {
+            index: start + index,
+            error: error.during("storing a message in ssbroker.delayed_messages"),
         })?;
     }
 
@@ -80,12 +80,8 @@ fn split(rows: &[DelayedRow<'_>]) -> Vec<Range<usize>> {
     requests
 }
 
-async fn insert(
-    session: &mut Session,
-    rows: &[DelayedRow<'_>],
-    records_encryption: bool,
-) -> Result<(), NotSent> {
-    let Err(error) = session.execute(&statements::delay(rows, records_encryption)).await else {
+async fn insert(session: &mut Session, rows: &[DelayedRow<'_>]) -> Result<(), NotSent> {
+    let Err(error) = session.execute(&statements::delay(rows)).await else {
         return Ok(());
     };
 
@@ -96,46 +92,39 @@ async fn insert(
         && session.has_usable_transaction().await
     {
         for (index, row) in rows.chunks(1).enumerate() {
-            let inserted = session.execute(&statements::delay(row, records_encryption)).await;
+            let inserted = session.execute(&statements::delay(row)).await;
             inserted.map_err(|error| NotSent { index, error })?;
         }
     }
     Err(error.into())
 }
 
-/// Checks that the messages at the positions `encrypted` keep their encryption. Returns whether the INSERT records it.
+/// Checks that the messages of pools with `encryption` will keep it.
 async fn check_encryption(
     session: &mut Session,
     messages: &[Delayed<'_>],
-    encrypted: &[usize],
-) -> Result<bool, NotSent> {
-    let Some(&first) = encrypted.first() else { return Ok(false) };
-    let support = Support::read(session).await.map_err(|error| NotSent { index: first, error })?;
+    rows: &[DelayedRow<'_>],
+) -> Result<(), NotSent> {
+    let encrypted: Vec<usize> = (0..rows.len()).filter(|index| rows[*index].spec.encryption).collect();
+    let Some(&first) = encrypted.first() else { return Ok(()) };
+    let has_pump = has_pump(session).await.map_err(|error| NotSent { index: first, error })?;
 
-    for &index in encrypted {
+    for index in encrypted {
         // Only a pool that requires encryption can send the message.
-        let pool = messages[index].pool;
-        if support.has_pump || !pool.sends_delayed() {
+        if has_pump || !messages[index].pool.sends_delayed() {
             let error = Error::config(
                 "a delayed message would lose the `encryption` that its pool requires; send it without a delay, or \
                  start `run_delayed` on this pool first, in a database without the pump",
             );
             return Err(NotSent { index, error });
         }
-
-        if !support.records_encryption && pool.begin_delay_check() {
-            tracing::warn!(
-                "ssbroker.delayed_messages cannot record that a message requires encryption, so a pump or another pool \
-                 would send it unencrypted; run `ssbroker setup upgrade`"
-            );
-        }
     }
-    Ok(support.records_encryption)
+    Ok(())
 }
 
 /// This is not an error, because another process may run [`DialogPool::run_delayed`].
 async fn warn_without_pump(session: &mut Session) -> Result<()> {
-    if !Support::read(session).await?.has_pump {
+    if !has_pump(session).await? {
         tracing::warn!(
             "a delayed message was stored, but this database has no pump that sends it; call \
              broker.ensure_tables(&[Table::SendProcedure]) or {CREATE_TABLES}, unless a process runs \
@@ -145,21 +134,11 @@ async fn warn_without_pump(session: &mut Session) -> Result<()> {
     Ok(())
 }
 
-/// What the database's objects do for delayed messages.
-struct Support {
-    has_pump: bool,
-    records_encryption: bool,
-}
-
-impl Support {
-    async fn read(session: &mut Session) -> Result<Self> {
-        let results = session.batch(statements::delay_support()).await?;
-        let flag = |column: &str| results.first_row().map(|row| row.get::<i32>(column)).transpose();
-        Ok(Self {
-            has_pump: flag("has_pump")? != Some(0),
-            records_encryption: flag("records_encryption")? != Some(0),
-        })
-    }
+/// Whether the database has a pump that sends the delayed messages.
+async fn has_pump(session: &mut Session) -> Result<bool> {
+    let results = session.batch(statements::delay_support()).await?;
+    let flag = results.first_row().map(|row| row.get::<i32>("has_pump")).transpose()?;
+    Ok(flag != Some(0))
 }
 
 #[cfg(test)]
@@ -182,7 +161,7 @@ mod tests {
             encryption: false,
             relation: Relation::Group(uuid::Uuid::nil()),
         };
-        DelayedRow { due: Due::After { seconds: 1, milliseconds: 0 }, spec, key, message }
+        DelayedRow { due: Due { seconds: 1, milliseconds: 0 }, spec, key, message }
     }
 
     #[test]
@@ -190,7 +169,7 @@ mod tests {
         let small = message(1);
         let rows: Vec<_> = (0..201).map(|_| row("a", None, &small)).collect();
         assert_eq!(split(&rows), [0..100, 100..200, 200..201]);
-        assert!(statements::delay(&rows[..MAX_ROWS], true).parameters().len() < 2_098);
+        assert!(statements::delay(&rows[..MAX_ROWS]).parameters().len() < 2_098);
 
         let (half, huge) = (message(MOST_BYTES / 2), message(MOST_BYTES + 1));
         let rows = [&half, &half, &small, &huge, &small].map(|message| row("a", None, message));

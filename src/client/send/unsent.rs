@@ -11,7 +11,7 @@ use crate::client::conversation;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, Result};
 use crate::client::runtime::continue_in_task;
-use crate::client::statements::{self, Scope};
+use crate::client::statements::{self, DialogSpec, Opening, Scope};
 use crate::client::values::{
     Body, ConversationHandle, MessageTypeName, OutgoingMessage, Row, SqlDateTime, SqlValue,
 };
@@ -125,8 +125,10 @@ impl DialogPool {
     /// removes it in the same transaction. Returns false if there is no such message.
     ///
     /// Its key is not stored. To keep the order of several messages, send them in the order of their ids through a pool
-    /// with a `width` of 1. A separate target gets a dialog for each message, and so no order. An unknown target gets one for
-    /// a message that was the first and only one of its conversation, or that had neither a conversation nor a key.
+    /// with a `width` of 1. A target that is not shared gets a dialog for each message, and so no order.
+    ///
+    /// Call [`flush`](Self::flush) or [`close`](Self::close) afterwards, which report a message that has failed again.
+    /// Without the pump, they also return it to the table.
     ///
     /// # Errors
     /// As [`Sender::send_all`](crate::Sender::send_all); `MessageRefused` and whatever else SEND rejects.
@@ -153,10 +155,15 @@ impl DialogPool {
             )));
         }
 
-        let was_alone = was_alone(self.sessions(), &row).await?;
-        let slot = pool.borrow_for_resend(&destination, was_alone).await?;
-        let sent = slot.send_with(&Resend { id }).await;
-        sent.map_err(|error| error.during(format_args!("sending unsent message {id} again")))
+        let slot = pool.borrow_for_resend(&destination).await?;
+        let spec = pool.spec_of(&destination);
+        let resent = slot.send_with(&Resend { id, spec: &spec }).await;
+        match resent.map_err(|error| error.during(format_args!("sending unsent message {id} again")))? {
+            Resent::RowIsGone => return Ok(false),
+            Resent::Sent => {}
+            Resent::Begun(dialog) => pool.keep_dialog(dialog, &spec),
+        }
+        Ok(true)
     }
 }
 
@@ -192,28 +199,13 @@ async fn get_row(session: &mut Session, id: i64, lock: bool) -> Result<Option<Ro
     Ok(session.execute(&statements::get_unsent(id, lock)).await?.into_rows().into_iter().next())
 }
 
-/// Whether the message of this row has no order to keep. Sharing a conversation would expose it to a reader that ends each
-/// conversation.
-async fn was_alone(sessions: &SessionPool, row: &Row) -> Result<bool> {
-    let conversation: Option<ConversationHandle> = row.get("conversation_handle")?;
-    let sequence_number: Option<i64> = row.get("message_sequence_number")?;
-    if sequence_number != Some(0) {
-        return Ok(false);
-    }
-    let Some(conversation) = conversation else { return Ok(true) };
-
-    let later = sessions.get().await?.execute(&statements::later_unsent(conversation)).await?;
-    Ok(later.first_row().is_none())
-}
-
 fn destination_of(row: &Row) -> Result<Destination> {
     let text = |column: &str| row.get::<String>(column);
     let destination = Destination::new(text("from_service_name")?, text("to_service_name")?)?
         .contract(text("contract_name")?)?;
-    Ok(match row.value("broker_instance") {
-        // The tables of earlier versions lack the column.
-        Ok(SqlValue::Null) | Err(_) => destination,
-        Ok(_) => destination.broker_instance(text("broker_instance")?),
+    Ok(match row.get::<Option<String>>("broker_instance")? {
+        Some(instance) => destination.broker_instance(instance),
+        None => destination,
     })
 }
 
@@ -226,19 +218,40 @@ async fn take(session: &mut Session, id: i64) -> Result<Option<OutgoingMessage>>
 }
 
 /// Moves a message from its row to a dialog.
-struct Resend {
+struct Resend<'a> {
     id: i64,
+    spec: &'a DialogSpec,
 }
 
-impl RowWork for Resend {
-    /// False if the row is gone.
-    type Outcome = bool;
+enum Resent {
+    RowIsGone,
+    /// The pool or the pump knows its dialog.
+    Sent,
+    /// It was sent on this new dialog, which the pool has to look after.
+    Begun(ConversationHandle),
+}
 
-    async fn attempt(&self, session: &mut Session, slot: &mut BorrowedSlot) -> Result<Attempt<bool>> {
-        let Some(message) = take(session, self.id).await? else { return Ok(Attempt::Commit(false)) };
-        slot.sending([&message]);
-        let answer = conversation::send_many(session, Scope::Joined, slot.opening()?, &[&message]).await?;
+impl RowWork for Resend<'_> {
+    type Outcome = Resent;
+
+    async fn attempt(&self, session: &mut Session, slot: &mut BorrowedSlot) -> Result<Attempt<Resent>> {
+        let Some(message) = take(session, self.id).await? else {
+            return Ok(Attempt::Commit(Resent::RowIsGone));
+        };
+
+        let begins_dialog = slot.needs_kept_dialog();
+        let opening = if begins_dialog {
+            Opening::Begin(self.spec)
+        } else {
+            slot.sending([&message]);
+            slot.opening()?
+        };
+        let answer = conversation::send_many(session, Scope::Joined, opening, &[&message]).await?;
         answer.outcomes.into_iter().try_for_each(SendOutcome::into_result)?;
-        Ok(Attempt::Commit(true))
+
+        Ok(Attempt::Commit(match answer.conversation {
+            Some(dialog) if begins_dialog => Resent::Begun(dialog),
+            _ => Resent::Sent,
+        }))
     }
 }

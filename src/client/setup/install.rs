@@ -8,7 +8,7 @@ use super::tables::{Columns, Table};
 use super::verification::{Finding, Verification};
 use crate::client::connect::Session;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
-use crate::client::statements::setup_tables as texts;
+use crate::client::statements::{quoted_text, setup_tables as texts};
 use crate::client::values::Results;
 
 const SEND_PROCEDURE: &str = "procedure ssbroker.send";
@@ -64,11 +64,15 @@ async fn run_steps(session: &mut Session, wanted: Wanted<'_>) -> Result<Verifica
         // A script would fail on a table that was replaced with another. The verification names its columns.
         let is_possible = step.is_some() && may_run(part) && !before.columns.lack_any_of(part);
         if is_demanded || is_possible {
-            run(session, part, &step.map_or_else(|| part.script().to_owned(), Step::script)).await?;
+            let script = step.map_or_else(|| part.script().to_owned(), Step::script);
+            let ran = run(session, part, &script).await;
+            ran.map_err(|error| if is_possible { error } else { explain_hidden(error, part) })?;
             has_run = true;
             losses.extend(before.inventory.lost_tables(part));
-            if part == Part::Pump && before.inventory.shares_unknown_targets() {
-                log_recorded_services(session).await?;
+            if part == Part::Pump && before.inventory.shares_by_default() {
+                for notice in kept_targets(session).await? {
+                    tracing::info!("{notice}");
+                }
             }
         }
     }
@@ -83,14 +87,36 @@ async fn run_steps(session: &mut Session, wanted: Wanted<'_>) -> Result<Verifica
     Ok(after)
 }
 
-async fn log_recorded_services(session: &mut Session) -> Result<()> {
-    for service in read_names(session, texts::RECORDED_SERVICES).await? {
-        tracing::info!(
-            service,
-            "this service stays shared; if its reader ends conversations, make it separate with ssbroker.set_target"
-        );
+/// A notice for each target that an upgrade has left shared, with the statement that makes it separate.
+pub(crate) async fn kept_targets(session: &mut Session) -> Result<Vec<String>> {
+    let mut notices = Vec::new();
+    for row in read_catalog(session, texts::KEPT_TARGETS).await?.into_rows() {
+        let service: String = row.get("name")?;
+        let state = if row.get("keeps_only_keys")? {
+            "stays shared for the keys of Rust senders"
+        } else {
+            "stays shared"
+        };
+        notices.push(format!(
+            "the service {service} {state}; if its reader ends conversations, run: EXEC ssbroker.set_target {}, \
+             N'separate';",
+            quoted_text(&service)
+        ));
     }
-    Ok(())
+    Ok(notices)
+}
+
+/// A login that may not create a table often lacks only the role that would show it.
+fn explain_hidden(error: Error, part: Part) -> Error {
+    if error.kind() != ErrorKind::PermissionDenied {
+        return error;
+    }
+
+    error.with_advice(format!(
+        "the objects of sql/{} are missing or hidden from this login, and it may not create them; ask an administrator \
+         to run {CREATE_TABLES}, and to add the login's user to the role ssbroker_consumer or ssbroker_sender",
+        part.file()
+    ))
 }
 
 /// The warning for a table that has to be created again.

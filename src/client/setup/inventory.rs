@@ -90,10 +90,10 @@ impl Inventory {
         self.versions.iter().filter(|(name, _)| is_own(name)).map(|(_, version)| *version).min()
     }
 
-    /// Whether the pump still shares the dialogs to a target that it knows nothing about. Its upgrade records those.
-    pub(crate) fn shares_unknown_targets(&self) -> bool {
-        const FIRST_WITH_UNKNOWN_TARGETS: i32 = 6;
-        self.version(Part::Send).is_some_and(|version| version < FIRST_WITH_UNKNOWN_TARGETS)
+    /// Whether the pump still shares dialogs to targets that it knows nothing about. Its upgrade keeps those in use.
+    pub(crate) fn shares_by_default(&self) -> bool {
+        const FIRST_SEPARATE_BY_DEFAULT: i32 = 12;
+        self.version(Part::Pump).is_some_and(|version| version < FIRST_SEPARATE_BY_DEFAULT)
     }
 
     /// A procedure of a later version than this program's, with that version.

@@ -28,7 +28,7 @@ mod verification;
 
 pub use super::values::{QueueSettings, RouteSettings, SentBy, Validation};
 pub use declaration::Topology;
-pub(crate) use install::describe_loss;
+pub(crate) use install::{describe_loss, kept_targets};
 pub(crate) use inventory::Inventory;
 pub(crate) use parts::Part;
 pub use tables::Table;

@@ -5,10 +5,14 @@ use std::sync::LazyLock;
 use super::script::Contents;
 use crate::client::statements::setup_tables::{END_SKIPPING, REQUIRE_OWNER, SKIP_UNLESS_OWNER};
 
+/// The separator of the batches in our scripts.
+const GO: &str = "\nGO\n";
+
 /// A script, and the objects that it creates. The variants are in the order in which the scripts run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Part {
     DeadLetters,
+    Unsent,
     SharedPool,
     Sending,
     DelayedMessages,
@@ -45,8 +49,9 @@ macro_rules! part {
 }
 
 /// In the order of the variants. The titles appear in the JSON of `setup upgrade`, so they must not change.
-static PARTS: [Definition; 16] = [
+static PARTS: [Definition; 17] = [
     part!(DeadLetters, "05-dead-letters.sql", "the tables of attempts and dead letters"),
+    part!(Unsent, "05-unsent.sql", "the table of unsent messages"),
     part!(SharedPool, "06-shared-pool.sql", "the table of shared pools"),
     part!(Sending, "07-sending.sql", "the procedures for pending messages"),
     part!(DelayedMessages, "08-delayed-messages.sql", "the table of delayed messages"),
@@ -116,18 +121,29 @@ impl Part {
         PARTS[self as usize].title
     }
 
+    /// Its text without the batches of another part. `07-sending.sql` repeats `05-unsent.sql`, so that it can run alone.
+    pub(super) fn own_script(self) -> &'static str {
+        static SENDING: LazyLock<String> = LazyLock::new(|| {
+            let repeated = Vec::from_iter(Part::Unsent.script().split(GO));
+            Vec::from_iter(Part::Sending.script().split(GO).filter(|batch| !repeated.contains(batch)))
+                .join(GO)
+        });
+        if self == Self::Sending { SENDING.as_str() } else { self.script() }
+    }
+
     pub(super) fn contents(self) -> &'static Contents {
         static CONTENTS: LazyLock<Vec<Contents>> =
-            LazyLock::new(|| PARTS.iter().map(|definition| Contents::read(definition.script)).collect());
+            LazyLock::new(|| Part::all().map(|part| Contents::read(part.own_script())).collect());
         &CONTENTS[self as usize]
     }
 
     /// All parts without which this one cannot be installed.
     pub(super) fn needs(self) -> &'static [Self] {
         match self {
-            Self::Pump => &[Self::Sending, Self::DelayedMessages],
-            Self::Send | Self::Watches => &[Self::Sending, Self::DelayedMessages, Self::Pump],
-            Self::Schedules => &[Self::Sending, Self::DelayedMessages, Self::Pump, Self::Send],
+            Self::Sending => &[Self::Unsent],
+            Self::Pump => &[Self::Unsent, Self::Sending, Self::DelayedMessages],
+            Self::Send | Self::Watches => &[Self::Unsent, Self::Sending, Self::DelayedMessages, Self::Pump],
+            Self::Schedules => &[Self::Unsent, Self::Sending, Self::DelayedMessages, Self::Pump, Self::Send],
             Self::JobControl => &[Self::WorkItems],
             _ => &[],
         }
@@ -136,6 +152,7 @@ impl Part {
     /// The parts that an upgrade adds to this one, because they belong to the same feature.
     pub(super) fn extensions(self) -> &'static [Self] {
         match self {
+            Self::DeadLetters => &[Self::Unsent],
             Self::Pump => &[Self::Send, Self::Schedules, Self::Roles],
             Self::WorkItems => &[Self::JobControl],
             _ => &[],
@@ -155,8 +172,14 @@ impl Part {
 
     /// The script that creates or upgrades these parts in any database. It does nothing for a user outside db_owner.
     pub(crate) fn script_of(parts: impl IntoIterator<Item = Self>) -> String {
+        let mut parts = Self::with_needs(parts);
+        if parts.contains(&Self::Sending) {
+            // Its script has that table too.
+            parts.retain(|part| *part != Self::Unsent);
+        }
+
         let mut script = REQUIRE_OWNER.to_owned();
-        for part in Self::with_needs(parts) {
+        for part in parts {
             script.push_str(part.script());
             if part.script().contains(END_SKIPPING) {
                 script.push_str(SKIP_UNLESS_OWNER);
@@ -176,5 +199,15 @@ mod tests {
             assert_eq!(part as usize, place);
             assert!(part.needs().iter().all(|needed| *needed < part), "{part:?}");
         }
+    }
+
+    #[test]
+    fn the_script_for_sending_repeats_that_of_the_unsent_messages_but_does_not_own_their_table() {
+        let (_header, batches) = Part::Unsent.script().split_once(GO).unwrap();
+        let batches = batches.strip_suffix("SET LOCK_TIMEOUT -1;\nGO\n").unwrap();
+        assert!(Part::Sending.script().contains(batches));
+
+        assert_eq!(Vec::from_iter(Part::Unsent.contents().tables()), ["table ssbroker.unsent"]);
+        assert_eq!(Vec::from_iter(Part::Sending.contents().tables()), ["table ssbroker.sent_messages"]);
     }
 }

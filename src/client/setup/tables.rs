@@ -15,7 +15,8 @@ pub enum Table {
     /// `ssbroker.attempts` and `ssbroker.dead_letters` (`sql/05-dead-letters.sql`): for workers that
     /// dead-letter poison messages.
     DeadLetters,
-    /// `ssbroker.pool_dialogs` (`sql/06-shared-pool.sql`): for dialog pools that several processes share.
+    /// `ssbroker.pool_dialogs` (`sql/06-shared-pool.sql`): lists the dialogs of the former pools in a table. No
+    /// feature needs it.
     SharedPool,
     /// `ssbroker.unsent`, `ssbroker.sent_messages` and procedures (`sql/07-sending.sql`): for repairing
     /// dialogs and for sends under an identifier.
@@ -51,11 +52,6 @@ struct Shape {
 }
 
 impl Table {
-    /// The tables for senders, workers and a single activator. An active/standby pair also needs [`Table::Leases`].
-    /// It leaves out the pump; [`Broker::install`](crate::Broker::install) creates everything.
-    #[deprecated(since = "0.6.0", note = "use `Broker::install`, or list the tables that you need")]
-    pub const ALL: [Table; 9] = Self::WITHOUT_PUMP;
-
     /// The tables for senders, workers and a single activator.
     pub(crate) const WITHOUT_PUMP: [Table; 9] = [
         Table::DeadLetters,
@@ -94,7 +90,7 @@ impl Table {
 
 /// The tables that a script makes, as their first version had them. Our scripts give every column a line of its own.
 fn shapes(part: Part) -> impl Iterator<Item = Shape> {
-    part.script().split("CREATE TABLE [ssbroker].[").skip(1).filter_map(|rest| {
+    part.own_script().split("CREATE TABLE [ssbroker].[").skip(1).filter_map(|rest| {
         let (name, body) = rest.split_once("] (\n")?;
         let lines = body.lines().take_while(|line| line.trim() != ");");
         Some(Shape { name, columns: lines.filter_map(column).collect() })
@@ -195,8 +191,8 @@ mod tests {
             [
                 ("attempts", 5),
                 ("dead_letters", 13),
-                ("pool_dialogs", 10),
                 ("unsent", 11),
+                ("pool_dialogs", 10),
                 ("sent_messages", 3),
                 ("delayed_messages", 9),
                 ("waiters", 9),
@@ -208,7 +204,7 @@ mod tests {
                 ("leases", 6),
             ]
         );
-        assert_eq!(shapes[2].columns[0], ("pool_name", "nvarchar(64) NOT NULL".to_owned()));
+        assert_eq!(shapes[3].columns[0], ("pool_name", "nvarchar(64) NOT NULL".to_owned()));
         assert_eq!(shapes[0].columns[3], ("last_reason", "nvarchar(2000) NULL".to_owned()));
     }
 

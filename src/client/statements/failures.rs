@@ -15,22 +15,13 @@ const HOST_OF_FAILURE: &str = "CASE WHEN lease IS NULL THEN host END";
 const NO_HOST: &str = "CAST(NULL AS nvarchar(128))";
 
 /// The jobs that have failed or whose lease has run out, including those that are running again. It returns no result
-/// set if the table has no columns for jobs, or if the login may not read it.
+/// set if the login may not read the table.
 pub(crate) fn of_jobs() -> String {
     let has_failed = format!(
         "lost_leases IS NOT NULL AND (last_reason NOT LIKE N'{CANCELLED}%' OR leased_until <= SYSUTCDATETIME())"
     );
-    let query = |host| {
-        super::quoted_text(&count("[ssbroker].[work_items]", "NOLOCK", "last_reason", host, &has_failed))
-    };
-    format!(
-        "IF HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'SELECT') = 1 BEGIN \
-         IF COL_LENGTH(N'ssbroker.work_items', N'host') IS NOT NULL EXEC sp_executesql {}; \
-         ELSE IF COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NOT NULL EXEC sp_executesql {}; \
-         END;",
-        query(HOST_OF_FAILURE),
-        query(NO_HOST)
-    )
+    let query = count("[ssbroker].[work_items]", "NOLOCK", "last_reason", HOST_OF_FAILURE, &has_failed);
+    format!("IF HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'SELECT') = 1 {query}")
 }
 
 /// The failed rows of `ssbroker.retries`.

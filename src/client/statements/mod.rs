@@ -17,15 +17,14 @@ pub(crate) mod failures;
 pub(crate) mod group_locks;
 pub(crate) mod guard;
 mod handled_messages;
-mod handler_runs;
 pub(crate) mod inspect;
 pub(crate) mod isolation;
 pub(crate) mod jobs;
 pub(crate) mod later;
-mod leases;
 mod left_behind;
 mod lock_timeout;
 mod once;
+pub(crate) mod outdated;
 pub(crate) mod packed;
 mod pending;
 pub(crate) mod precheck;
@@ -36,7 +35,6 @@ pub(crate) mod schedules;
 mod sending;
 pub(crate) mod setup_objects;
 pub(crate) mod setup_tables;
-mod shared_pool;
 pub(crate) mod slots;
 #[cfg(feature = "json")]
 pub(crate) mod snapshot;
@@ -63,9 +61,7 @@ pub(crate) use delayed::{
     DelayedRow, Due, DuePage, NEXT_DUE, delay, delay_support, delete_delayed, due_messages,
 };
 pub(crate) use handled_messages::{forget_handled, note_handled};
-pub(crate) use handler_runs::{forget_runs, keep_run};
 pub(crate) use jobs::{ItemOrder, release_work_item};
-pub(crate) use leases::{release_lease, renew_lease, see_lease, take_lease};
 pub(crate) use left_behind::{
     is_dry_run, may_alter_session, may_send, may_use_conversation, rolls_back_earlier_work,
 };
@@ -93,10 +89,9 @@ pub(crate) use sending::{
     conversation_timer, end_conversation, end_with_error, send, send_batch, send_each, send_on,
 };
 pub(crate) use setup_objects::enable_queue;
-pub(crate) use shared_pool::{SlotKey, claim_free_slot, claim_slot, claim_slot_of, create_slots, fill_slot};
 pub(crate) use unsent::{
-    ENCRYPTION_MARK, count_unsent, delete_unsent, get_unsent, last_unsent, later_unsent, list_unsent,
-    purge_unsent, replace_unsent_body,
+    ENCRYPTION_MARK, count_unsent, delete_unsent, get_unsent, last_unsent, list_unsent, purge_unsent,
+    replace_unsent_body,
 };
 
 use super::values::{ConversationGroup, ConversationHandle, ServiceName, SqlValue};

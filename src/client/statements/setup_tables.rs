@@ -7,7 +7,7 @@ use crate::client::values::quote;
 /// The version of the objects that the scripts create. One procedure of each script, and of each watch, states it in
 /// a string, because migration tools remove comments. A table would be unreliable, because a test suite may empty it
 /// and an older script silently replaces procedures.
-pub(crate) const SCHEMA_VERSION: i32 = 11;
+pub(crate) const SCHEMA_VERSION: i32 = 12;
 
 /// The schema versions of those procedures that this login may read, in a database or else in the connection's own.
 /// Rows: `name`, `version`.
@@ -42,8 +42,10 @@ pub(crate) fn with_lock_timeout(statements: &str) -> String {
     format!("SET LOCK_TIMEOUT 5000;\n{statements}\nGO\nSET LOCK_TIMEOUT -1;\nGO\n")
 }
 
-/// The services that are recorded as shared. Rows: `name`.
-pub(crate) const RECORDED_SERVICES: &str = "SELECT service_name AS name FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE setting = 'recorded';";
+/// The targets that an upgrade has left shared: `name` and `keeps_only_keys`.
+pub(crate) const KEPT_TARGETS: &str =
+    "SELECT service_name AS name, CAST(IIF(setting = 'keys', 1, 0) AS bit) AS keeps_only_keys
+FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE setting IN ('exempt', 'keys') ORDER BY service_name;";
 
 /// The tables in the schema `ssbroker` that this login may change. Rows: `name`, as in [`INVENTORY`].
 pub(crate) const ALTERABLE_TABLES: &str = "SELECT N'table ssbroker.' + name AS name FROM sys.tables WITH (NOLOCK) WHERE schema_id = \

@@ -12,15 +12,6 @@ use crate::client::runtime::random_uuid;
 /// The first four bytes of every marked group id.
 const PREFIX: u32 = 0x55B0_C0DE;
 
-/// The text that starts the group id of a dialog of `send --lines`, by which `doctor` finds that dialog. It is not a
-/// [`GroupMark`], because released consumers leave the messages of an unknown mark to a requester.
-pub(crate) const LINES_GROUP_PREFIX: &str = "55B0C0DF-";
-
-/// A new group id that starts with [`LINES_GROUP_PREFIX`].
-pub(crate) fn new_lines_group() -> ConversationGroup {
-    Uuid::from_u128(0x55B0_C0DF << 96 | random_uuid().as_u128() >> 32).into()
-}
-
 /// What a marked conversation group is used for. The numbers are stored in group ids and must not change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum GroupMark {
@@ -86,12 +77,6 @@ impl GroupMark {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_group_of_lines_has_its_prefix_and_no_mark() {
-        let text = new_lines_group().to_string().to_uppercase();
-        assert!(text.starts_with(LINES_GROUP_PREFIX) && !text.starts_with(GroupMark::SQL_PREFIX), "{text}");
-    }
 
     #[test]
     fn a_mark_is_read_back_in_rust_and_by_its_prefix_in_sql() {

@@ -35,7 +35,10 @@ pub(crate) async fn forget_handled(
 /// Whether a message with an id was handled before. Records that it is handled now.
 pub(super) async fn is_repeated(delivery: &mut DeliveryRef<'_>, counters: &Counters) -> Result<bool> {
     let message = delivery.message;
-    let Some(id) = message.message_id().filter(|_| message.is_user_message()) else { return Ok(false) };
+    if !message.is_user_message() {
+        return Ok(false);
+    }
+    let Some(id) = message.message_id() else { return Ok(false) };
     let is_new = delivery.note_handled(id).await?;
     if !is_new {
         count(&counters.repeated);

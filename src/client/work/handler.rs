@@ -1,5 +1,4 @@
-//! The handler of a worker, as a trait or as a closure that returns a boxed future. Closures that own their message
-//! are in `delivery.rs`.
+//! The handler of a worker, as a trait. Closures that own their message are in `delivery.rs`.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -56,8 +55,8 @@ pub trait Handler: Send + Sync + 'static {
     }
 }
 
-/// The future a handler closure returns.
-pub type Handling<'a> = Pin<Box<dyn Future<Output = Result<(), HandlerError>> + Send + 'a>>;
+/// The future that [`AnyHandler`] returns.
+pub(crate) type Handling<'a> = Pin<Box<dyn Future<Output = Result<(), HandlerError>> + Send + 'a>>;
 
 /// A handler of any type. The delivery engine calls handlers through this trait, so that it is compiled once and not for
 /// each handler of a program.
@@ -82,31 +81,5 @@ impl<H: Handler> AnyHandler for H {
                 MessageKind::User => Ok(()),
             }
         })
-    }
-}
-
-/// A handler made of a closure; see [`handler_fn`].
-#[derive(Clone, Copy, Debug)]
-pub struct HandlerFn<F>(F);
-
-/// Makes a handler of a closure that returns a boxed future:
-/// `handler_fn(|delivery| Box::pin(async move { delivery.end().await?; Ok(()) }))`.
-#[deprecated(
-    since = "0.6.0",
-    note = "pass a function that takes a `Delivery`; use `with_state` to give it a `Sender` or other state"
-)]
-pub fn handler_fn<F>(handle: F) -> HandlerFn<F>
-where
-    F: for<'a, 'b> Fn(&'a mut DeliveryRef<'b>) -> Handling<'a> + Send + Sync + 'static,
-{
-    HandlerFn(handle)
-}
-
-impl<F> Handler for HandlerFn<F>
-where
-    F: for<'a, 'b> Fn(&'a mut DeliveryRef<'b>) -> Handling<'a> + Send + Sync + 'static,
-{
-    async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
-        (self.0)(delivery).await
     }
 }

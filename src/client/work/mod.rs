@@ -9,7 +9,6 @@
 
 mod adapters;
 mod broker_errors;
-mod by_name;
 mod circuit_breaker;
 mod cleanup;
 mod control;
@@ -36,12 +35,10 @@ pub use adapters::{with_json, with_json_and_state};
 pub use broker_errors::{WhenBrokerChanges, WhenUnavailable};
 pub use control::WorkerHandle;
 pub use dead_letters::{DeadLetter, DeadLetters};
-pub use delivery::{Delivery as OwnedDelivery, HandlerResult};
+pub use delivery::{Delivery, HandlerResult};
 pub(crate) use handled_messages::forget_handled;
 pub(crate) use handler::AnyHandler;
-#[allow(deprecated, reason = "released programs use this path")]
-pub use handler::handler_fn;
-pub use handler::{Handler, HandlerFn, Handling};
+pub use handler::Handler;
 pub use long_worker::{LongHandler, LongWorker, WorkItem};
 pub(crate) use needed_tables::verify_tables;
 pub(crate) use needed_tables::{JOB_TABLES, as_in_catalog};

@@ -16,7 +16,7 @@ pub(crate) async fn as_in_catalog(sessions: &SessionPool, queue: QueueName) -> R
 }
 
 /// The names that [`verify_tables`] must find for jobs.
-pub(crate) const JOB_TABLES: [&str; 3] = ["work_items", "jobs", "dead_letters"];
+pub(crate) const JOB_TABLES: [&str; 2] = ["work_items", "dead_letters"];
 
 /// Checks that the needed tables exist, so that a missing table is reported before the first message fails.
 pub(crate) async fn verify_tables(sessions: &SessionPool, needed: &[&str]) -> Result<()> {
@@ -42,11 +42,6 @@ pub(super) async fn find_tables(sessions: &SessionPool, needed: &[&str]) -> Resu
 
 pub(super) fn missing_table(table: &str) -> Error {
     let (script, wanted) = match table {
-        "jobs" => {
-            let text = "the table ssbroker.work_items lacks the columns for jobs: run `ssbroker setup upgrade --yes`, or \
-                        call broker.ensure_tables(&[Table::WorkItems])";
-            return Error::new(ErrorKind::ObjectMissing, text);
-        }
         "retries" => ("10-retries.sql", Table::Retries),
         "work_items" => ("11-work-items.sql", Table::WorkItems),
         "handled_messages" => ("12-handled-messages.sql", Table::HandledMessages),

@@ -35,16 +35,17 @@ impl Running {
     async fn start(&self) -> Result<Arc<Engine>> {
         let tables = find_tables(&self.sessions, &self.needed_tables).await?;
         let queue = as_in_catalog(&self.sessions, self.for_engine.queue.clone()).await?;
-        let settings = EngineSettings { queue, ..self.for_engine.clone() };
+        let fails_when_blocked = self.settings.idle.is_some();
+        let settings = EngineSettings { queue, fails_when_blocked, ..self.for_engine.clone() };
         let engine = Engine::new(settings, Arc::clone(&self.control.counters));
 
         let has_dead_letters = engine.load_attempts_with(&self.sessions, tables).await?;
         if !has_dead_letters && !self.settings.poison_is_chosen {
             tracing::warn!(
                 queue = &*engine.queue,
-                "there is no dead-letter table, so a message that fails three times ends its conversation or \
-                 stops the worker; call broker.ensure_tables(&[Table::DeadLetters]) or run sql/05-dead-letters.sql \
-                 or {CREATE_TABLES}"
+                "there is no dead-letter table, so a message that keeps failing stays in the queue and holds up its \
+                 conversation group; call broker.ensure_tables(&[Table::DeadLetters]) or run sql/05-dead-letters.sql \
+                 or {CREATE_TABLES}; if the table exists, add the login's user to the role ssbroker_consumer"
             );
         }
         Ok(Arc::new(engine))

@@ -139,7 +139,6 @@ impl Settings {
         let is_ordered = !self.runs_jobs;
         [
             (self.runs_jobs, "work_items"),
-            (self.runs_jobs, "jobs"),
             (is_ordered && (parks || policy.has_ledger()), "attempts"),
             (parks || self.runs_jobs, "dead_letters"),
             (is_ordered && policy.retries().is_some(), "retries"),
@@ -294,9 +293,8 @@ impl<H: Handler> Worker<H> {
     /// For [jobs](Self::jobs), the attempts of the policy replace the day of retries, so `PoisonPolicy::default()` means
     /// three. The delay keeps growing unless the policy names one.
     ///
-    /// In a database without that table ([`Table::DeadLetters`](crate::client::Table::DeadLetters)), a
-    /// conversation that is not shared and has carried only the failed message is ended with an error. On any other
-    /// conversation the message stays queued and the worker stops with an error.
+    /// In a database without that table ([`Table::DeadLetters`](crate::client::Table::DeadLetters)), a failed
+    /// message stays queued by default, unless it is a request. Its caller then gets the error.
     ///
     /// # Examples
     /// ```no_run

@@ -3,7 +3,6 @@
 //! [`Worker::run_until`] starts one reader for each conversation group or job that is worked on at the same time
 //! (`reader.rs`) and supervises them (`tasks.rs`). Its settings are in `settings.rs`.
 
-use std::future::Future;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -37,9 +36,9 @@ use crate::client::values::QueueName;
 /// gives a message type a handler of its own.
 ///
 /// A message that fails all its attempts moves to the dead letters
-/// ([`Table::DeadLetters`](crate::Table::DeadLetters)). Without that table, the worker ends the message's conversation
-/// with an error if it is not shared and has carried no other message. Otherwise the message stays in the queue and the
-/// worker stops with an error.
+/// ([`Table::DeadLetters`](crate::Table::DeadLetters)). Without that table, the caller of a request gets the error.
+/// Any other message stays in the queue and is tried again, at first after a second and later once a minute. It holds up
+/// its conversation group, and the worker goes on with the others.
 ///
 /// Everything it holds is bounded: one batch of at most 16 MiB for each reader, 10,000 remembered failures and
 /// the broker's connection pool.
@@ -101,8 +100,9 @@ impl<H: Handler> Worker<H> {
     /// retrying does not fix. If the server is unreachable, the worker waits for it, even at startup.
     ///
     /// # Errors
-    /// [`ErrorKind::Handler`](crate::ErrorKind::Handler) for a message that can be neither handled nor dead-lettered;
-    /// it stays on the queue. [`ErrorKind::Config`](crate::ErrorKind::Config) for settings that contradict each other.
+    /// [`ErrorKind::Handler`](crate::ErrorKind::Handler) if a worker that exits when it is idle has only messages
+    /// left that can be neither handled nor dead-lettered; they stay on the queue.
+    /// [`ErrorKind::Config`](crate::ErrorKind::Config) for settings that contradict each other.
     /// Otherwise an error that retrying does not fix: the queue is disabled or missing at startup, a permission or a
     /// table is missing, or the login is rejected. Once the worker has read its queue, it retries after any other server
     /// error. The error is also logged, and messages in flight return to the queue.
@@ -121,6 +121,7 @@ impl<H: Handler> Worker<H> {
     pub async fn run_until<S: IntoFuture>(self, shutdown: S) -> Result<StopReason> {
         let Self { sessions, queue, routes, settings, control, stop_request, report, .. } = self;
         let counting = report.clone().map(|report| Counting::start(report, Arc::clone(&control.counters)));
+        let waits = Report::report_waits(report.clone());
         let tasks = spawn_tasks(sessions, queue, routes, settings, Arc::clone(&control), report)?;
 
         let shutdown = async { drop(stop_request.run_until_cancelled(shutdown.into_future()).await) };
@@ -128,6 +129,7 @@ impl<H: Handler> Worker<H> {
             biased;
             outcome = supervise(tasks, &control, settings.shutdown_budget, shutdown) => outcome,
             never = Counting::run(counting) => match never {},
+            never = waits => match never {},
         }
     }
 
@@ -148,15 +150,6 @@ impl<H: Handler> Worker<H> {
     /// ```
     pub async fn run_forever(self) -> Result<StopReason> {
         self.run_until(std::future::pending::<()>()).await
-    }
-
-    /// The earlier form of [`run_until`](Worker::run_until).
-    ///
-    /// # Errors
-    /// As [`run_until`](Worker::run_until).
-    #[deprecated(since = "0.6.0", note = "use `run_until` or `run_forever`")]
-    pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
-        self.run_until(shutdown).await
     }
 }
 

@@ -4,17 +4,21 @@
 use super::faults::{handler, unfit};
 use super::stage::{QUICK, Stage, lines};
 use crate::activator::daemon::{Daemon, parse};
-use crate::activator::site::status;
-use crate::support::{eventually, require, run_script};
+use crate::activator::site::{cured, status, warning};
+use crate::support::{eventually, require, run_script, until};
 use ssbroker::activator::Record;
+use ssbroker::activator::launch::Outcome;
 use ssbroker::client::Dialog;
 use std::fs;
 
-/// Reads just enough of its first message to get the id, answers "done", and exits.
+/// Reads just enough of its first message to get the id, answers "done", and exits. Its successor gets no message.
 const HASTY: &str = r#"
 import os, re, sys
 data = b""
-while not (found := re.search(rb'\n\{"id":([0-9]+),', data)): data += os.read(0, 100)
+while not (found := re.search(rb'\n\{"id":([0-9]+),', data)):
+    more = os.read(0, 100)
+    if not more: sys.exit()
+    data += more
 open(sys.argv[2], "a").write("fed\n")
 os.write(1, b'{"id":%s,"done":true}\n' % found[1])
 os._exit(0)
@@ -28,9 +32,8 @@ async fn a_decision_holds_though_its_message_was_not_read_to_the_end() {
     // More than a pipe holds.
     stage.send(&"x".repeat(500_000)).await;
     stage.until(&stage.waiting_sql(), 0).await;
-    let reason = daemon.until(|records: &[Record]| unfit(records).pop()).await;
-    // The reason depends on which of the handler's two pipes the activator finds closed first.
-    assert!(["does not read", "closed its"].iter().any(|told| reason.contains(told)), "{reason}");
+    assert_eq!(daemon.outcomes(1).await[0], Outcome::Code(0));
+    assert_eq!(unfit(&daemon.records()), [""; 0], "an exit with 0 after a decision is no failure");
     daemon.stop().await;
     assert_eq!(lines(&stage.file("log")), ["fed"], "it is settled the first time");
     assert!(stage.dead_letters().await.is_empty());
@@ -147,8 +150,9 @@ async fn a_message_that_cannot_be_given_up_is_told_and_those_before_it_are_settl
     let keys = format!("{QUICK}\nfeed = {{ retry = \"10ms\", attempts = 1 }}");
     let daemon = stage.python(&handler("os._exit(9)"), &keys);
     assert_eq!(stage.replies(1).await[0].1, "one");
-    let told = |reason: &String| reason.contains("no dead-letter table");
-    daemon.until(|records: &[Record]| unfit(records).iter().any(told).then_some(())).await;
+    assert!(
+        warning(&stage.file("state"), "fed", "consumer-blocked").await.text.contains("no dead-letter table")
+    );
     assert_eq!(stage.number(&stage.waiting_sql()).await, 1, "it is still there");
     run_script(&stage.objects.broker, include_str!("../../../sql/05-dead-letters.sql")).await;
     stage.until(&stage.waiting_sql(), 0).await;
@@ -156,6 +160,27 @@ async fn a_message_that_cannot_be_given_up_is_told_and_those_before_it_are_settl
     daemon.stop().await;
     let fed = lines(&stage.file("log"));
     assert_eq!(fed.iter().filter(|line| line.starts_with("one")).count(), 1, "it was committed: {fed:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_missing_dead_letter_table_is_no_crash_loop_and_the_feed_resumes_when_it_exists() {
+    require!("python3");
+    let stage = Stage::new().await;
+    let state = stage.file("state");
+    stage.objects.broker.batch("DROP TABLE [ssbroker].[dead_letters];").await.unwrap();
+    stage.send("bad").await;
+    let keys = format!("{QUICK}\nfeed = {{ retry = \"10ms\", attempts = 1 }}");
+    let daemon = stage.python(&handler("say(id=i, fail='no')"), &keys);
+
+    warning(&state, "fed", "consumer-blocked").await;
+    until("another attempt", || lines(&stage.file("log")).len() > 1).await;
+    let app = status(&state).await.unwrap().apps.remove(0);
+    assert!(app.failures == 0 && app.warnings.iter().all(|it| it.id != "crash-loop"), "{app:?}");
+
+    run_script(&stage.objects.broker, include_str!("../../../sql/05-dead-letters.sql")).await;
+    cured(&state, "fed", "consumer-blocked").await;
+    stage.until("SELECT COUNT(*) AS n FROM [ssbroker].[dead_letters]", 1).await;
+    assert_eq!(unfit(&daemon.stop().await), [""; 0]);
 }
 
 /// Answers each message with its body.

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use ssbroker::client::{Body, Envelope};
 
 use super::stage::{QUICK, Stage, lines};
-use crate::support::require;
+use crate::support::{Log, require};
 
 /// Logs each line with the contents of its file, and replies "ö" with a byte order mark, CRLF and blank lines.
 const UNTIDY: &str = r#"
@@ -44,12 +44,12 @@ async fn text_is_detected_and_envelopes_are_unpacked() {
     let bodies = [Body::utf16("Привет"), Body::bytes(*b"M\xfcller"), packed("{}"), packed(&large)];
     let (fed, replies) = feed(&bodies, "file_above = \"100B\"").await;
     assert_eq!(fed[0]["body"], json!({"text": "Привет", "encoding": "utf-16"}));
-    assert_eq!(fed[1]["body"], json!({"text": "Müller", "encoding": "windows-1252"}));
+    assert_eq!(fed[1]["body"], json!({"base64": "TfxsbGVy"}));
     assert_eq!(fed[2]["body"], json!({"text": "{}", "encoding": "utf-8"}));
     assert_eq!(fed[3]["body"], json!({"file": large, "encoding": "utf-8"}));
     let tenants: Vec<_> = fed.iter().map(|line| line["headers"]["tenant"].as_str()).collect();
     assert_eq!(tenants, [None, None, Some("7"), Some("7")]);
-    assert_eq!(replies, [&b"\xf6\0"[..], b"\xf6", b"\xc3\xb6", b"\xc3\xb6"]);
+    assert_eq!(replies, [&b"\xf6\0"[..], b"\xf6\0", b"\xc3\xb6", b"\xc3\xb6"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -59,4 +59,22 @@ async fn a_named_encoding_turns_detection_off() {
     assert_eq!(fed[0]["body"], json!({"text": "歯", "encoding": "utf-16"}));
     assert_eq!(fed[1]["body"], json!({"base64": "b2Rk"}));
     assert_eq!(replies, [b"\xf6\0", b"\xf6\0"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn any_code_page_can_be_named() {
+    require!("python3");
+    let (fed, replies) = feed(&[Body::bytes(*b"H\xf8ivna")], "encoding = \"cp1250\"").await;
+    assert_eq!(fed[0]["body"], json!({"text": "Hřivna", "encoding": "windows-1250"}));
+    assert_eq!(replies, [b"\xf6"]);
+}
+
+#[tokio::test]
+async fn unreadable_bodies_cause_one_warning_unless_bytes_are_asked_for() {
+    require!("python3");
+    for (settings, warnings) in [("batch = 1", 1), ("encoding = \"bytes\"", 0)] {
+        let log = Log::capture();
+        feed(&[Body::bytes(*b"M\xfcller"), Body::bytes(*b"H\xf8ivna")], settings).await;
+        assert_eq!(log.lines_with("set `encoding`").len(), warnings, "{settings}");
+    }
 }

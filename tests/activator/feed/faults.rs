@@ -199,7 +199,7 @@ async fn without_the_table_a_dead_message_ends_its_conversation_and_nothing_else
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_the_table_a_dead_message_with_others_behind_it_stops_the_feed_and_deletes_nothing() {
+async fn without_the_table_a_dead_message_with_others_behind_it_deletes_nothing_and_the_feed_goes_on() {
     require!("python3");
     let stage = Stage::new().await;
     let drop_tables = "DROP TABLE [ssbroker].[attempts]; DROP TABLE [ssbroker].[dead_letters];";
@@ -208,8 +208,11 @@ async fn without_the_table_a_dead_message_with_others_behind_it_stops_the_feed_a
     stage.send_on(&bad, "behind it").await;
     let keys = format!("{QUICK}\nfeed = {{ retry = \"10ms\", attempts = 2, dead_letter = \"end\" }}");
     let daemon = stage.python(&handler("os._exit(1)"), &keys);
-    let names_the_table = |reason: &String| reason.contains("no dead-letter table");
-    daemon.until(|records: &[Record]| unfit(records).iter().any(names_the_table).then_some(())).await;
+    assert!(
+        warning(&stage.file("state"), "fed", "consumer-blocked").await.text.contains("no dead-letter table")
+    );
+    let good = stage.send("good").await;
+    assert_eq!(stage.replies(1).await, [(good.handle(), "good".to_owned())]);
     daemon.stop().await;
     assert_eq!(stage.number(&stage.waiting_sql()).await, 2);
     assert!(stage.queue_is_on().await);

@@ -114,8 +114,7 @@ async fn a_script_without_alter_database_runs_in_a_transaction_and_has_no_object
 #[ignore = "slow, portable"]
 async fn a_minimal_installation_delivers_without_a_pump_and_without_a_warning() {
     let endpoint = Endpoint::start(|_| Answer::status(204));
-    let program = crate::activator::daemon::program();
-    let launch = format!("--kind launch -- {} receive orders_queue --wait 100ms", program.display());
+    let launch = format!("--kind launch -- {} receive orders_queue --wait 100ms", support::quoted_program());
     for handler in ["--language shell", &format!("--jobs --url {}", endpoint.url()), &launch] {
         let user = Newcomer::new().await;
         if handler == launch {

@@ -34,20 +34,29 @@ async fn only_a_listed_status_finishes_a_message() {
 }
 
 #[tokio::test]
-async fn a_web_page_that_finishes_messages_raises_one_warning() {
-    tokio::join!(expect_one_warning("jobs = true"), expect_one_warning(""));
+async fn a_web_page_finishes_no_message() {
+    let document = "\u{feff}<!-- offline -->\n<!DOCTYPE html><p>Back soon";
+    tokio::join!(
+        expect_second_request("jobs = true", "<h1>Back soon</h1>"),
+        expect_second_request("", document),
+        expect_second_request("http.reply = 'DEFAULT'", document),
+    );
 }
 
-async fn expect_one_warning(mode: &str) {
+async fn expect_second_request(keys: &str, page: &'static str) {
     let stage = stage().await;
-    let endpoint = Endpoint::start(|seen| html(seen.text()));
-    stage.send(&["<h1>Back soon</h1>", "<!DOCTYPE html>", "ok"]).await;
-    let activator = stage.process(&endpoint.url(), mode);
-    until(&stage.state(), APP, |app| app.handled.filter(|count| *count == 3)).await;
-    assert!(warning(&stage.state(), APP, "html-response").await.cure.contains("http.success"));
+    let endpoint = Endpoint::start(move |seen| match seen.header("ssbroker-attempt") {
+        "1" => html(page),
+        _ => Answer::status(204),
+    });
+    stage.send(&["mail"]).await;
+    let activator = stage.process(&endpoint.url(), &format!("{keys}\nhttp.retry = '10ms'"));
+    until(&stage.state(), APP, |app| app.last_success.clone()).await;
     stop(activator).await;
+
+    assert_eq!(endpoint.texts(), ["mail"; 2], "{keys}");
     let log = std::fs::read_to_string(stage.path("log")).unwrap();
-    assert_eq!(log.matches("with an HTML page").count(), 1, "{log}");
+    assert!(log.contains("with an HTML page") && log.contains("http.success = [200]"), "{log}");
 }
 
 #[tokio::test]
@@ -70,16 +79,19 @@ async fn a_message_whose_commit_is_always_cut_raises_a_warning_until_it_is_commi
 }
 
 #[tokio::test]
-async fn plain_text_and_a_chosen_status_raise_no_warning() {
-    let endpoint = Endpoint::start(|seen| html(seen.text()));
-    for (body, keys) in [("ok", "jobs = true"), ("<html>", "jobs = true\nhttp.success = [200]"), ("ok", "")] {
+async fn plain_text_a_reply_in_xml_and_a_page_with_a_chosen_status_are_successes() {
+    for (body, keys) in [
+        ("ok", "jobs = true"),
+        ("<html>", "jobs = true\nhttp.success = [200]"),
+        ("<quote>5</quote>", "http.reply = 'DEFAULT'"),
+    ] {
         let stage = stage().await;
+        let endpoint = Endpoint::start(|seen| html(seen.text()));
         stage.send(&[body]).await;
         let daemon = stage.daemon(&endpoint.url(), keys);
         until(&stage.state(), APP, |app| app.last_success.clone()).await;
-        let warnings = until(&stage.state(), APP, |app| Some(app.warnings.clone())).await;
-        assert!(warnings.iter().all(|warning| warning.id != "html-response"), "{keys}");
         daemon.stop().await;
+        assert_eq!(endpoint.texts(), [body], "{keys}");
     }
 }
 

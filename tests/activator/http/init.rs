@@ -153,9 +153,8 @@ async fn the_granted_permissions_suffice_to_reply_and_to_dead_letter() {
 #[ignore = "slow, portable"]
 async fn four_commands_lead_to_a_message_at_a_feed_or_launch_handler() {
     let feed = r#"-- sh -c 'read -r hello; read -r line; echo "$line" > got'"#.to_owned();
-    let program = crate::activator::daemon::program();
-    let launch =
-        format!("--kind launch -- sh -c '{} receive $SSBROKER_QUEUE --max 1 > got'", program.display());
+    let program = support::quoted_program();
+    let launch = format!(r#"--kind launch -- sh -c '"$0" receive $SSBROKER_QUEUE --max 1 > got' {program}"#);
     for handler in [feed, launch] {
         let user = Newcomer::new().await;
         let (activator, commands) = user.follow(&format!("--login ea --dir app {handler}")).await;
@@ -208,7 +207,7 @@ async fn invalid_arguments_write_nothing_and_existing_files_are_kept() {
         ("activator init orders --kind http -- handler", "needs --url"),
         (&format!("{init} --language shell"), "python, node or csharp"),
         ("activator init orders --language node --url https://example.test/", "http://127.0.0.1"),
-        ("activator init orders --language node --kind launch", "--kind launch"),
+        ("activator init orders --language node --kind launch", "instead of --language"),
         ("activator init orders --language node -- handler", "cannot be used with"),
         (&format!("{init} --add"), "without --add"),
         (&format!("{init} --watch a --watch A"), "would be invalid"),
@@ -272,8 +271,8 @@ async fn adding_keeps_the_bytes_of_the_configuration_and_rejects_a_duplicate() {
     let windows = format!("\u{feff}{}", written.replace('\n', "\r\n"));
     let files = [
         Body::utf8(written.replace('\n', "\r")),
-        Body::utf8(&*windows),
-        Body::utf16(&windows),
+        Body::bytes(windows.as_bytes()),
+        Body::text(&windows, ssbroker::client::TextEncoding::Utf16),
         Body::utf8(written),
     ];
     let big_endian = Vec::from_iter(windows.encode_utf16().flat_map(u16::to_be_bytes));

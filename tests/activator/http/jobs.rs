@@ -87,9 +87,11 @@ async fn a_job_has_ten_minutes_by_default_and_a_silent_handshake_still_fails_as_
     let timeouts = ["", "jobs = true", "jobs = true\nhttp.timeout = \"1d\""].map(timeout);
     assert_eq!(timeouts, [15, 600, 86_400].map(Duration::from_secs));
     stage.send(&["one"]).await;
-    let daemon = stage.daemon(&url, "jobs = true\nhttp.timeout = \"400ms\"");
+    // The machine may have no certificate authorities.
+    std::fs::write(stage.path("ca.pem"), crate::support::some_certificate()).unwrap();
+    let activator = stage.process(&url, "jobs = true\nhttp.timeout = '400ms'\nhttp.ca = 'ca.pem'");
     stage.until_rows("ssbroker.work_items WHERE last_reason LIKE 'cannot connect%'", 1).await;
-    daemon.stop().await;
+    stop(activator).await;
 }
 
 #[tokio::test]

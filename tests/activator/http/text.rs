@@ -2,7 +2,7 @@
 
 use ssbroker::client::{Body, Envelope};
 
-use super::stage::Stage;
+use super::stage::{Stage, stop};
 use crate::activator::endpoint::{Answer, Endpoint};
 
 fn xml(encoding: &str) -> String {
@@ -88,4 +88,21 @@ async fn a_request_has_an_encoded_url_the_key_and_the_headers_of_the_envelope() 
         seen.header("ssbroker-header-authorization") == "no" && !seen.headers.contains_key("authorization")
     );
     daemon.stop().await;
+}
+
+#[tokio::test]
+async fn an_unreadable_body_is_posted_unchanged_with_one_warning() {
+    let (stage, endpoint) = (Stage::new().await, Endpoint::start(|_| Answer::status(204)));
+    let dialog = stage.send(&[]).await;
+    for _ in 0..3 {
+        dialog.send("DEFAULT", latin1("Müller")).await.unwrap();
+    }
+    let activator = stage.process(&endpoint.url(), "");
+    for seen in endpoint.requests(3).await {
+        assert_eq!(seen.header("content-type"), "application/octet-stream");
+        assert_eq!(seen.body, latin1("Müller"));
+    }
+    stop(activator).await;
+    let log = std::fs::read_to_string(stage.path("log")).unwrap();
+    assert_eq!(log.matches("set `encoding`").count(), 1, "{log}");
 }

@@ -61,6 +61,28 @@ async fn a_message_that_should_have_left_half_a_minute_ago_is_not_flowing() {
 }
 
 #[tokio::test]
+async fn a_watch_has_the_problems_of_its_queue_on_every_page() {
+    let server = AtServer::start("CREATE TABLE dbo.Orders (id int PRIMARY KEY);").await;
+    let ended = server.run(&["watch", "add", "dbo.Orders", "--capture", "trigger", "--yes"]).await;
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    server.owner.ensure_tables(&[Table::Retries]).await.unwrap().into_result().unwrap();
+    let console = Console::start(&server).await;
+    console.shows("/watches", &["class=\"badge good\">healthy"]).await;
+
+    // Only the console counts a retry as a problem, as it does a backlog of half a minute.
+    let retry = "INSERT INTO ssbroker.retries (queue_name, due, attempts, retries, last_reason, conversation_group_id, \
+            conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation, priority) \
+        VALUES (N'[ssbroker_watch].[Orders]', DATEADD(hour, 1, SYSUTCDATETIME()), 1, 1, N'no index', NEWID(), NEWID(), 0, \
+            N's', N'DEFAULT', N'DEFAULT', N'N', 5);";
+    server.batch(retry).await;
+
+    let badge = "class=\"badge warning\">retries-waiting";
+    console.shows("/watches", &[badge]).await;
+    console.shows("/watch?name=Orders", &[badge, "no index"]).await;
+    console.shows("/map", &["class=\"node watch warning\""]).await;
+}
+
+#[tokio::test]
 async fn the_search_box_finds_a_message_and_links_to_its_page() {
     let server = start_with_messages().await;
     let console = Console::start(&server).await;
@@ -77,5 +99,6 @@ async fn the_search_box_finds_a_message_and_links_to_its_page() {
             page.split_once(&format!("\">{label}</a>")).unwrap_or_else(|| panic!("{label}: {page}"));
         console.shows(&before.rsplit('"').next().unwrap().replace("&amp;", "&"), &[body]).await;
     }
+    console.shows("/find?q=+ann%3A+%3Cjob%3E+", &["Job 1"]).await;
     console.shows("/find?q=%22%3E%3Cb%3E", &["No message was found", "value=\"&quot;&gt;&lt;b&gt;\""]).await;
 }

@@ -123,7 +123,13 @@ async fn a_queue_is_limited_and_resumed_and_its_backlog_is_moved_only_during_a_p
     // The form was opened before max running was set.
     let form =
         |rate| [("action", "set"), ("max-running", "none"), ("old-max-running", "none"), ("rate", rate)];
-    submit(&form("fast"), "a rate is a number").await;
+    let invalid = [&[("queue", "[dbo].[OrderQueue]"), ("keep", "2d")][..], &form("fast")].concat();
+    let rejected = console.post("/retries/settings", &invalid).await;
+    let page = rejected.text();
+    assert!(rejected.status == 422 && page.contains("a rate is a number"), "{page}");
+    let kept = ["rate", "keep", "max-running", "old-max-running"].map(|name| field(&page, name));
+    assert_eq!(kept, ["fast", "2d", "none", "none"]);
+
     submit(&form("5/s"), "max running 3, rate 5/s").await;
     submit(&[("action", "resume")], "Resumed").await;
     assert_eq!(number(&server, "SELECT COUNT(paused) FROM ssbroker.job_queues").await, 0);
@@ -154,8 +160,19 @@ async fn a_cancelled_job_is_no_failure_even_after_it_is_requeued() {
         assert_eq!(server.run(command).await.code, Some(0));
     }
     let console = Console::start(&server).await;
-    let tile = |count: &str| format!("dead-letters\">{count}</a>");
-    console.shows("/", &[&tile("0"), "pending for 1 failed message; the most common error: down"]).await;
+    let tile = |count: &str| format!("dead-letters?cause=failed\">{count}</a>");
+    let page =
+        console.shows("/", &[&tile("0"), "pending for 1 failed message; the most common error: down"]).await;
+
+    // Each count leads to a list of the same length.
+    assert!(page.contains("only=jobs\">1</a>") && page.contains("only=retries\">1</a>"), "{page}");
+    for only in ["jobs", "retries"] {
+        let list = console.shows(&format!("/retries?only={only}"), &[&tab("Unfinished", 1), ">cy<"]).await;
+        assert!(!list.contains(">ann<"), "{list}");
+        console.shows(&link(&list, ">Cancel all…"), &["Cancel 1 message?"]).await;
+    }
+    console.shows("/dead-letters?cause=failed", &["Nothing matches"]).await;
+
     add_letters(&server, "SELECT N'bad' FROM GENERATE_SERIES(1, 1001)").await;
     console.shows("/", &[&tile("1,001")]).await;
 }
@@ -172,6 +189,9 @@ async fn a_failed_job_has_a_tab_and_keeps_its_id() {
     assert!(!page.contains(">ann<") && !page.contains(">eve<"), "{page}");
     console.shows("/find?q=bob", &[JOB_ID, "Dead letter 1"]).await;
     console.shows("/dead-letters/message?id=1", &["Job id</dt><dd>2<"]).await;
+
+    let cancelled = console.shows("/retries/job?id=jobs-1", &["This job was cancelled"]).await;
+    console.shows(&link(&cancelled, ">Open dead letter 2<"), &["Job id</dt><dd>1<"]).await;
 
     // The tab's buttons spare the cancelled job, which it does not show.
     let delete = "/dead-letters/confirm?cause=failed&amp;action=delete";

@@ -183,6 +183,7 @@ async fn add_letters(server: &AtServer, reasons: &str) {
 }
 
 async fn send(server: &AtServer, body: Body) {
+    server.owner.share_dialogs("//shop/orders");
     let sender = server.owner.sender("//shop/web", "//shop/orders").contract("//shop/order");
     sender.key(1).send("//shop/new", body).await.unwrap();
 }
@@ -449,6 +450,7 @@ async fn an_unsent_message_is_edited_and_resent() {
 async fn a_queue_shows_its_delayed_messages_and_what_blocks_a_conversation() {
     let server = start_with_tables().await;
     server.owner.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
+    server.owner.share_dialogs("//shop/orders");
     let sender = server.owner.sender("//shop/web", "//shop/orders").contract("//shop/order");
     sender.delay(std::time::Duration::from_secs(3_600)).send("//shop/new", "later").await.unwrap();
     send(&server, Body::utf8("first")).await;

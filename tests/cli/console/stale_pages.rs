@@ -36,6 +36,20 @@ async fn an_open_editor_does_not_change_a_letter_that_was_requeued() {
 }
 
 #[tokio::test]
+async fn the_editor_saves_no_body_that_it_could_not_open_again() {
+    let server = start_with_tables().await;
+    add_letters(&server, "SELECT N'no'").await;
+    let (console, address) = (Console::start(&server).await, "/dead-letters/message?id=1");
+    let page = console.shows(address, &["Edit the body", "were read at"]).await;
+
+    let body = "00".repeat(300_000);
+    let rejected = console.post(address, &[("version", field(&page, "version")), ("body", &body)]).await;
+    let page = rejected.text();
+    assert!(rejected.status == 422 && page.contains("larger than 256.00 KiB") && page.contains(&body));
+    assert_eq!(number(&server, &format!("{LETTERS} WHERE message_body = 0x0000002A")).await, 1);
+}
+
+#[tokio::test]
 async fn of_two_edits_at_the_same_time_only_one_is_saved() {
     let server = start_with_tables().await;
     add_letters(&server, "SELECT N'no'").await;

@@ -11,7 +11,7 @@ const TESTS: [&str; 4] = [
     "client::connecting::collations::the_test_database_has_the_collation_that_is_asked_for",
     "client::workers::dead_letters::a_letter_that_is_handed_back_goes_through_the_handler_on_its_old_conversation",
     "client::sending::delayed::a_refused_delayed_message_goes_to_the_unsent_table_and_does_not_hold_up_the_others",
-    "client::pools::shared_pools::a_process_that_starts_later_goes_on_with_the_dialogs_of_those_before",
+    "client::pools::replicas::a_key_keeps_its_dialog_across_a_crash_and_a_rolling_restart",
 ];
 
 #[test]

@@ -23,6 +23,7 @@ const TO: &str = "//soak/target";
 const PATIENCE: Duration = Duration::from_secs(60);
 
 fn sender(broker: &Broker) -> Sender {
+    broker.share_dialogs(TO);
     broker.sender(FROM, TO).contract(CONTRACT)
 }
 
@@ -41,23 +42,21 @@ async fn fill_pool(broker: &Broker) {
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn a_sender_moves_to_the_new_primary_without_an_error() {
     let stage = Stage::set_on(Embedded::start().await).await.unwrap();
-    stage.broker.ensure_tables(&[Table::SharedPool, Table::Sending]).await.unwrap().into_result().unwrap();
+    stage.broker.ensure_tables(&[Table::Sending]).await.unwrap().into_result().unwrap();
     let destination = Destination::new(FROM, TO).unwrap().contract(CONTRACT).unwrap();
     let mut sent = 0;
-    for options in [PoolOptions::default(), PoolOptions::default().shared("pool")] {
-        let pool = stage.broker.dialog_pool(options).unwrap();
-        // The first call begins the dialog. The others have a statement of their own for each size.
-        for count in [1, 1, 5, 250] {
-            fill_pool(&stage.broker).await;
-            stage.server.emulator.faults().fail_over_leaving_secondary();
-            let outcomes =
-                pool.sender(FROM, TO).contract(CONTRACT).send_all(pairs(&messages(count))).await.unwrap();
-            assert!(outcomes.iter().all(|outcome| outcome.is_sent()), "{:?}", outcomes[0]);
-            sent += count as i32;
-        }
+    stage.broker.share_dialogs(TO);
+    let pool = stage.broker.dialog_pool(PoolOptions::default()).unwrap();
+    // The first call begins the dialog. The others have a statement of their own for each size.
+    for count in [1, 1, 5, 250] {
+        fill_pool(&stage.broker).await;
+        stage.server.emulator.faults().fail_over_leaving_secondary();
+        let outcomes =
+            pool.sender(FROM, TO).contract(CONTRACT).send_all(pairs(&messages(count))).await.unwrap();
+        assert!(outcomes.iter().all(|outcome| outcome.is_sent()), "{:?}", outcomes[0]);
+        sent += count as i32;
     }
     stage.server.emulator.faults().fail_over_leaving_secondary();
     let once = [(Uuid::new_v4(), messages(1).remove(0))];

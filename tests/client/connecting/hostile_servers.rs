@@ -206,6 +206,7 @@ fn impatient_question(options: BrokerOptions) -> BrokerOptions {
 
 /// Case C128: a login with an endless response times out, and the response is not buffered. Memory is measured in a
 /// separate process.
+#[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn c128_an_endless_answer_to_a_login_takes_no_memory() {
     let (recording, server) = (recorded().await, FakeServer::start().await);
@@ -228,6 +229,7 @@ async fn c128_an_endless_answer_to_a_login_takes_no_memory() {
 const PORT: &str = "SSBROKER_TEST_ENDLESS_LOGIN";
 
 /// Not a test: the process whose memory is measured.
+#[cfg(target_os = "linux")]
 #[tokio::test]
 #[ignore = "runs as a child process of another test"]
 async fn endless_login() {

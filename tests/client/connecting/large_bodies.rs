@@ -138,7 +138,7 @@ async fn c131_an_answer_may_be_cut_into_packets_anywhere() {
 }
 
 /// Case C131: what receiving or sending a large body costs, measured in a process of its own.
-#[cfg(unix)]
+#[cfg(target_os = "linux")]
 #[tokio::test]
 #[ignore = "slow"]
 async fn c131_a_large_body_costs_at_most_three_times_its_size() {
@@ -163,7 +163,7 @@ async fn c131_a_large_body_costs_at_most_three_times_its_size() {
 const TASK: &str = "SSBROKER_TEST_LARGE_BODY";
 
 /// Not a test: the process whose memory is measured.
-#[cfg(unix)]
+#[cfg(target_os = "linux")]
 #[tokio::test]
 #[ignore = "runs as a child process of another test"]
 async fn measured_process() {

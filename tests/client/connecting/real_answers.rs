@@ -154,7 +154,7 @@ async fn messages_survive_every_form_of_an_answer() {
             }
         });
         let text = format!("{direct};Server=127.0.0.1,{port};Encrypt=danger_plaintext;Packet Size={size}");
-        let broker = Broker::connect(&text).await.unwrap();
+        let broker = crate::support::sharing(Broker::connect(&text).await.unwrap(), &["orders"]);
         let sent =
             broker.sender("web", "orders").send_all(bodies.clone().map(|body| ("DEFAULT", body))).await;
         assert!(sent.unwrap().iter().all(|outcome| outcome.is_sent()));

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use ssbroker::client::{
-    Broker, BrokerOptions, Encryption, ErrorKind, QueueLocation, QueueName, Result, TokenProvider,
+    Broker, BrokerOptions, Encryption, ErrorKind, QueueLocation, QueueName, Result, TokenProvider, test_hooks,
 };
 use ssbroker_emulator::{Fault, Trigger};
 
@@ -118,7 +118,7 @@ async fn m061_looks_do_not_wait_for_open_transactions() {
         assert!(status.state.is_some(), "{status:?}");
         let location = QueueLocation::from(queue);
         assert!(!broker.has_ready_messages(&location).await.unwrap());
-        assert_eq!(broker.ready_queues(std::slice::from_ref(&location)).await.unwrap(), [false]);
+        assert_eq!(test_hooks::ready_queues(broker, std::slice::from_ref(&location)).await.unwrap(), [false]);
         assert!(broker.inspect_queue(&location).await.unwrap().is_some());
         broker.instance().await.unwrap();
     };
@@ -175,9 +175,14 @@ async fn a_connection_that_closes_before_the_login_names_the_likely_causes() {
     const REQUIRES_TLS: &[u8] =
         b"\x04\x01\0\x1a\0\0\x01\0\0\0\x0b\0\x06\x01\0\x11\0\x01\xff\x0d\0\0\0\0\0\x01";
     let server = FakeServer::start().await;
+    // Strict encryption always checks the certificate, and the machine may have no certificate authorities.
+    let certificate = tempfile::Builder::new().suffix(".pem").tempfile().unwrap();
+    std::fs::write(&certificate, crate::support::some_certificate()).unwrap();
+    let strict = format!("strict;ServerCertificate={}", certificate.path().display());
+
     for (parts, encrypt, cause) in [
         (vec![REQUIRES_TLS.to_vec(), Vec::new()], "true", "cipher"),
-        (Vec::new(), "strict", "older than SQL Server 2022"),
+        (Vec::new(), &strict, "older than SQL Server 2022"),
         (vec![Vec::new()], "true", "needs 'Encrypt=strict'"),
     ] {
         server.follow([Script { parts, ends: Ending::Closes }]).await;

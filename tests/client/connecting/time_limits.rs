@@ -19,7 +19,6 @@ async fn failure<T>(call: impl IntoFuture<Output = ssbroker::Result<T>>) -> (Opt
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers `drain`")]
 async fn calls_return_in_time_while_the_server_is_down_or_silent() {
     for is_silent in [false, true] {
         let stage = Stage::start().await;
@@ -42,7 +41,6 @@ async fn calls_return_in_time_while_the_server_is_down_or_silent() {
         assert_eq!(request(&used).await, (Some(on_its_way), 2));
         assert_eq!(request(&used).await, (Some(ErrorKind::Timeout), 2));
         assert_eq!(request(&unused).await, (Some(ErrorKind::Timeout), 2));
-        assert_eq!(failure(sender.pool().drain(3 * SECOND)).await, (Some(ErrorKind::Timeout), 5));
         assert_eq!(failure(sender.flush()).await, (Some(ErrorKind::Timeout), 7));
         assert_eq!(failure(sender.close()).await, (Some(ErrorKind::Timeout), 7));
         link.restore();
@@ -81,6 +79,7 @@ fn a_broker_outlives_the_runtime_that_made_it() {
         (server, broker)
     });
     let broker = runtime().block_on(Broker::connect(&server.connection_string())).unwrap();
+    broker.share_dialogs("b");
     let ping = |to| broker.request("a", to, "DEFAULT", "ping");
     for _ in 0..2 {
         runtime().block_on(async {

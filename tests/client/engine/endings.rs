@@ -52,20 +52,32 @@ async fn ending_with_an_error_moves_the_unread_messages_to_the_dead_letters() {
     drain(shop.broker.worker(shop.queue(), ends_with_error_at_ten)).await;
     assert_eq!((shop.stored().await, shop.open_at_target().await), (numbers(0..11), 0));
     let letters = shop.broker.dead_letters().list(Some(&shop.queue()), 0, 1000).await.unwrap();
-    assert!(letters.iter().map(|letter| letter.sequence_number).eq(11..200));
-    assert_eq!(letters[0].cause, DeadLetterCause::ConversationEnded);
-    let first = shop.broker.dead_letters().get(letters[0].id).await.unwrap().unwrap();
+    assert!(letters.iter().map(|letter| letter.sequence_number).eq(10..200));
+    assert_eq!(letters[0].cause, DeadLetterCause::Refused);
+    assert_eq!(letters[1].cause, DeadLetterCause::ConversationEnded);
+    let first = shop.broker.dead_letters().get(letters[1].id).await.unwrap().unwrap();
     assert_eq!(first.body.unwrap().as_bytes(), b"11");
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_the_table_ending_with_an_error_stops_the_worker_before_it_deletes_anything() {
+async fn without_the_table_ending_with_an_error_deletes_nothing() {
     let shop = shop(NO_TABLES).await;
     shop.backlog(200).await;
-    let error = shop.broker.worker(shop.queue(), ends_with_error_at_ten).run_forever().await.unwrap_err();
+    let error = shop
+        .broker
+        .worker(shop.queue(), ends_with_error_at_ten)
+        .drain_then_exit(IDLE)
+        .run_forever()
+        .await
+        .unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Handler, "{error}");
     assert_eq!((shop.stored().await, shop.waiting().await), (numbers(0..10), numbers(10..200)));
-    shop.broker.worker(shop.queue(), UnknownType::EndWithError).run_forever().await.unwrap_err();
+    shop.broker
+        .worker(shop.queue(), UnknownType::EndWithError)
+        .drain_then_exit(IDLE)
+        .run_forever()
+        .await
+        .unwrap_err();
     assert_eq!(shop.waiting().await, numbers(10..200));
 }
 
@@ -88,7 +100,7 @@ async fn replies_and_ends(delivery: Delivery, reply: String) -> ssbroker::Handle
 
 #[tokio::test(start_paused = true)]
 async fn ending_with_an_error_keeps_a_reply_that_becomes_pending_only_at_the_commit() {
-    let (shop, server) = emulated_shop(NO_TABLES).await;
+    let (shop, server) = emulated_shop(DEAD_LETTERS).await;
     shop.backlog(1).await;
     let (reply, faults) = (shop.reply.clone(), server.emulator.faults());
     let slow_commit = Trigger::request().containing("SELECT -1 AS open_transactions");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use ssbroker::{Delivery, HandlerResult, StopReason};
 use tokio::time::{sleep, timeout};
 
-use super::{DEAD_LETTERS, Log, NO_TABLES, emulated_shop, store, text_of};
+use super::{DEAD_LETTERS, emulated_shop, store, text_of};
 
 const SEVERE: &str = "RAISERROR(N'no', 20, 1) WITH LOG";
 const HALF_AN_EMOJI: &str = "SELECT LEFT(N'thanks \u{1F600}', 8)";
@@ -107,18 +107,4 @@ async fn a_session_that_is_killed_during_its_statement_uses_no_attempt() {
 
     assert_eq!(handle.stats().failures, 20);
     assert_eq!(shop.stored().await, ["0"]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn without_the_table_the_log_says_that_a_message_was_discarded() {
-    let log = Log::capture();
-    let (shop, _) = emulated_shop(NO_TABLES).await;
-    shop.backlog(1).await;
-
-    let worker = shop.broker.worker(shop.queue(), |delivery: Delivery| async move {
-        run(&delivery, "RAISERROR(N'no', 16, 1)", Call::Awaited).await
-    });
-    worker.drain_then_exit(IDLE).run_until(sleep(PATIENCE)).await.unwrap();
-
-    assert_eq!(log.lines_with("was discarded; to keep such messages, create the dead-letter table").len(), 1);
 }

@@ -2,15 +2,18 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use ssbroker::client::{
     DeadLetterCause, ErrorKind, HandlerError, LongHandler, PoisonAction, PoisonPolicy, WorkItem,
 };
 use ssbroker::{Delivery, HandlerResult};
+use tokio::time::sleep;
 
-use super::{ALL_TABLES, DEAD_LETTERS, NO_TABLES, numbers, shop, store, text_of};
+use super::{ALL_TABLES, DEAD_LETTERS, NO_TABLES, ROLLBACK, numbers, shop, store, text_of, virtual_shop};
 use crate::client::fixtures::objects::Objects;
 use crate::client::fixtures::work::{IDLE, drain};
+use crate::support::Log;
 
 async fn fails_at_forty(delivery: Delivery) -> HandlerResult {
     store(&delivery).await?;
@@ -18,10 +21,11 @@ async fn fails_at_forty(delivery: Delivery) -> HandlerResult {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_the_table_a_poison_message_among_others_stops_the_worker_and_stays_queued() {
+async fn without_the_table_a_worker_that_exits_when_idle_reports_the_message_that_stays_queued() {
     let shop = shop(NO_TABLES).await;
     shop.backlog(100).await;
-    let error = shop.broker.worker(shop.queue(), fails_at_forty).run_forever().await.unwrap_err();
+    let worker = shop.broker.worker(shop.queue(), fails_at_forty).drain_then_exit(IDLE);
+    let error = worker.run_forever().await.unwrap_err();
     let text = error.to_string();
     assert_eq!(error.kind(), ErrorKind::Handler);
     assert!(
@@ -38,8 +42,49 @@ async fn without_the_table_a_poison_message_among_others_stops_the_worker_and_st
 async fn the_first_message_of_a_conversation_does_not_take_the_later_ones_with_it() {
     let shop = shop(NO_TABLES).await;
     shop.begin_with(&["40", "41"]).await;
-    shop.broker.worker(shop.queue(), fails_at_forty).run_forever().await.unwrap_err();
+    shop.begin_with(&["7"]).await;
+    shop.broker.worker(shop.queue(), fails_at_forty).drain_then_exit(IDLE).run_forever().await.unwrap_err();
     assert_eq!(shop.waiting().await, ["40", "41"]);
+    assert_eq!(shop.stored().await, ["7"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_the_table_a_worker_keeps_a_failing_message_and_goes_on_until_it_can_dead_letter() {
+    let log = Log::capture();
+    let shop = virtual_shop(NO_TABLES).await;
+    shop.begin_with(&["40"]).await;
+    let worker = shop.broker.worker(shop.queue(), fails_at_forty);
+    let handle = worker.handle();
+
+    let steps = async {
+        sleep(Duration::from_secs(600)).await;
+        assert_eq!(shop.waiting().await, ["40"]);
+        let stats = handle.stats();
+        assert!((10..25).contains(&stats.calls) && stats.outages == 0, "{stats:?}");
+
+        shop.begin_with(&["1", "2"]).await;
+        sleep(Duration::from_secs(2)).await;
+        assert_eq!(shop.stored().await, ["1", "2"]);
+
+        shop.broker.ensure_tables(DEAD_LETTERS).await.unwrap().into_result().unwrap();
+        sleep(Duration::from_secs(70)).await;
+        assert_eq!((shop.waiting().await.len(), shop.rows("dead_letters").await), (0, 1));
+    };
+    worker.run_until(steps).await.unwrap();
+
+    let lines = log.lines_with("It stays on queue");
+    assert_eq!(lines.len(), 1, "{lines:?}");
+    assert!(lines[0].contains("05-dead-letters.sql") && lines[0].contains("ssbroker_consumer"), "{lines:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_kept_message_that_rolls_back_its_transaction_does_not_disable_the_queue() {
+    let shop = virtual_shop(NO_TABLES).await;
+    shop.begin_with(&["40"]).await;
+    let rolls_back = async |delivery: Delivery| delivery.execute(ROLLBACK, &[]).await.map(drop);
+    shop.broker.worker(shop.queue(), rolls_back).run_until(sleep(Duration::from_secs(600))).await.unwrap();
+    assert!(shop.is_on().await);
+    assert_eq!(shop.waiting().await, ["40"]);
 }
 
 #[tokio::test(start_paused = true)]

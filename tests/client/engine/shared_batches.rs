@@ -262,7 +262,7 @@ async fn a_backlog_on_too_few_dialogs_is_reported() {
 
 #[tokio::test(start_paused = true)]
 async fn ending_with_an_error_waits_for_a_message_that_the_handler_sent_in_its_own_statement() {
-    let shop = shop(NO_TABLES).await;
+    let shop = shop(DEAD_LETTERS).await;
     shop.backlog(1).await;
     shop.broker.batch(&format!("ALTER QUEUE [{}] WITH STATUS = OFF", shop.initiator_queue)).await.unwrap();
     shop.drain_with(async |delivery, reply, _| {

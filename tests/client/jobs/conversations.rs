@@ -168,7 +168,7 @@ async fn an_end_with_an_error_reaches_its_own_sender_and_spares_a_shared_dialog(
     };
     drain(shop.admin.worker(QUEUE, handler).jobs(4)).await;
     assert_eq!(shop.texts("SELECT body FROM Done ORDER BY body").await, ["own", "replies"]);
-    assert_eq!(shop.letters().await, [("refused".into(), 1, "error 400: it is invalid".into())]);
+    assert_eq!(shop.letters().await, vec![("refused".into(), 1, "error 400: it is invalid".into()); 3]);
     assert_eq!(
         (shop.count("Web WHERE message_type_name LIKE N'%/Error'").await, shop.queued("Web").await.len()),
         (2, 1)

@@ -74,23 +74,6 @@ async fn postponements_do_not_open_the_circuit_breaker() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_table_of_version_3_works_and_a_running_worker_notices_its_upgrade() {
-    let (shop, calls) = (shop_on_any_server().await, Calls::default());
-    shop.run(
-        "DROP PROCEDURE ssbroker.set_jobs; DROP VIEW ssbroker.job_counts; DROP TABLE ssbroker.job_queues, ssbroker.finished_jobs;
-        ALTER TABLE ssbroker.work_items DROP COLUMN postponements, started, host, process_id, first_reason;",
-    )
-    .await;
-    shop.send_jobs("job", 1).await;
-    let _worker = spawn(shop.replica().await.worker(QUEUE, with_state(calls.clone(), postpone)).jobs(2));
-    calls.until(3).await;
-    shop.admin.ensure_tables(&[Table::WorkItems]).await.unwrap().into_result().unwrap();
-    calls.until(10).await;
-    assert_eq!(shop.count(&format!("{JOBS} WHERE postponements >= 4 AND attempts = 0")).await, 1);
-    assert!(calls.attempts().is_sorted() && calls.attempts()[9] >= 9, "{:?}", calls.attempts());
-}
-
-#[tokio::test(start_paused = true)]
 async fn doctor_warns_of_a_job_that_was_tried_100_times() {
     let (shop, calls) = (shop().await, Calls::default());
     shop.send_jobs("job", 1).await;

@@ -1,6 +1,6 @@
 //! Changing between jobs, an ordered worker and a long worker, and upgrading the table.
 
-use ssbroker::client::{Backoff, DeliveryRef, LongHandler, PoisonPolicy, RetrySchedule, Table, WorkItem};
+use ssbroker::client::{Backoff, PoisonPolicy, RetrySchedule, Table};
 use ssbroker::{Delivery, HandlerError};
 
 use super::{DEAD, DONE, JOBS, QUEUE, Shop, drain, seconds, shop_on_any_server, spawn, store, text};
@@ -8,20 +8,6 @@ use crate::support::{TABLES_WITHOUT_PUMP, run_script};
 
 async fn fail(_: Delivery) -> Result<(), HandlerError> {
     Err("a bug".into())
-}
-
-struct Hanging;
-
-impl LongHandler for Hanging {
-    type Output = ();
-
-    async fn work(&self, _: &WorkItem) -> Result<(), HandlerError> {
-        std::future::pending().await
-    }
-
-    async fn complete(&self, (): (), _: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
-        Ok(())
-    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -57,16 +43,20 @@ async fn jobs_take_over_the_scheduled_retries_of_an_ordered_worker() {
 #[tokio::test(start_paused = true)]
 async fn the_rows_of_a_long_worker_in_a_released_table_become_jobs_after_the_upgrade() {
     let shop = Shop::on_any_server(&[Table::DeadLetters]).await;
+    shop.send_jobs("stored", 10).await;
     run_script(&shop.admin, include_str!("../../released/v0_1_0_ab172c2/written/sql/11-work-items.sql"))
         .await;
     assert!(shop.admin.verify_tables(&[Table::WorkItems]).await.unwrap().is_complete());
-    shop.send_jobs("stored", 10).await;
-    shop.admin
-        .long_worker(QUEUE, Hanging)
-        .shutdown_budget(seconds(1))
-        .run(shop.expect(JOBS, 10, seconds(5)))
-        .await
-        .unwrap();
+    // This is how the long worker of that release stored its items.
+    shop.run(
+        "INSERT INTO ssbroker.work_items (queue_name, stored, due, attempts, conversation_group_id, conversation_handle,
+            message_sequence_number, service_name, service_contract_name, message_type_name, validation, priority, message_body)
+        SELECT N'[dbo].[Orders]', SYSUTCDATETIME(), SYSUTCDATETIME(), 0, conversation_group_id, conversation_handle,
+            message_sequence_number, service_name, service_contract_name, message_type_name, validation, priority, message_body
+        FROM dbo.Orders;
+        WHILE EXISTS (SELECT 1 FROM dbo.Orders) RECEIVE conversation_handle FROM dbo.Orders;",
+    )
+    .await;
     let error = shop.admin.worker(QUEUE, store).jobs(4).run_forever().await.unwrap_err();
     assert!(error.to_string().contains("setup upgrade"), "{error}");
 

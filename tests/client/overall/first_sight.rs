@@ -16,7 +16,10 @@ const IDLE: Duration = Duration::from_millis(100);
 
 async fn shop() -> (Embedded, Broker) {
     let embedded = Embedded::start().await;
-    let broker = Broker::connect(&embedded.connection_string()).await.unwrap();
+    let broker = crate::support::sharing(
+        Broker::connect(&embedded.connection_string()).await.unwrap(),
+        &["//shop/orders"],
+    );
     broker.batch(OBJECTS).await.unwrap();
     (embedded, broker)
 }
@@ -88,7 +91,7 @@ async fn a_faulty_name_is_reported_where_something_is_done_and_named() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_tables_a_message_that_fails_three_times_ends_its_conversation_with_the_reason() {
+async fn without_tables_a_message_that_fails_three_times_stays_queued() {
     let (_embedded, broker) = shop().await;
     let dialog = broker.dialog("//shop/web", "//shop/orders").contract("//shop/order").begin().await.unwrap();
     dialog.send("//shop/new-order", b"one unicorn").await.unwrap();
@@ -98,11 +101,12 @@ async fn without_tables_a_message_that_fails_three_times_ends_its_conversation_w
         noted.lock().unwrap().push(delivery.attempt());
         async move { HandlerResult::Err("there are no unicorns".into()) }
     });
-    worker.drain_then_exit(IDLE).run_forever().await.unwrap();
+    let error = worker.drain_then_exit(IDLE).run_forever().await.unwrap_err();
+    assert!(error.to_string().contains("there are no unicorns"), "{error}");
     assert_eq!(*attempts.lock().unwrap(), [1, 2, 3]);
-    let mut replies = broker.receive("dbo.WebQueue").open().await.unwrap();
-    let batch = replies.next().await.unwrap();
-    assert!(format!("{:?}", batch.messages()[0].kind).contains("there are no unicorns"));
+
+    let mut orders = broker.receive("dbo.OrderQueue").open().await.unwrap();
+    assert_eq!(orders.next().await.unwrap().messages()[0].body.as_bytes(), b"one unicorn");
 }
 
 #[tokio::test(start_paused = true)]

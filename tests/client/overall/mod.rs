@@ -2,6 +2,7 @@
 
 mod cancelling_cases;
 mod first_sight;
+mod outdated;
 mod performance_cases;
 mod soaking;
 #[cfg(feature = "metrics")]

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use ssbroker::client::{
-    Body, Broker, DialogPool, ErrorKind, MessageKind, MessageTypeName, PoolOptions, QueueName, Repair,
+    Body, DialogPool, ErrorKind, MessageKind, MessageTypeName, PoolOptions, QueueName, Repair,
 };
 
 use super::repairs::{failed_with_a_reply, ordinary_login};
 use crate::client::connecting::reconnect::Lines;
 use crate::client::fixtures::stage::{OPEN_DIALOGS, Stage};
-use crate::support::Backend;
 
 const PENDING: &str = "SELECT COUNT(*) FROM sys.transmission_queue";
 
@@ -129,7 +128,7 @@ async fn close_waits_for_pending_messages_and_counts_those_that_remain() {
         stage.target_takes_messages(true).await;
         pool.close().await.unwrap();
         assert_eq!((stage.objects.waiting().await.len(), stage.number(PENDING).await), (7, 0));
-        assert_eq!(pool.retiring().len(), usize::from(has_end_of_stream));
+        assert_eq!(pool.stats().retiring, u64::from(has_end_of_stream));
     }
 }
 
@@ -153,7 +152,7 @@ async fn close_counts_the_pending_messages_behind_unread_replies() {
     let stage = Stage::start().await;
     let pool = failed_with_a_reply(&stage, impatient()).await;
     let error = pool.close().await.unwrap_err();
-    assert!(error.to_string().contains("1 messages are still"), "{error}");
+    assert!(error.to_string().contains("1 message is still"), "{error}");
     assert_eq!((stage.replies().await, stage.number(PENDING).await), (1, 1));
 }
 
@@ -197,6 +196,7 @@ async fn a_sender_closes_only_the_dialogs_to_its_own_destination() {
         .run(&format!("CREATE SERVICE other ON QUEUE [{}] ([{}])", objects.target_queue, objects.contract))
         .await;
     let own = stage.sender(&objects.broker);
+    objects.broker.share_dialogs("other");
     let other = objects.broker.sender(&*objects.initiator, "other").contract(&*objects.contract);
     for sender in [&own, &other] {
         sender.send(&*objects.request, Body::utf8("m")).await.unwrap();
@@ -238,7 +238,7 @@ async fn on_error_leaves_a_dialog_open_until_its_replies_are_read() {
 async fn a_hundred_restarts_without_close_reuse_the_same_dialogs() {
     let stage = Stage::start().await;
     for _ in 0..100 {
-        let broker = Broker::connect(&stage.backend.connection_string()).await.unwrap();
+        let broker = stage.replica().await;
         for _ in 0..4 {
             stage.sender(&broker).send(&*stage.objects.request, Body::utf8("m")).await.unwrap();
         }

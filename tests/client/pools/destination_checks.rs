@@ -19,6 +19,7 @@ const GRANTS: &str = "GRANT REFERENCES ON CONTRACT::[DEFAULT] TO app; GRANT RECE
 const SECOND: Duration = Duration::from_secs(1);
 
 async fn send(broker: &Broker, to: &str) {
+    broker.share_dialogs(to);
     broker.sender("web", to).send("DEFAULT", "order").await.unwrap();
 }
 
@@ -30,6 +31,7 @@ async fn every_way_to_send_warns_once_and_keeps_its_result() {
             let (broker, log) = (shop.replica().await, Log::capture());
             let stream =
                 broker.dialog_pool(PoolOptions::default().try_end_of_stream("DEFAULT").unwrap()).unwrap();
+            broker.share_dialogs(to);
             let sender = broker.sender("shipping", to);
             let call = async |_| match way {
                 "plain" => sender.send("DEFAULT", "x").await,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{DialogPool, MessageKind, MessageTypeName, PoolOptions};
+use ssbroker::client::{DialogPool, MessageKind, MessageTypeName, PoolOptions, test_hooks};
 
 use crate::client::fixtures::objects::{Objects, pairs};
 
@@ -71,16 +71,15 @@ async fn a_used_up_dialog_is_retired_in_the_same_request_and_the_target_ends_fir
     let stats = pool.stats();
     assert_eq!((stats.begun, stats.retired, stats.open), (3, 2, 1), "{stats:?}");
     pool.close().await.unwrap();
-    assert_eq!(pool.retiring().len(), 3);
+    assert_eq!(pool.stats().retiring, 3);
     assert_eq!(objects.end_target_sides().await.len(), 3);
-    while !pool.retiring().is_empty() {
+    while pool.stats().retiring > 0 {
         for message in objects.take(&objects.initiator_queue).await {
             assert_eq!(message.kind, MessageKind::EndDialog);
             objects.broker.attach(message.conversation).end().await.unwrap();
-            assert!(pool.on_end_dialog(message.conversation));
+            assert!(test_hooks::on_end_dialog(&pool, message.conversation));
         }
     }
-    tokio::time::timeout(Duration::from_secs(1), pool.drained()).await.unwrap();
     assert_eq!(pool.stats().leaked, 0);
 }
 
@@ -104,7 +103,7 @@ async fn a_dialog_the_peer_ended_is_not_used_again_once_the_pool_is_told() {
     objects.send_through(&pool, &objects.messages(1)).await.unwrap();
     objects.end_target_sides().await;
     let ended = objects.take(&objects.initiator_queue).await;
-    assert!(pool.on_end_dialog(ended[0].conversation));
+    assert!(test_hooks::on_end_dialog(&pool, ended[0].conversation));
     objects.broker.attach(ended[0].conversation).end().await.unwrap();
     let before = objects.broker.requests_sent();
     objects.send_through(&pool, &objects.messages(1)).await.unwrap();
@@ -127,7 +126,7 @@ async fn dialogs_that_nobody_used_for_a_while_are_retired_and_those_in_use_are_n
     assert_eq!((pool.stats().open, pool.stats().retired), (4, 0));
     let on_loan = pool.outbox(&objects.destination()).await.unwrap();
     pool.retire_idle(Duration::ZERO).await.unwrap();
-    assert_eq!((pool.stats().open, pool.retiring().len()), (1, 3));
+    assert_eq!((pool.stats().open, pool.stats().retiring), (1, 3));
     drop(on_loan);
     objects.send_through(&pool, &objects.messages(1)).await.unwrap();
 }

@@ -89,7 +89,7 @@ async fn a_stuck_message_counts_unless_it_is_ten_seconds_older_than_the_first_se
         sleep(Duration::from_secs(20)).await;
         senders[1].pool().sender("web", "shipping").send("DEFAULT", "arrives").await.unwrap();
         let error = senders[1].flush().await.unwrap_err();
-        assert!(error.to_string().contains(": 1 messages are still"), "{error}");
+        assert!(error.to_string().contains(": 1 message is still"), "{error}");
     }
 }
 

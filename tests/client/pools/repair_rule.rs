@@ -50,6 +50,7 @@ async fn run_cases(by_pump: bool) {
     let run = async |sql: &str| drop(broker.execute(sql, &[]).await.unwrap());
     run("ALTER DATABASE a SET TRUSTWORTHY ON; CREATE QUEUE w; CREATE SERVICE web ON QUEUE w").await;
     broker.ensure_tables(&[Table::Sending, Table::SendProcedure]).await.unwrap().into_result().unwrap();
+    run("EXEC ssbroker.set_target N'orders', N'shared'").await;
     target.batch(TARGET).await.unwrap();
     let send = async |text: &str| match by_pump {
         true => run(&format!("EXEC ssbroker.send N'web', N'orders', N'{text}', @key = N'k'")).await,

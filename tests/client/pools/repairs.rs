@@ -11,7 +11,6 @@ use ssbroker::client::{
     Body, Broker, DialogPool, ErrorKind, MessageTypeName, OutgoingMessage, PoisonAction, PoisonPolicy,
     PoolOptions, QueueName, Repair, server_codes,
 };
-use ssbroker_emulator::{Fault, Trigger};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -411,20 +410,35 @@ async fn senders_that_keep_trying_do_not_keep_a_worker_from_repairing_their_dial
     assert_a_worker_repairs_before_senders_continue(stage, pool).await;
 }
 
-/// The transaction continues on a new dialog, but its rollback puts the failed one back into the pool's table.
-#[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers the pool in a table")]
-async fn a_shared_pool_still_waits_for_the_repair_after_a_rollback() {
-    let stage = Arc::new(Stage::start().await);
-    let pool = failed_with_a_reply(&stage, PoolOptions::default().width(1).shared("test")).await;
-    let objects = &stage.objects;
-    let sender = pool.sender(&*objects.initiator, &*objects.target).contract(&*objects.contract).key("k");
-    let mut transaction = objects.broker.begin().await.unwrap();
-    transaction.send(&sender, &*objects.request, Body::utf8("rolled back")).await.unwrap();
-    stage.backend.embedded.emulator.faults().plan(Trigger::commit(), Fault::Deadlock);
-    transaction.commit().await.unwrap_err();
-    assert_eq!(pool.stats().failed, 1, "the transaction has met the failed dialog");
-    assert_a_worker_repairs_before_senders_continue(stage, pool).await;
+/// C017. Sends in rounds while a reader repairs dialogs that keep failing in the same slots. There is no deadlock, because
+/// the reader holds the group lock and never waits for a slot.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pool_and_its_reader_never_deadlock_on_each_other() {
+    let stage = Stage::start().await;
+    let pool = stage.pool(PoolOptions::default().width(2));
+    let is_done = std::cell::Cell::new(false);
+    let failing = async {
+        for round in 0..200 {
+            let sender = stage.objects.sender(&pool).key(format!("k{}", round % 4));
+            let outcomes = sender.send_all(pairs(&stage.objects.messages(1))).await.unwrap();
+            outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
+            if round % 5 == 0 {
+                stage.fail_all(8489).await;
+            }
+        }
+        is_done.set(true);
+    };
+    let reading = async {
+        let mut repairs = Vec::new();
+        while !is_done.get() {
+            repairs.extend(stage.repair_with_a_reader(&pool, Duration::from_millis(400)).await);
+        }
+        repairs
+    };
+    let (repairs, ()) = tokio::join!(reading, failing);
+    assert!(!repairs.is_empty());
+    assert_eq!(pool.stats().repeated, 0);
+    assert_eq!(stage.objects.waiting().await.len(), 200);
 }
 
 /// While senders try again and again, a worker gets the replies of a failed dialog and repairs it.
@@ -535,12 +549,11 @@ pub(super) async fn ordinary_login(stage: &Stage, grants: &str) -> Broker {
         ))
         .await;
     let text = stage.backend.embedded.emulator.connection_string("ssb1");
-    Broker::connect(&format!("{text};User ID=plain;Password=Plain-pw-1")).await.unwrap()
+    objects.declare(Broker::connect(&format!("{text};User ID=plain;Password=Plain-pw-1")).await.unwrap())
 }
 
 /// C104 for the pool.
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers `drain`")]
 async fn without_the_right_to_see_what_is_pending_a_failed_dialog_is_pending_unknown_and_nothing_is_lost() {
     let stage = Stage::start().await;
     let broker = ordinary_login(&stage, "").await;
@@ -550,7 +563,7 @@ async fn without_the_right_to_see_what_is_pending_a_failed_dialog_is_pending_unk
     stage.fail_all(8489).await;
     let error = stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::PendingUnknown, "{error}");
-    assert_eq!(pool.drain(Duration::ZERO).await.unwrap_err().kind(), ErrorKind::PendingUnknown);
+    assert_eq!(pool.flush().await.unwrap_err().kind(), ErrorKind::PendingUnknown);
     assert_eq!(stage.number("SELECT COUNT(*) FROM sys.transmission_queue").await, 1, "it is still there");
     let lenient = broker.dialog_pool(PoolOptions::default().width(1).leave_unknown_pending(true)).unwrap();
     stage.objects.send_through(&lenient, &[stage.objects.message("k:2")]).await.unwrap();
@@ -573,11 +586,10 @@ async fn an_ordinary_login_recycles_dialogs_without_the_right_to_see_what_is_pen
     assert_eq!(stage.objects.end_target_sides().await.len(), 3);
     let repairs = stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
     assert_eq!(repairs, [Repair::Done { resent: 0, unsent: 0 }; 3]);
-    assert_eq!((pool.retiring().len(), pool.stats().leaked), (0, 0));
+    assert_eq!((pool.stats().retiring, pool.stats().leaked), (0, 0));
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers `drain`")]
 async fn the_procedures_of_the_script_lend_an_ordinary_login_what_a_repair_needs() {
     let stage = Stage::start().await;
     let broker = ordinary_login(&stage, "GRANT EXECUTE ON SCHEMA::ssbroker TO plain;").await;
@@ -586,10 +598,10 @@ async fn the_procedures_of_the_script_lend_an_ordinary_login_what_a_repair_needs
     stage.objects.send_through(&pool, &[stage.objects.message("k:0")]).await.unwrap();
     stage.fail_all(8489).await;
     stage.objects.send_through(&pool, &[stage.objects.message("k:1")]).await.unwrap();
-    let pending = pool.drain(Duration::ZERO).await.unwrap_err();
+    let pending = pool.flush().await.unwrap_err();
     assert!(pending.to_string().contains("2 messages"), "{pending}");
     stage.target_takes_messages(true).await;
-    pool.drain(Duration::from_secs(5)).await.unwrap();
+    pool.flush().await.unwrap();
     assert_eq!(stage.objects.waiting().await, ["k:0", "k:1"]);
 }
 
@@ -623,5 +635,5 @@ async fn a_failed_dialog_of_an_earlier_run_is_settled_by_its_route() {
     assert_eq!(repairs, [Repair::Done { resent: 2, unsent: 0 }]);
     stage.target_takes_messages(true).await;
     assert_eq!(stage.objects.waiting().await, ["0", "1"]);
-    assert_eq!(pool.retiring().len(), 1, "the new dialog asks the target to end it");
+    assert_eq!(pool.stats().retiring, 1, "the new dialog asks the target to end it");
 }

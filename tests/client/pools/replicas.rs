@@ -186,6 +186,7 @@ async fn two_databases_with_the_same_services_have_dialogs_of_their_own() {
     for name in ["a", "b"] {
         let broker = server.create_database(name).await;
         broker.batch("CREATE QUEUE q; CREATE SERVICE s ON QUEUE q ([DEFAULT])").await.unwrap();
+        broker.share_dialogs("s");
         broker.sender("s", "s").key(1).send("DEFAULT", name).await.unwrap();
         crate::support::until_number(&broker, "SELECT COUNT(*) FROM q", |count| count == 1).await;
     }

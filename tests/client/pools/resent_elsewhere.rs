@@ -16,11 +16,10 @@ const HIDE_DIALOGS: &str = "DENY VIEW DEFINITION TO plain";
 #[derive(Clone, Copy, Debug)]
 enum Kind {
     Slots,
-    SharedTable,
     EndOfStream,
 }
 
-const KINDS: [Kind; 3] = [Kind::Slots, Kind::SharedTable, Kind::EndOfStream];
+const KINDS: [Kind; 2] = [Kind::Slots, Kind::EndOfStream];
 
 /// Two processes with the same options. Only the second one reads the sender's queue.
 struct Replicas {
@@ -42,12 +41,10 @@ impl Replicas {
         Self::with_login(stage, &login, kind).await
     }
 
-    #[expect(deprecated, reason = "it covers the pool in a table")]
     async fn with_login(stage: Stage, login: &Broker, kind: Kind) -> Self {
         let options = PoolOptions::default().width(1).close_timeout(SHORT);
         let options = match kind {
             Kind::Slots => options,
-            Kind::SharedTable => options.shared("web"),
             Kind::EndOfStream => options.try_end_of_stream(&stage.objects.end_of_stream).unwrap(),
         };
         let own = login.dialog_pool(options.clone()).unwrap();
@@ -124,9 +121,7 @@ async fn a_login_that_cannot_see_its_dialogs_does_not_confirm_them() {
 
             let case = format!("{kind:?}, denied later: {is_denied_later}, closes: {closes}");
             let error = replicas.finish(closes).await.expect_err(&case);
-            // Only the pool in a table leaves its dialogs open, and so has no need to find their queue.
-            let ends_dialogs = closes && !matches!(kind, Kind::SharedTable);
-            let expected = if ends_dialogs { ErrorKind::PermissionDenied } else { ErrorKind::PendingUnknown };
+            let expected = if closes { ErrorKind::PermissionDenied } else { ErrorKind::PendingUnknown };
             assert_eq!(error.kind(), expected, "{case}: {error}");
             assert!(error.to_string().contains("VIEW DEFINITION"), "{case}: {error}");
         }
@@ -191,7 +186,8 @@ async fn they_are_reported_once_if_they_become_unsent() {
             let error = replicas.finish(closes).await.expect_err(&case);
             let count = replicas.stage.unsent().await.len();
             assert_eq!(error.kind(), ErrorKind::MessageRefused, "{case}: {error}");
-            assert!(error.to_string().contains(&format!(": {count} messages were moved")), "{case}: {error}");
+            let moved = if count == 1 { "message was moved" } else { "messages were moved" };
+            assert!(error.to_string().contains(&format!(": {count} {moved}")), "{case}: {error}");
             replicas.finish(closes).await.expect(&case);
         }
     }

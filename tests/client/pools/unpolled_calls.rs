@@ -161,6 +161,7 @@ async fn a_call_that_stops_being_polled_at_any_point_holds_up_no_send() {
 #[tokio::test(start_paused = true)]
 async fn a_flush_whose_result_is_never_read_leaves_its_report_to_the_next() {
     let shop = Shop::start(&[Table::Sending]).await;
+    shop.admin.share_dialogs("nowhere");
     let sender = shop.admin.sender("web", "nowhere");
     sender.send("DEFAULT", "order").await.unwrap();
     shop.fail_dialogs().await;

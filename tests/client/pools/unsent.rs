@@ -94,23 +94,6 @@ async fn an_unsent_message_is_resent_to_the_broker_instance_that_it_named() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_table_without_the_broker_instance_still_keeps_and_resends_messages() {
-    let stage = Stage::start().await;
-    let (objects, pool) = (&stage.objects, stage.pool(PoolOptions::default()));
-    stage.run("ALTER TABLE ssbroker.unsent DROP COLUMN broker_instance").await;
-    stage.target_takes_messages(false).await;
-    let sender = objects.sender(&pool).broker_instance("CURRENT DATABASE");
-    sender.send_all(pairs(&[objects.message("a")])).await.unwrap();
-    stage.fail_all(8494).await;
-    stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
-    stage.target_takes_messages(true).await;
-
-    let noted = objects.broker.unsent().list(0, 100).await.unwrap();
-    assert!(pool.send_unsent(noted[0].id).await.unwrap());
-    assert_eq!(objects.waiting().await, ["a"]);
-}
-
-#[tokio::test(start_paused = true)]
 async fn unsent_messages_are_purged_by_age() {
     let stage = Stage::with_manual_clock().await;
     stage.leave_unsent(&["a", "b"]).await;
@@ -123,26 +106,26 @@ async fn unsent_messages_are_purged_by_age() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_message_that_was_alone_gets_its_own_dialog_to_an_unknown_target() {
+async fn resent_messages_share_a_dialog_only_to_a_shared_target() {
     for (setting, expected) in
-        [("NULL", ["a0", "b0", "c0", "d1", "e2"]), ("N'shared'", ["a0", "b1", "c2", "d3", "e4"])]
+        [("NULL", ["a0", "b0", "c0", "d0", "e0"]), ("N'shared'", ["a0", "b1", "c2", "d3", "e4"])]
     {
         let shop = Shop::start(&[Table::SendProcedure]).await;
         shop.run("ALTER SERVICE orders (DROP CONTRACT [DEFAULT])").await;
-        let sender = shop.admin.sender("web", "orders");
+        let sender = shop.admin.sender("web", "orders").key("k");
         for body in ["a", "b"] {
             sender.send("DEFAULT", body).await.unwrap();
             tokio::time::sleep(Duration::from_secs(30)).await;
         }
         let ordered = ["c", "d", "e"].map(|body| ("DEFAULT", body));
-        sender.key("k").send_all(ordered).await.unwrap();
+        sender.send_all(ordered).await.unwrap();
         assert_eq!(sender.flush().await.unwrap_err().kind(), ErrorKind::MessageRefused);
         shop.run(&format!(
             "ALTER SERVICE orders (ADD CONTRACT [DEFAULT]); EXEC ssbroker.set_target N'orders', {setting};"
         ))
         .await;
 
-        let pool = shop.admin.dialog_pool(PoolOptions::default().width(1)).unwrap();
+        let pool = shop.server.connect().await.dialog_pool(PoolOptions::default().width(1)).unwrap();
         for message in shop.admin.unsent().list(0, 10).await.unwrap() {
             assert!(pool.send_unsent(message.id).await.unwrap());
         }

@@ -272,11 +272,11 @@ async fn a_login_that_cannot_see_its_service_is_warned_of_an_unknown_target_duri
     let app = shop.log_in(grants).await;
 
     let mut receiver = app.receive("dbo.Orders").max_messages(1).open().await.unwrap();
-    assert!(log.lines_with("unknown target").is_empty());
+    assert!(log.lines_with("separate by default").is_empty());
     for _ in 0..2 {
         store(receiver.next().await.unwrap()).await.unwrap();
     }
 
-    assert_eq!(log.lines_with("unknown target").len(), 1);
+    assert_eq!(log.lines_with("separate by default").len(), 1);
     assert_eq!(stored(&shop).await, [0, 1]);
 }

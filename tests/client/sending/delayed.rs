@@ -1,8 +1,8 @@
 //! Delayed messages are sent when due by the server's clock, once and in order, even across restarts.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use ssbroker::client::{Destination, DialogPool, ErrorKind, MessageTypeName, PoolOptions, Table};
+use ssbroker::client::{DialogPool, ErrorKind, PoolOptions, Table};
 
 use crate::client::fixtures::objects::pairs;
 use crate::client::fixtures::stage::Stage;
@@ -33,18 +33,13 @@ async fn a_delayed_message_is_sent_when_its_time_has_come_and_not_before() {
     assert_eq!((stage.objects.waiting().await.len(), stage.number(KEPT).await), (2, 0));
 }
 
-#[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it tests `send_at`")]
-async fn a_moment_is_compared_with_the_servers_clock_and_one_in_the_past_is_now() {
-    let stage = Stage::start().await;
-    let pool = stage.pool(PoolOptions::default().width(1));
-    let past = SystemTime::now() - Duration::from_secs(5);
-    pool.send_at(&stage.objects.destination(), past, &stage.objects.messages(2)).await.unwrap();
-    let future = SystemTime::now() + Duration::from_secs(3_600);
-    pool.send_at(&stage.objects.destination(), future, &stage.objects.messages(1)).await.unwrap();
-    let done = pool.send_due().await.unwrap();
-    assert_eq!((done.sent, done.unsent), (2, 0));
-    assert_eq!((pool.send_due().await.unwrap().sent, stage.number(KEPT).await), (0, 1));
+/// Stores a message that is due, without the checks of a sender. Its objects may have changed since it was checked.
+async fn store(stage: &Stage, from: &str, contract: &str, message_type: &str, text: &str) {
+    let insert = "INSERT INTO ssbroker.delayed_messages
+        (due, from_service_name, to_service_name, contract_name, message_type_name, message_body)
+        VALUES (SYSUTCDATETIME(), @P1, @P2, @P3, @P4, CAST(CAST(@P5 AS varchar(50)) AS varbinary(50)))";
+    let values = [from, &stage.objects.target, contract, message_type, text].map(Into::into);
+    stage.objects.broker.execute(insert, &values).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
@@ -109,13 +104,13 @@ async fn the_pump_sends_until_it_is_stopped() {
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "only `send_after` stores a message that cannot be sent")]
 async fn a_refused_delayed_message_goes_to_the_unsent_table_and_does_not_hold_up_the_others() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    let mut messages = stage.objects.messages(3);
-    messages[1].message_type = MessageTypeName::new(&*stage.objects.reply).unwrap();
-    pool.send_after(&stage.objects.destination(), Duration::ZERO, &messages).await.unwrap();
+    let objects = &stage.objects;
+    for (message_type, text) in [(&objects.request, "0"), (&objects.reply, "1"), (&objects.request, "2")] {
+        store(&stage, &objects.initiator, &objects.contract, message_type, text).await;
+    }
     let done = pool.send_due().await.unwrap();
     assert_eq!((done.sent, done.unsent), (2, 1));
     assert_eq!(stage.unsent().await, [(Some(8432), "1".to_owned())]);
@@ -123,15 +118,15 @@ async fn a_refused_delayed_message_goes_to_the_unsent_table_and_does_not_hold_up
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "only `send_after` stores a message that cannot be sent")]
 async fn a_destination_that_cannot_be_sent_to_does_not_hold_up_the_others() {
     let stage = Stage::start().await;
     let pool = stage.pool(PoolOptions::default().width(1));
-    let good = stage.objects.destination();
-    let no_contract = good.clone().contract("//test/none").unwrap();
-    let no_service = Destination::new("//test/nobody", &*stage.objects.target).unwrap();
-    for (destination, text) in [(&no_contract, "a"), (&no_service, "b"), (&good, "c"), (&no_contract, "d")] {
-        pool.send_after(destination, Duration::ZERO, &[stage.objects.message(text)]).await.unwrap();
+    let objects = &stage.objects;
+    let good = (&*objects.initiator, &*objects.contract);
+    let no_contract = (&*objects.initiator, "//test/none");
+    let no_service = ("//test/nobody", "DEFAULT");
+    for ((from, contract), text) in [(no_contract, "a"), (no_service, "b"), (good, "c"), (no_contract, "d")] {
+        store(&stage, from, contract, &objects.request, text).await;
     }
     let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
     let runner = pool.clone();
@@ -249,15 +244,8 @@ async fn a_message_that_would_lose_its_encryption_becomes_unsent_and_can_be_sent
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_pool_with_encryption_sends_its_messages_and_warns_of_a_table_without_the_column() {
-    for is_old in [false, true] {
-        let shop = Shop::start(&[Table::DelayedMessages]).await;
-        if is_old {
-            shop.run("ALTER TABLE ssbroker.delayed_messages DROP COLUMN requires_encryption").await;
-        }
-        let log = crate::support::Log::capture();
-        store_secret_and_plain(&shop).await.send_due().await.unwrap();
-        assert_eq!(shop.queued("Orders").await, ["secret", "plain"]);
-        assert_eq!(log.lines_with("cannot record").len(), usize::from(is_old));
-    }
+async fn a_pool_with_encryption_sends_its_messages() {
+    let shop = Shop::start(&[Table::DelayedMessages]).await;
+    store_secret_and_plain(&shop).await.send_due().await.unwrap();
+    assert_eq!(shop.queued("Orders").await, ["secret", "plain"]);
 }

@@ -71,32 +71,26 @@ async fn a_transaction_shares_requests_among_targets_keys_and_delays() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_row_keeps_its_encryption_and_an_older_table_takes_them_too() {
+async fn each_row_keeps_its_encryption() {
     let shop = Shop::start(&[Table::DelayedMessages]).await;
     shop.run("CREATE MASTER KEY ENCRYPTION BY PASSWORD = 'Password#1'").await;
     let pool = shop.admin.dialog_pool(PoolOptions::default().encryption(true)).unwrap();
     pool.send_due().await.unwrap();
     let (plain, secret) =
         (shop.admin.sender("web", "orders").delay(HOUR), pool.sender("web", "orders").delay(HOUR));
-    let store = async || {
-        let mut transaction = shop.admin.begin().await.unwrap();
-        for _ in 0..10 {
-            transaction.send(&plain, "DEFAULT", Vec::<u8>::new()).await.unwrap();
-            transaction.send(&secret, "DEFAULT", vec![1_u8; 70_000]).await.unwrap();
-        }
-        let before = shop.admin.requests_sent();
-        transaction.commit().await.unwrap();
-        assert!(shop.admin.requests_sent() - before <= 5);
-    };
 
-    store().await;
+    let mut transaction = shop.admin.begin().await.unwrap();
+    for _ in 0..10 {
+        transaction.send(&plain, "DEFAULT", Vec::<u8>::new()).await.unwrap();
+        transaction.send(&secret, "DEFAULT", vec![1_u8; 70_000]).await.unwrap();
+    }
+    let before = shop.admin.requests_sent();
+    transaction.commit().await.unwrap();
+    assert!(shop.admin.requests_sent() - before <= 5);
+
     for rows in ["1 AND DATALENGTH(message_body) = 70000", "0 AND message_body IS NULL"] {
         assert_eq!(shop.count(&format!("{TABLE} WHERE requires_encryption = {rows}")).await, 10);
     }
-
-    shop.run(&format!("ALTER TABLE {TABLE} DROP COLUMN requires_encryption")).await;
-    store().await;
-    assert_eq!(shop.count(TABLE).await, 40);
 }
 
 #[tokio::test(start_paused = true)]
@@ -121,6 +115,7 @@ async fn only_the_handler_whose_delayed_message_is_rejected_fails() {
     // The trigger rejects a key to a separate target in another database, and ends the transaction. A constraint does not.
     for rejection in ["EXEC ssbroker.set_target N'far', N'separate'", REJECT_BAD] {
         let shop = Shop::start(&[Table::SendProcedure, Table::DeadLetters]).await;
+        shop.run("EXEC ssbroker.set_target N'far', N'shared'").await;
         shop.run(rejection).await;
         let mut incoming = messages(40);
         incoming.insert(37, ("DEFAULT", b"bad".to_vec()));
@@ -156,6 +151,7 @@ async fn send_all_fails_as_a_whole_wherever_it_does_without_a_delay() {
     shop.admin.install().await.unwrap().into_result().unwrap();
     let app =
         shop.log_in("ALTER ROLE ssbroker_sender ADD MEMBER app; GRANT RECEIVE ON dbo.Web TO app;").await;
+    shop.admin.share_dialogs("//mial/service");
     let strict = Broker::with_options(shop.admin.options().clone().with_max_body(2)).await.unwrap();
 
     for (fault, broker, sender) in [

@@ -1,5 +1,4 @@
-//! What the library reports about messages that were sent but did not arrive (C001, C002, C003, C009, C049), and
-//! draining.
+//! What the library reports about messages that were sent but did not arrive (C001, C002, C003, C009, C049).
 
 use std::time::Duration;
 
@@ -88,6 +87,7 @@ async fn c009_a_contract_the_target_does_not_offer_comes_back_as_an_error_and_is
     let stage = Stage::start().await;
     stage.run(&format!("CREATE SERVICE [//bare] ON QUEUE [{}]", stage.objects.target_queue)).await;
     let pool = stage.pool(PoolOptions::default().width(1));
+    stage.objects.broker.share_dialogs("//bare");
     let sender = pool.sender(&*stage.objects.initiator, "//bare").contract(&*stage.objects.contract);
     assert!(sender.send_all(pairs(&[stage.objects.message("m")])).await.unwrap()[0].is_sent());
     let dialog = stage.number("SELECT COUNT(*) FROM sys.conversation_endpoints WHERE state = 'ER'").await;
@@ -145,27 +145,6 @@ async fn an_ended_or_unknown_conversation_has_no_state() {
     dialog.end().await.unwrap();
     let status = stage.objects.broker.delivery_status(handle).await.unwrap();
     assert_eq!((status.state, status.is_delivered()), (None, Some(false)));
-}
-
-#[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers `drain`")]
-async fn drain_waits_until_everything_is_delivered_and_says_how_much_is_not() {
-    let stage = Stage::start().await;
-    let pool = stage.pool(PoolOptions::default().width(2));
-    pool.drain(Duration::ZERO).await.unwrap();
-    stage.target_takes_messages(false).await;
-    for _ in 0..2 {
-        stage.objects.send_through(&pool, &stage.objects.messages(3)).await.unwrap();
-    }
-    let error = pool.drain(Duration::from_millis(30)).await.unwrap_err();
-    assert!(error.kind() == ErrorKind::Transient && error.to_string().contains("6 messages"), "{error}");
-    let waiting = {
-        let pool = pool.clone();
-        tokio::spawn(async move { pool.drain(Duration::from_secs(10)).await })
-    };
-    stage.target_takes_messages(true).await;
-    waiting.await.unwrap().unwrap();
-    assert_eq!(stage.objects.waiting().await.len(), 6);
 }
 
 /// C104: an empty view does not prove that the transmission queue is empty.

@@ -10,7 +10,7 @@ use ssbroker_emulator::error::SqlError;
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::time::Instant;
 
-use crate::client::fixtures::objects::Objects;
+use crate::client::fixtures::objects::{Objects, pairs};
 use crate::client::fixtures::stage::Stage;
 
 async fn objects() -> Objects {
@@ -323,7 +323,6 @@ async fn identifiers_and_moments_mean_the_same_on_both_sides() {
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers every way to send")]
 async fn a_body_above_the_limit_is_refused_before_anything_is_sent_whatever_the_way() {
     let backend = crate::support::start().await;
     let objects = Objects::create_with(backend, |options| options.with_max_body(10)).await;
@@ -339,16 +338,16 @@ async fn a_body_above_the_limit_is_refused_before_anything_is_sent_whatever_the_
         dialog.send_many(&both).await.unwrap_err(),
         builder().begin_with(&both).await.unwrap_err(),
         objects.broker.send_on(&[dialog.handle()], &*objects.request, large.body.clone()).await.unwrap_err(),
-        pool.send(&destination, &both).await.unwrap_err(),
+        objects.send_through(&pool, &both).await.unwrap_err(),
         pool.send_once(&destination, &[(uuid::Uuid::new_v4(), large.clone())]).await.unwrap_err(),
-        pool.send_after(&destination, Duration::ZERO, &both).await.unwrap_err(),
+        objects.sender(&pool).delay(Duration::from_secs(1)).send_all(pairs(&both)).await.unwrap_err(),
     ];
     for error in errors {
         assert_eq!(error.kind(), ErrorKind::MessageRefused, "{error}");
         assert!(error.to_string().contains("11 bytes, more than the 10 allowed"), "{error}");
     }
     assert_eq!(objects.waiting().await.len(), 0);
-    pool.send(&destination, &[fits]).await.unwrap();
+    objects.send_through(&pool, &[fits]).await.unwrap();
     assert_eq!(objects.waiting().await, ["0123456789"]);
     assert_eq!(objects.broker.limits().sent_body_bytes, Some(10));
 }

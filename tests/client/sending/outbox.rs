@@ -75,7 +75,7 @@ async fn with_hidden_dialogs(stage: &Stage) -> (DialogPool, Caller) {
         ))
         .await;
     let broker = ssbroker::Broker::connect(&stage.backend.connection_of("app", PASSWORD)).await.unwrap();
-    let pool = broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
+    let pool = stage.objects.declare(broker).dialog_pool(PoolOptions::default().width(1)).unwrap();
     (pool, caller_as(stage, &stage.backend.login_of("app"), PASSWORD).await)
 }
 
@@ -290,15 +290,6 @@ async fn an_outbox_that_sends_nothing_gives_its_place_back() {
     let messages = stage.objects.messages(1);
     let sent = stage.objects.send_through(&pool, &messages);
     assert!(tokio::time::timeout(Duration::from_secs(5), sent).await.unwrap().unwrap()[0].is_sent());
-}
-
-#[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers the pool in a table")]
-async fn a_shared_pool_lends_nothing_to_a_transaction_of_the_callers() {
-    let stage = stage_with_orders().await;
-    let pool = stage.pool(PoolOptions::default().shared("p"));
-    let error = pool.outbox(&stage.objects.destination()).await.unwrap_err();
-    assert_eq!(error.kind(), ErrorKind::Config);
 }
 
 /// The first send holds the pool's slot until the batch commits or rolls back, so waiting for that slot in the same

@@ -116,7 +116,7 @@ async fn c018_recycling_by_age_lets_the_target_end_first_and_leaves_nothing() {
             stage.objects.send_through(&pool, &[stage.objects.message(&number.to_string())]).await.unwrap();
         }
         pool.close().await.unwrap();
-        tokio::time::timeout(Duration::from_secs(10), pool.drained()).await.unwrap();
+        crate::support::until("the ends of the retired dialogs", || pool.stats().retiring == 0).await;
     };
     let mut texts = Vec::new();
     let mut dialogs = 0;
@@ -206,7 +206,7 @@ async fn a_dialog_begun_or_ended_by_the_pool_never_gets_the_other_sides_end_of_s
     assert_eq!(stage.number(&ends).await, 5);
     assert_eq!(stage.objects.end_target_sides().await.len(), 5);
     let ended = stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
-    assert_eq!((ended.len(), pool.retiring().len(), pool.stats().leaked), (5, 0, 0));
+    assert_eq!((ended.len(), pool.stats().retiring, pool.stats().leaked), (5, 0, 0));
     let queue = stage.objects.take(&stage.objects.initiator_queue);
     let nothing = tokio::time::timeout(Duration::from_millis(20), queue).await;
     assert!(nothing.is_err() || nothing.unwrap().iter().all(|message| message.kind != MessageKind::User));

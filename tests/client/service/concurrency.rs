@@ -58,7 +58,7 @@ async fn more_transactions_than_dialogs_and_connections_all_commit_whatever_thei
         join_all(tasks).await.into_iter().for_each(|done| done.unwrap().unwrap());
     }
     let stored = stored(&shop).await;
-    assert_eq!((stored.len(), &stored), (3 * 12 * 4, &sorted(queued(&shop, "Incoming").await)));
+    assert_eq!((stored.len(), &stored), (2 * 12 * 4, &sorted(queued(&shop, "Incoming").await)));
     let after_the_end = "SELECT COUNT(*) FROM Incoming AS e JOIN Incoming AS m ON m.conversation_handle = \
         e.conversation_handle AND m.message_sequence_number > e.message_sequence_number WHERE e.message_type_name = N'end'";
     assert_eq!(number(&shop, after_the_end).await, 0);

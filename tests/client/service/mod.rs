@@ -48,12 +48,10 @@ fn shipments(broker: &Broker) -> Sender {
     broker.sender("orders", "shipping").contract("plain")
 }
 
-/// A pool of each kind: the default one, one that retires its dialogs, and a shared one.
-#[expect(deprecated, reason = "it covers the pool in a table")]
-fn pools(broker: &Broker) -> [DialogPool; 3] {
+/// A pool of each kind: the default one, and one that retires its dialogs.
+fn pools(broker: &Broker) -> [DialogPool; 2] {
     let retiring = PoolOptions::default().end_of_stream("end".parse().unwrap()).max_sends(7);
-    [PoolOptions::default(), retiring, PoolOptions::default().shared("shop")]
-        .map(|options| broker.dialog_pool(options).unwrap())
+    [PoolOptions::default(), retiring].map(|options| broker.dialog_pool(options).unwrap())
 }
 
 /// Stores an item and sends it, in one transaction.

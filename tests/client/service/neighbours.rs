@@ -151,7 +151,6 @@ async fn a_malformed_body_fails_only_its_own_call() {
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers every way to send")]
 async fn every_way_of_sending_rejects_a_malformed_body() {
     let shop = shop().await;
     shop.batch("CREATE CONTRACT both ([xml] SENT BY ANY); ALTER SERVICE orders (ADD CONTRACT both)")
@@ -165,7 +164,7 @@ async fn every_way_of_sending_rejects_a_malformed_body() {
     let Some(SendOnce::Failed(not_once)) = once.pop() else { panic!("the body was sent") };
     let errors = [
         not_once,
-        pool.send_after(&to, SECOND, &bad).await.unwrap_err(),
+        pool.sender("web", "orders").contract("both").delay(SECOND).send("xml", "<a>").await.unwrap_err(),
         dialog.send("xml", "<a>").await.unwrap_err(),
         dialog.send_many(&bad).await.unwrap().remove(0).into_result().unwrap_err(),
         shop.send_on(&[dialog.handle()], "xml", "<a>").await.unwrap_err(),

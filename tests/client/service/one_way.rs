@@ -56,13 +56,10 @@ async fn the_senders_of_every_pool_make_requests_through_the_brokers_reader() {
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn flush_reports_pending_messages_and_leaves_the_dialogs_open() {
     let shop = shop().await;
     let retiring = PoolOptions::default().try_end_of_stream("end").unwrap();
-    for (index, options) in
-        [PoolOptions::default(), retiring, PoolOptions::default().shared("s")].into_iter().enumerate()
-    {
+    for (index, options) in [PoolOptions::default(), retiring].into_iter().enumerate() {
         let sender = shop.dialog_pool(options).unwrap().sender("web", "orders").contract("checked").key(1);
         shop.batch("ALTER QUEUE Incoming WITH STATUS = OFF").await.unwrap();
         sender.send_all([("order", "a"), ("order", "b")]).await.unwrap();
@@ -120,27 +117,6 @@ async fn one_function_runs_its_statement_on_a_broker_a_transaction_and_a_deliver
         shop.handle(handler, "orders", "order", item).await.unwrap();
     }
     assert_eq!(stored(&shop).await, ["broker", "handler kept"]);
-}
-
-#[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it tests `send_on` and `reply_with`")]
-async fn borrowed_deliveries_and_batches_take_message_types_as_strings() {
-    let shop = shop().await;
-    for item in ["batch", "handler"] {
-        orders(&shop).key(1).send("order", item).await.unwrap();
-    }
-    let mut receiver = shop.receive("Incoming").max_messages(1).open().await.unwrap();
-    let mut batch = receiver.next().await.unwrap();
-    let conversation = batch.messages()[0].conversation;
-    assert_eq!(batch.send_on(conversation, "", "r").await.unwrap_err().kind(), ErrorKind::Config);
-    batch.send_on(conversation, "reply", "r").await.unwrap();
-    batch.commit().await.unwrap();
-    receiver.close().await;
-    let handler = ssbroker::client::workers::handler_fn(|delivery| {
-        Box::pin(async move { Ok(delivery.reply_with("reply", "r").await?) })
-    });
-    super::work(shop.worker("Incoming", handler), 1).await;
-    assert_eq!(number(&shop, "SELECT COUNT(*) FROM Web").await, 2);
 }
 
 #[tokio::test(start_paused = true)]

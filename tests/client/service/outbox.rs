@@ -23,7 +23,6 @@ impl std::io::Write for Log {
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it tests `Outbox::send`")]
 async fn a_rejection_is_an_error_of_send_checked_and_is_logged_if_nobody_looked() {
     let (shop, log) = (shop().await, Log::default());
     let writer = log.clone();
@@ -45,15 +44,18 @@ async fn a_rejection_is_an_error_of_send_checked_and_is_logged_if_nobody_looked(
 
     let error = pool.outbox(&to).await.unwrap().send_checked(&mut client, &bad).await.unwrap_err();
     assert_eq!(error.server_number(), Some(208));
-    let seen = pool.outbox(&to).await.unwrap().send(&mut client, &bad).await.unwrap();
+    let mut seen = pool.outbox(&to).await.unwrap().send_checked(&mut client, &good).await.unwrap();
+    seen.send(&mut client, &bad).await.unwrap();
     assert!(!seen.outcomes()[0].is_sent());
     seen.committed();
     assert_eq!(reports(), 0);
-    pool.outbox(&to).await.unwrap().send(&mut client, &bad).await.unwrap().committed();
+    let mut unseen = pool.outbox(&to).await.unwrap().send_checked(&mut client, &good).await.unwrap();
+    unseen.send(&mut client, &bad).await.unwrap();
+    unseen.committed();
     assert_eq!(reports(), 1);
 
     let joined = pool.outbox(&to).await.unwrap().send_checked(&mut client, &good).await.unwrap();
     client.simple_query("COMMIT").await.unwrap().into_results().await.unwrap();
     joined.committed();
-    assert_eq!(queued(&shop, "Incoming").await, ["x"]);
+    assert_eq!(queued(&shop, "Incoming").await, ["x"; 3]);
 }

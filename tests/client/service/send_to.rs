@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use ssbroker::testing::Decision;
-use ssbroker::{Delivery, HandlerError, HandlerResult, Sender, with_state};
+use ssbroker::{Delivery, DeliveryRef, Handler, HandlerError, HandlerResult, Sender, with_state};
 
 use super::{INSERT, fail_dialogs, number, orders, pools, queued, shipments, shop, sorted, stored, work};
 use crate::support::until;
@@ -31,7 +31,7 @@ async fn each_order_ships_once_although_handlers_fail_after_sending() {
         work(shop.worker("Incoming", with_state(shipments, ship)).readers(2), 24).await;
     }
     let stored = stored(&shop).await;
-    assert_eq!((stored.len(), &stored), (3 * 22, &sorted(queued(&shop, "Shipping").await)));
+    assert_eq!((stored.len(), &stored), (2 * 22, &sorted(queued(&shop, "Shipping").await)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -49,15 +49,21 @@ async fn a_rejected_message_fails_the_attempt_even_if_the_handler_ignores_it() {
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers `handler_fn`")]
 async fn a_borrowed_delivery_sends_too_and_gets_a_new_dialog_for_a_dead_one() {
+    struct Ship {
+        shipments: Sender,
+        item: &'static str,
+    }
+
+    impl Handler for Ship {
+        async fn handle(&self, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
+            Ok(delivery.send_to(&self.shipments, "order", self.item).await?)
+        }
+    }
+
     let shop = shop().await;
     for item in ["first", "second"] {
-        let shipments = shipments(&shop).key("k");
-        let handler = ssbroker::client::handler_fn(move |delivery| {
-            let shipments = shipments.clone();
-            Box::pin(async move { Ok(delivery.send_to(&shipments, "order", item).await?) })
-        });
+        let handler = Ship { shipments: shipments(&shop).key("k"), item };
         assert_eq!(shop.handle(handler, "orders", "order", "").await.unwrap().decision, Decision::Done);
         fail_dialogs(&shop).await;
     }

@@ -49,6 +49,7 @@ async fn each_call_reports_only_its_own_effects_and_leaves_other_messages_alone(
 #[tokio::test(start_paused = true)]
 async fn a_message_to_a_service_elsewhere_is_reported_as_sent() {
     let shop = shop().await;
+    shop.share_dialogs("elsewhere");
     let remote = shop.sender("orders", "elsewhere").contract("plain");
     let handled = shop.handle(with_state(remote, act), "orders", "order", "far").await.unwrap();
     assert_eq!(handled.sent.iter().map(|it| &*it.service).collect::<Vec<_>>(), ["elsewhere"]);

@@ -157,7 +157,7 @@ async fn closing_a_sender_deletes_no_message_of_a_transaction() {
     sender.close().await.unwrap();
     shop.batch("ALTER QUEUE Incoming WITH STATUS = OFF").await.unwrap();
     tx.commit().await.unwrap();
-    assert!(sender.close().await.unwrap_err().to_string().contains("1 messages"));
+    assert!(sender.close().await.unwrap_err().to_string().contains(": 1 message "));
     shop.batch("ALTER QUEUE Incoming WITH STATUS = ON").await.unwrap();
     assert_eq!(queued(&shop, "Incoming").await, ["first", "second"]);
 }

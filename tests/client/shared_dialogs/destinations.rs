@@ -172,3 +172,16 @@ async fn a_denied_permission_names_the_object_and_the_grant() {
         assert!(error.to_string().contains(grant), "{error}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_target_without_a_contract_gets_no_advice_to_name_one() {
+    let log = crate::support::Log::capture();
+    let shop = Shop::start(&[]).await;
+    shop.admin.install().await.unwrap().into_result().unwrap();
+    shop.run("EXEC ssbroker.set_target N'web', N'shared';").await;
+
+    // The warning appears whether or not the server's error has arrived when this returns.
+    let _ = shop.admin.sender("orders", "web").send("DEFAULT", "swapped").await;
+    assert!(!log.lines_with("it has no contract, so it can only send").is_empty());
+    assert!(log.lines_with("Sender::contract").is_empty());
+}

@@ -37,6 +37,7 @@ async fn drain(worker: Worker<impl Handler>) -> ssbroker::Result<()> {
 impl Shop {
     /// Sends each body on the dialog of one slot, and on one dialog of the pump.
     async fn send_on_shared_dialogs(&self, bodies: &[&str]) {
+        self.run("EXEC ssbroker.set_target N'orders', N'shared'").await;
         for body in bodies {
             self.admin.sender("web", "orders").key(1).send("DEFAULT", *body).await.unwrap();
             self.run(&format!("EXEC ssbroker.send N'web', N'orders', N'{body}', @key = N'1'")).await;
@@ -62,7 +63,6 @@ async fn end_leaves_a_shared_dialog_open_and_logs_that_once() {
         let (shop, log) = (Shop::start(&TABLES).await, Log::capture());
         let consumer = if has_role { shop.consumer().await } else { shop.replica().await };
         shop.send_on_shared_dialogs(&["a", "b"]).await;
-        shop.run("EXEC ssbroker.set_target N'orders', N'shared'").await;
         shop.run("EXEC ssbroker.send N'web', N'orders', N'without a key'").await;
         drain(consumer.worker("dbo.Orders", store_and_end)).await.unwrap();
         assert_eq!((shop.count("Done").await, shop.count(FINISHED).await), (5, 0));
@@ -102,6 +102,7 @@ async fn one_shared_dialog_is_found_wherever_it_stands_in_a_batch() {
                         .await
                         .unwrap();
                 } else if uses_pump {
+                    shop.run("EXEC ssbroker.set_target N'orders', N'shared'").await;
                     shop.run("EXEC ssbroker.send N'web', N'orders', N'shared', @key = N'1'").await;
                     until_number(&shop.admin, "SELECT COUNT(*) FROM Orders", |queued| queued > shared).await;
                 } else {
@@ -194,6 +195,7 @@ async fn an_initiator_in_another_database_is_recognised_if_the_login_can_read_it
     other.batch("ALTER DATABASE [Front ]]door] SET TRUSTWORTHY ON; CREATE QUEUE q; CREATE SERVICE front ON QUEUE q").await.unwrap();
     other.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
     shop.run("GRANT SEND ON SERVICE::orders TO public").await;
+    other.batch("EXEC ssbroker.set_target N'orders', N'shared'").await.unwrap();
     other.sender("front", "orders").send("DEFAULT", "slot").await.unwrap();
     other.batch("EXEC ssbroker.send N'front', N'orders', N'pump'").await.unwrap();
     other.dialog("front", "orders").begin().await.unwrap().send("DEFAULT", "own").await.unwrap();
@@ -212,7 +214,34 @@ async fn a_dialog_whose_initiator_is_hidden_from_the_login_is_ended_as_asked() {
         .batch("ALTER DATABASE Front SET TRUSTWORTHY ON; CREATE QUEUE q; CREATE SERVICE front ON QUEUE q")
         .await
         .unwrap();
+    other.share_dialogs("orders");
     other.sender("front", "orders").send("DEFAULT", "slot").await.unwrap();
     drain(consumer.worker("dbo.Orders", store_and_end)).await.unwrap();
     assert_eq!((shop.count("Done").await, shop.count(FINISHED).await), (1, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_end_that_cannot_see_the_initiator_warns_once_but_not_for_a_single_message() {
+    for (runs_jobs, messages, warnings) in [(false, 1, 0), (false, 2, 1), (true, 1, 0), (true, 2, 1)] {
+        let log = Log::capture();
+        let shop = Shop::start(&[Table::DeadLetters, Table::Sending, Table::WorkItems]).await;
+        let consumer = shop.consumer().await;
+        let other = shop.server.create_database("Front").await;
+        let objects =
+            "ALTER DATABASE Front SET TRUSTWORTHY ON; CREATE QUEUE q; CREATE SERVICE front ON QUEUE q";
+        other.batch(objects).await.unwrap();
+
+        for _ in 0..2 {
+            let dialog = other.dialog("front", "orders").begin().await.unwrap();
+            for _ in 0..messages {
+                dialog.send("DEFAULT", "order").await.unwrap();
+            }
+        }
+        let worker = consumer.worker("dbo.Orders", store_and_end);
+        drain(if runs_jobs { worker.jobs(1) } else { worker }).await.unwrap();
+
+        let case = format!("jobs: {runs_jobs}, messages: {messages}");
+        assert_eq!(shop.count("Done").await, 2 * messages, "{case}");
+        assert_eq!(log.lines_with("cannot inspect the initiator").len(), warnings, "{case}");
+    }
 }

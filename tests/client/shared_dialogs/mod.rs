@@ -17,13 +17,16 @@ mod trial_dialogs;
 use ssbroker::Broker;
 use ssbroker::client::Table;
 
-use crate::support::{AnyServer, Backend, Link, run_script};
+use crate::support::{AnyServer, Backend, Link, run_script, sharing};
 
 const OBJECTS: &str = "
     CREATE QUEUE dbo.Web; CREATE SERVICE web ON QUEUE dbo.Web;
     CREATE QUEUE dbo.Orders; CREATE SERVICE orders ON QUEUE dbo.Orders ([DEFAULT]);
     CREATE QUEUE dbo.Shipping; CREATE SERVICE shipping ON QUEUE dbo.Shipping ([DEFAULT]);
     CREATE TABLE dbo.Done (id int IDENTITY PRIMARY KEY, body nvarchar(50) NOT NULL);";
+
+/// The brokers of a `Shop` declare these services as shared.
+const SERVICES: &[&str] = &["web", "orders", "shipping", "far", "//tenant/57539", "//tenant/61757"];
 
 pub(super) const STORE: &str = "INSERT INTO dbo.Done (body) VALUES (@P1)";
 
@@ -48,7 +51,7 @@ impl Shop {
     }
 
     async fn on(server: AnyServer, tables: &[Table]) -> Self {
-        let admin = server.connect().await;
+        let admin = sharing(server.connect().await, SERVICES);
         admin.batch(OBJECTS).await.unwrap();
         if !tables.is_empty() {
             admin.ensure_tables(tables).await.unwrap().into_result().unwrap();
@@ -66,19 +69,20 @@ impl Shop {
 
     /// The broker of another process.
     pub(super) async fn replica(&self) -> Broker {
-        self.server.connect().await
+        sharing(self.server.connect().await, SERVICES)
     }
 
     pub(super) async fn replica_behind_link(&self) -> (Broker, Link) {
         let link = Link::to(&self.server.emulator).await;
         let connection = link.route(&self.server.emulator.connection_string("Shop"));
-        (Broker::connect(&format!("{connection};Encrypt=danger_plaintext")).await.unwrap(), link)
+        let broker = Broker::connect(&format!("{connection};Encrypt=danger_plaintext")).await.unwrap();
+        (sharing(broker, SERVICES), link)
     }
 
     /// Creates the user `app`, runs `grants`, and connects as that user.
     pub(super) async fn log_in(&self, grants: &str) -> Broker {
         self.run(&format!("{} {grants}", self.server.create_user("app", "Secret-1234"))).await;
-        Broker::connect(&self.server.connection_of("app", "Secret-1234")).await.unwrap()
+        sharing(Broker::connect(&self.server.connection_of("app", "Secret-1234")).await.unwrap(), SERVICES)
     }
 
     pub(super) async fn count(&self, from: &str) -> i32 {

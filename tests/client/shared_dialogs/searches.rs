@@ -6,7 +6,7 @@ use ssbroker::{Broker, Delivery, HandlerResult};
 use ssbroker_emulator::{Fault, Trigger};
 
 use super::Shop;
-use crate::support::{Backend, run_script, until_number};
+use crate::support::{Backend, until_number};
 
 const APPLICATION: &str = "counted";
 const DIALOGS: i32 = 120;
@@ -36,7 +36,10 @@ impl Shop {
             self.run("GRANT SEND ON SERVICE::orders TO public").await;
             self.server.connection_string()
         };
-        Broker::connect(&format!("{connection};Application Name={APPLICATION}")).await.unwrap()
+        crate::support::sharing(
+            Broker::connect(&format!("{connection};Application Name={APPLICATION}")).await.unwrap(),
+            &["orders"],
+        )
     }
 
     fn searches(&self) -> u64 {
@@ -143,18 +146,6 @@ async fn a_failed_check_of_a_take_leaves_each_job_to_check_its_dialog() {
 
     shop.end_backlog(&consumer, true).await;
     assert!(planned.struck() > 0);
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn the_objects_of_the_last_release_still_protect_the_shared_dialogs() {
-    for runs_jobs in [false, true] {
-        let shop = Shop::start(&[]).await;
-        run_script(&shop.admin, include_str!("../../released/v0_6_0/written/sql/tables.sql")).await;
-        let consumer = shop.counted(true).await;
-        shop.fill(&shop.admin).await;
-        shop.end_backlog(&consumer, runs_jobs).await;
-    }
 }
 
 #[tokio::test(start_paused = true)]

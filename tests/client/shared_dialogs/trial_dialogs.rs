@@ -69,28 +69,6 @@ async fn a_destination_whose_sends_were_rejected_or_confirmed_needs_no_trial() {
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers the pool in a table")]
-async fn a_pool_in_a_table_needs_the_trial_only_for_unconfirmed_messages() {
-    for way in WAYS {
-        for is_confirmed in [true, false] {
-            let (shop, app, _) = start().await;
-            shop.admin.ensure_tables(&[Table::SharedPool]).await.unwrap().into_result().unwrap();
-            shop.run("GRANT UPDATE ON SCHEMA::ssbroker TO app;").await;
-            let pool = app.dialog_pool(PoolOptions::default().shared("web")).unwrap();
-            let sender = pool.sender("web", "orders").contract("sale").dialog_per_message();
-            send(way, &app, &sender).await.unwrap();
-            if is_confirmed {
-                sender.flush().await.unwrap();
-            }
-
-            shop.run(REVOKE).await;
-            let flushed = sender.flush().await;
-            assert_eq!(flushed.is_ok(), is_confirmed, "{way:?}: {flushed:?}");
-        }
-    }
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_failed_trial_confirms_no_later_message() {
     for way in WAYS {
         let (shop, app, sender) = start().await;

@@ -117,7 +117,7 @@ async fn c024_an_unknown_type_is_refused_or_ends_its_conversation_or_is_ignored_
         drain(objects.broker.worker(objects.queue(), policy)).await;
         let parked =
             "SELECT COUNT(*) AS n FROM ssbroker.dead_letters WHERE cause = 'refused' AND attempts = 1";
-        assert_eq!(objects.count(parked).await, i32::from(policy == UnknownType::Refuse));
+        assert_eq!(objects.count(parked).await, i32::from(policy != UnknownType::Ignore));
         assert!(objects.waiting().await.is_empty());
         if policy == UnknownType::EndWithError {
             let received = objects.take(&objects.initiator_queue).await;

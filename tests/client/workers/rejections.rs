@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{PoisonAction, PoisonPolicy, UnknownType};
+use ssbroker::client::{PoisonAction, PoisonPolicy, Table, UnknownType};
 use ssbroker::{Broker, Delivery, Handler, HandlerError, HandlerResult};
 
 use crate::client::fixtures::work::drain;
@@ -25,8 +25,10 @@ async fn shop_with(bodies: &[&str]) -> Shop {
 }
 
 async fn send(shop: &Shop, bodies: &[&str]) {
+    // The brokers of the shop would share dialogs.
+    let broker = shop.server.connect().await;
     for body in bodies {
-        shop.admin.sender("web", "orders").send("DEFAULT", *body).await.unwrap();
+        broker.sender("web", "orders").send("DEFAULT", *body).await.unwrap();
     }
 }
 
@@ -123,19 +125,50 @@ async fn a_message_from_the_pump_of_another_database_is_kept() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_login_that_cannot_store_a_dead_letter_still_sends_its_error() {
+async fn a_login_that_cannot_store_a_dead_letter_leaves_the_message_until_it_has_the_role() {
     let shop = shop_with(&[]).await;
     let consumer = shop.log_in(READER).await;
-    send(&shop, &["bad"]).await;
+    send(&shop, &["bad", "good"]).await;
     listen(&shop);
+    tokio::spawn(consumer.worker("dbo.Orders", store_and_reject).run_forever());
 
-    work(&consumer, false, store_and_reject).await;
-    until_done(&shop, &["422", "bad"]).await;
-    assert_eq!(shop.count("ssbroker.dead_letters").await, 0);
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    assert_eq!(shop.texts(DONE).await, ["good"]);
+    assert_eq!(shop.count("dbo.Orders WITH (NOLOCK) WHERE message_type_name = N'DEFAULT'").await, 1);
+
+    shop.run("ALTER ROLE ssbroker_consumer ADD MEMBER app;").await;
+    until_done(&shop, &["422", "bad", "good"]).await;
+    assert_eq!(shop.texts(LETTERS).await, [LETTER]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_policy_that_ends_and_a_dialog_of_other_code_leave_no_dead_letter() {
+async fn the_caller_of_a_request_gets_the_error_and_no_dead_letter_is_needed() {
+    for has_tables in [true, false] {
+        let shop = if has_tables { shop_with(&[]).await } else { Shop::start(&[]).await };
+        let consumer = match has_tables {
+            true => shop.log_in(&format!("{READER} ALTER ROLE ssbroker_consumer ADD MEMBER app;")).await,
+            false => shop.replica().await,
+        };
+        let handler = async |delivery: Delivery| match delivery.message().body.as_bytes() {
+            b"failing" => Err("it fails".into()),
+            _ => store_and_reject(delivery).await,
+        };
+        tokio::spawn(consumer.worker("dbo.Orders", handler).run_forever());
+
+        let error_of = async |body: &'static str| {
+            shop.admin.request("web", "orders", "DEFAULT", body).await.unwrap_err().to_string()
+        };
+        assert!(error_of("bad").await.contains("no such address"));
+        if has_tables {
+            assert_eq!(shop.count("ssbroker.dead_letters").await, 0);
+        } else {
+            assert!(error_of("failing").await.contains("it fails"));
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_policy_that_ends_leaves_no_dead_letter_but_a_rejection_on_a_dialog_of_other_code_does() {
     let shop = shop_with(&["poison"]).await;
     listen(&shop);
     let failing = shop.admin.worker("dbo.Orders", async |_: Delivery| Err(HandlerError::refuse("no")));
@@ -147,7 +180,7 @@ async fn the_policy_that_ends_and_a_dialog_of_other_code_leave_no_dead_letter() 
         work(&shop.admin, runs_jobs, store_and_reject).await;
     }
     until_done(&shop, &["1", "422", "422", "bad", "bad"]).await;
-    assert_eq!(shop.count("ssbroker.dead_letters").await, 0);
+    assert_eq!(shop.texts(LETTERS).await, [LETTER; 2]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -215,14 +248,14 @@ async fn a_batch_keeps_the_message_that_it_rejects_on_a_separate_dialog() {
     }
     assert_eq!(shop.texts(LETTERS).await, [LETTER; 3]);
 
-    // The owner of this dialog gets the error, and knows its message.
+    // The owner of this dialog may have no copy either.
     let dialog = shop.admin.dialog("web", "orders").begin().await.unwrap();
     dialog.send("DEFAULT", "bad").await.unwrap();
     let mut batch = receiver.next().await.unwrap();
     let conversation = batch.messages()[0].conversation;
     batch.end_with_error(conversation, 422, "no such address").await.unwrap();
     batch.commit().await.unwrap();
-    assert_eq!(shop.count("ssbroker.dead_letters").await, 3);
+    assert_eq!(shop.count("ssbroker.dead_letters").await, 4);
 }
 
 #[tokio::test(start_paused = true)]
@@ -253,4 +286,13 @@ async fn a_worker_that_gets_the_error_of_a_dropped_sender_before_the_pump_handle
         work(&shop.admin, runs_jobs, store_and_reject).await;
         assert_eq!(shop.texts(DONE).await, ["good"]);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn ensure_tables_names_the_script_and_the_role_if_the_dead_letters_are_hidden() {
+    let shop = shop_with(&[]).await;
+    let consumer = shop.log_in(READER).await;
+    let error = consumer.ensure_tables(&[Table::DeadLetters]).await.unwrap_err().to_string();
+    assert!(error.contains("sql/05-dead-letters.sql") && error.contains("ssbroker_consumer"), "{error}");
+    assert!(!error.contains("GRANT CREATE"), "{error}");
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ssbroker::client::Row;
 use ssbroker_emulator::Emulator;
-use ssbroker_emulator::engine::RecordedError;
+use ssbroker_emulator::RecordedError;
 use uuid::Uuid;
 
 use crate::support::Log;

@@ -1,7 +1,7 @@
 //! The emulator's record of Error messages, on which the audit of errors relies.
 
 use ssbroker::Broker;
-use ssbroker_emulator::engine::{ErrorRemoval, RecordedError};
+use ssbroker_emulator::{ErrorRemoval, RecordedError};
 
 use crate::support::Embedded;
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use ssbroker_emulator::engine::RecordedError;
+use ssbroker_emulator::RecordedError;
 
 use super::BY_HAND;
 use super::evidence::{Evidence, StoredCause};
@@ -247,7 +247,7 @@ fn describe(error: &RecordedError, breach: &str) -> String {
 
 /// The audit must notice each kind of breach, also those that the product does not commit.
 mod tests {
-    use ssbroker_emulator::engine::ErrorRemoval;
+    use ssbroker_emulator::ErrorRemoval;
     use uuid::Uuid;
 
     use super::*;

@@ -81,7 +81,7 @@ impl Run {
         let mut processes = Vec::new();
         for index in 0..2 {
             let connection = setting.connection_of(index, &server.emulator.connection_string("Shop"));
-            let broker = Broker::connect(&connection).await.unwrap();
+            let broker = crate::support::sharing(Broker::connect(&connection).await.unwrap(), &["orders"]);
             let sender = broker.dialog_pool(setting.options()).unwrap().sender("web", "orders");
             processes.push(Process {
                 broker,

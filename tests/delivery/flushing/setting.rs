@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ssbroker::client::{Broker, PoolOptions, Table};
 
-use crate::delivery::logins::{as_user, create_user, grants_of_sender};
+use crate::delivery::logins::{as_user, create_user, run_printed_grants};
 use crate::support::run_script;
 
 pub(super) const SHORT: Duration = Duration::from_millis(200);
@@ -15,8 +15,6 @@ pub(super) const DENY_DEFINITIONS: &str = "DENY VIEW DEFINITION TO web;";
 pub(super) enum Kind {
     Default,
     EndOfStream,
-    /// `PoolOptions::shared`.
-    Table,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +51,7 @@ impl Setting {
 
         Self {
             has_pump,
-            kind: [Kind::Table, Kind::Default, Kind::EndOfStream][(seed % 3) as usize],
+            kind: [Kind::Default, Kind::Default, Kind::EndOfStream][(seed % 3) as usize],
             login,
             has_rate: seed % 5 % 2 == 1,
             // Any other login counts pending messages of any age.
@@ -65,7 +63,7 @@ impl Setting {
     /// Creates ssbroker's objects, and the user `web` if a process needs it.
     pub(super) async fn prepare(self, admin: &Broker) {
         let sending = if self.has_pump { Table::SendProcedure } else { Table::Sending };
-        let tables = [Table::DeadLetters, Table::SharedPool, sending];
+        let tables = [Table::DeadLetters, sending];
         admin.ensure_tables(&tables).await.unwrap().into_result().unwrap();
         if self.login == Login::Administrator {
             return;
@@ -75,19 +73,21 @@ impl Setting {
         if !self.has_pump {
             run_script(admin, include_str!("../../../sql/07-sending.sql")).await;
         }
-        run_script(admin, include_str!("../../../sql/18-roles.sql")).await;
+        admin.batch(&create_user("web")).await.unwrap();
+        run_printed_grants(
+            admin,
+            "--from web --from-queue web --from-user web --to orders --to-queue orders",
+        )
+        .await;
 
-        let mut grants = create_user("web") + &grants_of_sender("web", "orders", &["DEFAULT"]);
-        if self.kind == Kind::Table {
-            grants += "GRANT SELECT, INSERT, UPDATE ON ssbroker.pool_dialogs TO web;";
-        }
+        let mut grants = String::new();
         if !self.has_pump {
             grants += "GRANT SELECT ON ssbroker.unsent TO web;";
         }
         if self.login == Login::Hidden {
             grants += "ALTER AUTHORIZATION ON SERVICE::web TO dbo;";
         }
-        admin.batch(&grants).await.unwrap();
+        run_script(admin, &grants).await;
     }
 
     pub(super) fn login_of(self, process: usize) -> Login {
@@ -101,14 +101,12 @@ impl Setting {
         }
     }
 
-    #[expect(deprecated, reason = "it covers the pool in a table")]
     pub(super) fn options(self) -> PoolOptions {
         let options = PoolOptions::default().close_timeout(SHORT);
         let options = if self.has_rate { options.rate(20.0, 2) } else { options };
         match self.kind {
             Kind::Default => options,
             Kind::EndOfStream => options.try_end_of_stream("DEFAULT").unwrap().max_sends(3),
-            Kind::Table => options.shared("web"),
         }
     }
 }
@@ -116,7 +114,7 @@ impl Setting {
 #[test]
 fn the_seeds_of_the_gate_combine_every_kind_with_every_login_and_with_a_rate() {
     let settings: Vec<_> = (0..super::IN_GATE).map(Setting::of).collect();
-    for kind in [Kind::Default, Kind::EndOfStream, Kind::Table] {
+    for kind in [Kind::Default, Kind::EndOfStream] {
         assert!(settings.iter().any(|it| it.kind == kind && it.has_rate), "{kind:?}");
         for login in [Login::Administrator, Login::Owner, Login::DeniedOwner, Login::Hidden] {
             assert!(settings.iter().any(|it| (it.kind, it.login) == (kind, login)), "{kind:?}, {login:?}");

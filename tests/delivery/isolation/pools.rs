@@ -250,6 +250,7 @@ async fn send_backlog(plan: Plan, broker: &Broker) {
         );
         broker.batch(&script).await.unwrap();
     } else {
+        broker.share_dialogs("orders");
         let sender = broker.sender("web", "orders");
         for number in 0..plan.count {
             let keyed = if plan.has_keys { sender.key(number % 97) } else { sender.clone() };

@@ -4,10 +4,10 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use ssbroker::activator::config::{self, Resolver};
+use ssbroker::activator::config::{self, Config, Resolver};
 use ssbroker::activator::status::Status;
-use ssbroker::activator::test_hooks::{blocks_work, status_reader};
-use ssbroker::activator::{Activator, ActivatorError};
+use ssbroker::activator::test_hooks::{blocks_work, reload, status_reader};
+use ssbroker::activator::{Activator, ActivatorError, EventSender};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
@@ -27,6 +27,9 @@ pub(super) struct Alarm {
 
 pub(super) struct Running {
     status: Box<dyn Fn() -> Option<Status>>,
+    events: EventSender,
+    /// The configuration that a reload brings.
+    next_config: Config,
     shutdown: mpsc::Sender<()>,
     task: JoinHandle<Result<(), ActivatorError>>,
     alarms: Vec<Alarm>,
@@ -35,13 +38,28 @@ pub(super) struct Running {
 impl Running {
     /// Starts the activator with this number, whose state is below `folder`.
     pub(super) fn start(shop: &Shop, number: usize, folder: &Path) -> Self {
-        let text = configuration(shop, number);
-        let loaded = config::parse("activator.toml".as_ref(), folder, text.as_bytes(), &NoSecrets).unwrap();
-        let activator = Activator::new(loaded.config);
+        let config_of = |release| {
+            let text = configuration(shop, number, release);
+            config::parse("activator.toml".as_ref(), folder, text.as_bytes(), &NoSecrets).unwrap().config
+        };
+        let activator = Activator::new(config_of(1));
 
-        let status = Box::new(status_reader(&activator));
         let (shutdown, requests) = mpsc::channel(1);
-        Self { status, shutdown, task: tokio::spawn(activator.run(requests)), alarms: Vec::new() }
+        Self {
+            status: Box::new(status_reader(&activator)),
+            events: activator.event_sender(),
+            next_config: config_of(2),
+            shutdown,
+            task: tokio::spawn(activator.run(requests)),
+            alarms: Vec::new(),
+        }
+    }
+
+    /// Returns a future that changes a variable of the application.
+    pub(super) fn reload(&self) -> impl Future<Output = ()> + use<> {
+        let events = self.events.clone();
+        let config = self.next_config.clone();
+        async move { reload(&events, config).await.unwrap() }
     }
 
     /// Notes which warnings have begun or ended.
@@ -65,6 +83,11 @@ impl Running {
         }
     }
 
+    /// Whether a warning said that work is blocked, when the warnings were last read.
+    pub(super) fn is_blocked(&self) -> bool {
+        self.alarms.iter().any(|alarm| alarm.blocks_work && alarm.until.is_none())
+    }
+
     /// The handled messages and the failed attempts in its status. It has none if it has launched no worker.
     pub(super) fn counts(&self) -> (u64, u64) {
         let status = (self.status)().expect("the activator has not started");
@@ -81,11 +104,19 @@ impl Running {
 }
 
 /// The command only has to exist, because a task runs in its place.
-fn configuration(shop: &Shop, number: usize) -> String {
-    let Settings { min, max, is_resident, scales_by_backlog } = shop.plan.settings;
+fn configuration(shop: &Shop, number: usize, release: usize) -> String {
+    let settings = shop.plan.settings;
+    let Settings { min, max, is_resident, scales_by_backlog, ends_hangs, .. } = settings;
     let kind = if is_resident { "resident" } else { "launch" };
     let scale = if scales_by_backlog { "scale = 'backlog'" } else { "" };
     let connection = shop.connection_string();
+
+    let time = |key: &str, time: Option<Duration>| {
+        time.map(|time| format!("{key} = '{}s'", time.as_secs())).unwrap_or_default()
+    };
+    let timeout = time("timeout", settings.timeout);
+    let hang_after = time("hang.after", settings.hang_after);
+    let longest_backoff = time("backoff.max", settings.longest_backoff);
 
     format!(
         "[state]
@@ -100,9 +131,13 @@ fn configuration(shop: &Shop, number: usize) -> String {
         on = {{ schema = 'dbo', queue = 'Orders' }}
         kind = '{kind}'
         command = '{PROGRAM}'
-        env = {{ {ACTIVATOR} = '{number}' }}
+        env = {{ {ACTIVATOR} = '{number}', RELEASE = '{release}' }}
         min = {min}
         max = {max}
+        hang.end = {ends_hangs}
+        {hang_after}
+        {timeout}
+        {longest_backoff}
         {scale}"
     )
 }

@@ -5,22 +5,27 @@ use std::time::Duration;
 
 use super::plan::{Outage, Plan, SECOND, Symptom, Trouble};
 use super::run::Outcome;
+use super::workers::Crash;
 
 const LONGEST_WAIT: Duration = Duration::from_secs(180);
 const WARNED_WITHIN: Duration = Duration::from_secs(120);
+/// One message explains fewer crashes than this.
+const CRASHES_OF_A_RELEASE: usize = 4;
 
 type Check = fn(&Plan, &Outcome) -> Vec<String>;
 
-const CHECKS: [Check; 10] = [
+const CHECKS: [Check; 12] = [
     every_message_is_in_one_place,
+    every_message_is_finished,
     dialogs_keep_their_order,
     only_an_outage_makes_good_dead_letters,
     processes_stay_within_max_and_do_not_fail,
     good_messages_do_not_wait_long,
     an_outage_is_warned,
+    a_crashing_release_is_warned_while_messages_wait,
     warnings_end_when_all_is_well,
     a_healthy_run_raises_no_warning,
-    no_worker_is_said_to_hang,
+    no_worker_is_wrongly_said_to_hang,
     the_activators_count_every_outcome,
 ];
 
@@ -29,8 +34,9 @@ pub(super) fn violations(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     found.map(|violation| format!("{violation} in {plan:?}")).collect()
 }
 
+/// Includes those that were requeued.
 pub(super) fn good_dead_letters(plan: &Plan, outcome: &Outcome) -> usize {
-    outcome.dead.iter().filter(|number| plan.is_good(**number)).count()
+    outcome.dead.iter().chain(&outcome.requeued).filter(|number| plan.is_good(**number)).count()
 }
 
 /// The longest time from the arrival of a good message to its success.
@@ -47,10 +53,21 @@ fn time_to_warning(outage: Outage, outcome: &Outcome) -> Option<Duration> {
 
 fn every_message_is_in_one_place(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     let misplaced = |number| {
-        let copies = outcome.stored.iter().chain(&outcome.dead).filter(|each| **each == number).count();
+        let places = outcome.stored.iter().chain(&outcome.dead).chain(&outcome.left);
+        let copies = places.filter(|each| **each == number).count();
         (copies != 1).then(|| format!("message {number} is in {copies} places"))
     };
     (0..plan.messages()).filter_map(misplaced).collect()
+}
+
+/// A requeued message must be stored. A long run of crashing messages can stop the queue for longer than a run lasts.
+fn every_message_is_finished(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    if plan.has_long_run_of_crashes() {
+        return Vec::new();
+    }
+
+    let unstored = outcome.requeued.iter().filter(|number| !outcome.stored.contains(number));
+    outcome.left.iter().chain(unstored).map(|number| format!("message {number} is not finished")).collect()
 }
 
 fn dialogs_keep_their_order(plan: &Plan, outcome: &Outcome) -> Vec<String> {
@@ -63,7 +80,7 @@ fn dialogs_keep_their_order(plan: &Plan, outcome: &Outcome) -> Vec<String> {
         let later = latest.insert(number % plan.dialogs, number).filter(|before| *before > number)?;
         Some(format!("message {later} overtook message {number}"))
     };
-    outcome.stored.iter().filter_map(overtaken).collect()
+    outcome.stored.iter().filter(|number| !outcome.requeued.contains(number)).filter_map(overtaken).collect()
 }
 
 /// Not even that does, if the handler announces it, if no handler is called, or if jobs fail with errors.
@@ -76,7 +93,7 @@ fn only_an_outage_makes_good_dead_letters(plan: &Plan, outcome: &Outcome) -> Vec
     if is_excused || good_dead_letters(plan, outcome) == 0 {
         return Vec::new();
     }
-    vec![format!("the dead letters {:?} include good messages", outcome.dead)]
+    vec![format!("the dead letters {:?} and {:?} include good messages", outcome.dead, outcome.requeued)]
 }
 
 fn processes_stay_within_max_and_do_not_fail(plan: &Plan, outcome: &Outcome) -> Vec<String> {
@@ -86,10 +103,12 @@ fn processes_stay_within_max_and_do_not_fail(plan: &Plan, outcome: &Outcome) -> 
     excesses.chain(errors).collect()
 }
 
-/// No seed has more than five crashing messages in a row.
+/// A hanging message holds up others for as long as the application's limits allow.
 fn good_messages_do_not_wait_long(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     let wait = longest_wait(plan, outcome);
-    if plan.outage.is_some() || wait < LONGEST_WAIT {
+    let has_outage = plan.outage.is_some() || plan.resembles_outage();
+    let is_excused = has_outage || plan.has_long_run_of_crashes() || plan.has_hangs();
+    if is_excused || wait < LONGEST_WAIT {
         return Vec::new();
     }
     vec![format!("a good message waited for {wait:.0?}")]
@@ -115,9 +134,43 @@ fn needs_warning(plan: &Plan, outage: Outage) -> bool {
     plan.dialogs == 16 && is_busy && outage.percent == 100 && outage.length >= WARNED_WITHIN && !is_unseen
 }
 
+fn a_crashing_release_is_warned_while_messages_wait(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    let Some(outage) = plan.outage else { return Vec::new() };
+    if outage.symptom != Symptom::Crash {
+        return Vec::new();
+    }
+
+    let first_gap = |crash: &Crash| {
+        let later = outcome.samples.iter().skip_while(|sample| sample.at <= crash.at);
+        let mut waiting = later.take_while(|sample| sample.has_waiting_message && sample.at < outage.end());
+        let gap = waiting.find(|sample| !sample.is_warned)?;
+        Some(format!("no warning was active at {:?}, after {crash:?}", gap.at))
+    };
+    crashes_of_a_release(&outcome.facts.crashes).into_iter().filter_map(first_gap).collect()
+}
+
+/// The crashes from the fourth in a row that one activator has seen. Processes that ran together count as one.
+fn crashes_of_a_release(crashes: &[Crash]) -> Vec<&Crash> {
+    let mut runs: BTreeMap<&str, Vec<&Crash>> = BTreeMap::new();
+    let mut found = Vec::new();
+    for crash in crashes {
+        let run = runs.entry(&crash.activator).or_default();
+        if crash.follows_success {
+            run.clear();
+        }
+        if run.last().is_none_or(|last| last.at < crash.launched) {
+            run.push(crash);
+        }
+        if run.len() >= CRASHES_OF_A_RELEASE {
+            found.push(crash);
+        }
+    }
+    found
+}
+
 /// A run ends two minutes after all is well.
 fn warnings_end_when_all_is_well(plan: &Plan, outcome: &Outcome) -> Vec<String> {
-    if plan.settings.is_resident {
+    if plan.settings.is_resident || !outcome.left.is_empty() {
         return Vec::new();
     }
 
@@ -132,21 +185,26 @@ fn a_healthy_run_raises_no_warning(plan: &Plan, outcome: &Outcome) -> Vec<String
     outcome.alarms.iter().map(|alarm| format!("{alarm:?} was raised")).collect()
 }
 
-fn no_worker_is_said_to_hang(_plan: &Plan, outcome: &Outcome) -> Vec<String> {
+fn no_worker_is_wrongly_said_to_hang(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    if plan.has_hangs() {
+        return Vec::new();
+    }
+
     let hangs = outcome.alarms.iter().filter(|alarm| alarm.id == "handler-hangs");
     hangs.map(|alarm| format!("{alarm:?} was raised")).collect()
 }
 
-/// A crash may lose the last counts of its process, but must not add any.
-fn the_activators_count_every_outcome(_plan: &Plan, outcome: &Outcome) -> Vec<String> {
+/// A crash may lose the last counts of its process, but must not add any. A call that hangs returns no error.
+fn the_activators_count_every_outcome(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     let handled: u64 = outcome.counts.iter().map(|(handled, _)| handled).sum();
     let failed: u64 = outcome.counts.iter().map(|(_, failed)| failed).sum();
     let stored = outcome.stored.len() as u64;
     let failed_calls = outcome.facts.failed_calls;
 
-    let is_right = match outcome.facts.crashes {
-        0 => handled == stored && failed == failed_calls,
-        _ => handled <= stored,
+    let is_right = if outcome.facts.crashes.is_empty() {
+        handled == stored && (failed == failed_calls || plan.has_hangs())
+    } else {
+        handled <= stored
     };
     if is_right {
         return Vec::new();

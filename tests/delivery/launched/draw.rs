@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use fastrand::Rng;
 
-use super::plan::{OLD, Outage, Plan, SECOND, Settings, Symptom, Trouble, Work};
+use super::plan::{JobSetting, OLD, Outage, Plan, SECOND, Settings, Symptom, Trouble, Work};
 
 /// Changes a plan in which all is well.
 type Story = fn(&mut Plan, &mut Dice);
 /// Gives a number of messages a trouble.
 type Placement = fn(&mut Plan, &mut Dice, Trouble, usize);
 
-const STORIES: [Story; 12] = [
+const STORIES: [Story; 20] = [
     healthy,
     troubled_backlog,
     fresh_backlog,
@@ -27,10 +27,21 @@ const STORIES: [Story; 12] = [
     uncounted_attempts,
     short_outage,
     broken_release,
+    crashing_release_beside_an_idle_worker,
+    crashes_among_readers,
+    crashes_among_jobs,
+    crashing_jobs_on_a_quiet_queue,
+    hang_until_the_timeout,
+    job_that_hangs_until_the_timeout,
+    hang_until_it_is_noticed,
+    jobs_that_are_held_back,
 ];
 
 /// How many seeds the first round has.
 pub(super) const FIRST_ROUND: u64 = STORIES.len() as u64;
+
+/// A `hang.after` that a run can exceed.
+const HANG_AFTER: Duration = Duration::from_secs(30);
 
 struct Dice {
     random: Rng,
@@ -58,9 +69,15 @@ fn without_trouble(dice: &mut Dice) -> Plan {
 
     Plan {
         activators: dice.pick(&[1, 1, 2]),
-        settings: Settings { min, max, is_resident, scales_by_backlog },
+        settings: Settings { min, max, is_resident, scales_by_backlog, ..Settings::default() },
         jobs: dice.pick(&[None, None, None, None, None, None, Some(1), Some(4)]),
+        job_setting: None,
+        readers: dice.pick(&[1, 1, 1, 2, 4]),
         work: dice.pick(&[Work::Slow, Work::Slow, Work::Deferred, Work::Quick]),
+        work_time: SECOND / 2,
+        is_restricted: dice.pick(&[false, false, true]),
+        reloads: dice.pick(&[false, false, true]),
+        requeues: dice.pick(&[false, true]),
         dialogs: dice.pick(&[16, 16, 16, 4, 1]),
         backlog: dice.pick(&[0, 0, 10, 40]),
         age: dice.pick(&[2 * OLD, OLD - 10 * SECOND, SECOND]),
@@ -88,8 +105,20 @@ fn put_last(plan: &mut Plan, _dice: &mut Dice, trouble: Trouble, count: usize) {
     plan.troubles.extend((messages - count..messages).map(|number| (number, trouble)));
 }
 
+/// Messages arrive so seldom that the processes exit between them.
+fn make_quiet(plan: &mut Plan, dice: &mut Dice) {
+    plan.backlog = 0;
+    plan.traffic = dice.random.usize(7..10);
+    plan.gap = dice.pick(&[120, 60, 20]) * SECOND;
+}
+
 /// Three postponements without a success are no outage.
 fn healthy(plan: &mut Plan, dice: &mut Dice) {
+    if dice.pick(&[false, false, true]) {
+        make_quiet(plan, dice);
+        plan.work_time = dice.pick(&[4, 1, 20]) * SECOND;
+    }
+
     let count = dice.pick(&[3, 0]);
     put_last(plan, dice, Trouble::Postponed, count);
 }
@@ -160,6 +189,7 @@ fn failing_messages(plan: &mut Plan, dice: &mut Dice) {
 
 fn announced_outage(plan: &mut Plan, dice: &mut Dice) {
     let delay = dice.pick(&[10, 10, 1, 60, 300]) * SECOND;
+    plan.settings.hang_after = dice.pick(&[None, Some(HANG_AFTER)]);
     keep_failing(plan, dice, Symptom::RetryAfter(delay));
 }
 
@@ -197,4 +227,116 @@ fn short_outage(plan: &mut Plan, dice: &mut Dice) {
     plan.backlog = 0;
     plan.traffic = dice.random.usize(4..12);
     plan.gap = SECOND;
+}
+
+/// On few dialogs, the second process finds nothing and exits with 0.
+fn crashing_release_beside_an_idle_worker(plan: &mut Plan, dice: &mut Dice) {
+    plan.settings.min = dice.pick(&[2, 2, 1]);
+    plan.settings.max = plan.settings.max.max(2);
+    plan.dialogs = dice.pick(&[1, 1, 4, 16]);
+    plan.work = Work::Slow;
+    plan.work_time = dice.pick(&[4 * SECOND, SECOND / 2]);
+    plan.is_restricted = dice.pick(&[true, false]);
+    plan.reloads = dice.pick(&[true, false]);
+    plan.requeues = dice.pick(&[true, false]);
+
+    keep_failing(plan, dice, Symptom::Crash);
+    plan.traffic = dice.random.usize(15..25);
+    if dice.pick(&[false, true]) {
+        make_quiet(plan, dice);
+    }
+}
+
+fn crashes_among_readers(plan: &mut Plan, dice: &mut Dice) {
+    plan.jobs = None;
+    plan.readers = dice.pick(&[4, 2, 8]);
+    plan.dialogs = dice.pick(&[16, 16, 4]);
+    let count = dice.pick(&[3, 1, 5, 10, 20]);
+    crash_beside_long_work(plan, dice, count);
+}
+
+fn crashes_among_jobs(plan: &mut Plan, dice: &mut Dice) {
+    plan.jobs = Some(dice.pick(&[4, 2, 16]));
+    let count = dice.pick(&[20, 1, 3, 5, 10]);
+    crash_beside_long_work(plan, dice, count);
+}
+
+/// The first messages are good and long, so that the crashing ones interrupt them again and again.
+fn crash_beside_long_work(plan: &mut Plan, dice: &mut Dice, crashing: usize) {
+    prefer_one_process(plan, dice);
+    plan.work = Work::Slow;
+    if crashing > 5 {
+        // With the default, most of them would still wait at the end of the run.
+        plan.settings.longest_backoff = dice.pick(&[Some(2 * SECOND), Some(10 * SECOND), None]);
+    }
+
+    let long = dice.pick(&[2, 1, 3]);
+    let time = dice.pick(&[20, 3, 10]) * SECOND;
+    plan.troubles.extend((0..long).map(|number| (number, Trouble::Long(time))));
+
+    let step = dice.pick(&[2, 1, 3]);
+    let numbers = (long..).step_by(step).take(crashing);
+    plan.troubles.extend(numbers.map(|number| (number, Trouble::AlwaysCrashes)));
+
+    plan.backlog = dice.pick(&[4, 0, long + step * crashing]);
+    plan.traffic = long + step * crashing + 5 - plan.backlog;
+    plan.gap = dice.pick(&[8, 1, 3]) * SECOND;
+}
+
+/// Each new process could begin with a job that crashes, and never have the success that ends its backoff.
+fn crashing_jobs_on_a_quiet_queue(plan: &mut Plan, dice: &mut Dice) {
+    prefer_one_process(plan, dice);
+    plan.jobs = Some(dice.pick(&[1, 4]));
+    make_quiet(plan, dice);
+    plan.backlog = dice.pick(&[5, 5, 3]);
+    plan.troubles.extend((0..plan.backlog).map(|number| (number, Trouble::AlwaysCrashes)));
+}
+
+/// One of the first messages hangs, so others follow it on its dialog.
+fn hang_early(plan: &mut Plan, dice: &mut Dice) {
+    // A resident program has no `timeout`.
+    plan.settings.is_resident = false;
+    plan.dialogs = dice.pick(&[4, 1]);
+    plan.troubles.push((dice.random.usize(..10), Trouble::Hangs));
+}
+
+fn hang_until_the_timeout(plan: &mut Plan, dice: &mut Dice) {
+    prefer_one_process(plan, dice);
+    plan.jobs = None;
+    plan.settings.timeout = Some(dice.pick(&[30, 10, 60]) * SECOND);
+    hang_early(plan, dice);
+
+    // Their last attempts cannot run alone beside the handler that hangs.
+    let count = dice.pick(&[0, 0, 1, 2]);
+    scatter(plan, dice, Trouble::AlwaysCrashes, count);
+}
+
+fn job_that_hangs_until_the_timeout(plan: &mut Plan, dice: &mut Dice) {
+    hang_until_the_timeout(plan, dice);
+    plan.jobs = Some(dice.pick(&[4, 1]));
+}
+
+/// `hang.end` stops nothing while another reader waits.
+fn hang_until_it_is_noticed(plan: &mut Plan, dice: &mut Dice) {
+    plan.activators = 1;
+    plan.jobs = None;
+    plan.readers = 1;
+    plan.settings =
+        Settings { min: 1, max: 1, hang_after: Some(HANG_AFTER), ends_hangs: true, ..plan.settings };
+    hang_early(plan, dice);
+}
+
+/// The workers call no handler for longer than `hang.after`, although jobs wait.
+fn jobs_that_are_held_back(plan: &mut Plan, dice: &mut Dice) {
+    plan.jobs = Some(dice.pick(&[4, 1]));
+    plan.settings.hang_after = Some(HANG_AFTER);
+    plan.settings.ends_hangs = dice.pick(&[true, false]);
+
+    let setting =
+        dice.pick(&[JobSetting::Pause(100 * SECOND), JobSetting::Rate("1/m"), JobSetting::MaxRunning(1)]);
+    plan.job_setting = Some(setting);
+    if matches!(setting, JobSetting::Rate(_)) {
+        plan.backlog = 0;
+        plan.traffic = 3;
+    }
 }

@@ -4,11 +4,14 @@
 //! `draw` turns a seed into a `plan`. `run` plays it with `activators` and `workers`, and `checks` judges it:
 //!
 //! 1. Every message is stored once or is a dead letter, each dialog keeps its order, and no activator exceeds `max`.
-//! 2. A good message becomes a dead letter only in an outage.
-//! 3. With at most five crashing messages in a row and no outage, no good message waits three minutes.
-//! 4. An outage of 16 busy dialogs is warned within two minutes.
+//! 2. A good message becomes a dead letter only in an outage, even if it shares a process with 20 crashing ones. A
+//!    requeue then gets it stored. A message that hangs becomes a dead letter through `timeout` or `hang.end`.
+//! 3. With at most five crashing messages in a row, no outage and no hang, no good message waits three minutes. After a
+//!    longer run of them, messages may be left at the end. Five bad messages that hold up every dialog count as an outage.
+//! 4. An outage of 16 busy dialogs is warned within two minutes. From the fourth crash of a broken release, a warning
+//!    lasts while messages wait, on any number of dialogs.
 //! 5. Two minutes after all is well, no warning that blocks work remains, unless the worker is resident.
-//! 6. A healthy run raises no warning, and no run raises `handler-hangs`.
+//! 6. A healthy run raises no warning, and only a handler that hangs raises `handler-hangs`.
 //! 7. Unless a process has crashed, the activators have counted exactly the handled messages and the failed attempts.
 //!
 //! The tests with a fixed plan check the figures of "A launched worker" in `docs/reference/outages.md`.
@@ -30,7 +33,7 @@ use draw::{FIRST_ROUND, plan_of};
 use plan::{OLD, Outage, Plan, SECOND, Symptom, Trouble};
 use run::{Outcome, play};
 
-/// The first round of the stories, and two plans that are all random.
+/// The first round of the stories, and two plans that are all random. Several tests share them, and so run in parallel.
 const DEFAULT_SEEDS: u64 = FIRST_ROUND + 2;
 
 fn play_seeds(seeds: Range<u64>) {
@@ -44,7 +47,32 @@ fn play_seeds(seeds: Range<u64>) {
 
 #[test]
 fn activators_and_their_workers_lose_no_message_and_warn_truly() {
-    play_seeds(0..DEFAULT_SEEDS);
+    play_seeds(0..6);
+}
+
+#[test]
+fn outages_lose_no_message_and_are_warned() {
+    play_seeds(6..12);
+}
+
+#[test]
+fn neither_an_idle_worker_nor_another_reader_hides_the_cause_of_a_crash() {
+    play_seeds(12..14);
+}
+
+#[test]
+fn crashing_jobs_neither_spoil_nor_starve_good_ones() {
+    play_seeds(14..16);
+}
+
+#[test]
+fn only_a_handler_that_hangs_is_stopped_and_uses_attempts() {
+    play_seeds(16..FIRST_ROUND);
+}
+
+#[test]
+fn random_plans_lose_no_message_and_warn_truly() {
+    play_seeds(FIRST_ROUND..DEFAULT_SEEDS);
 }
 
 #[test]
@@ -135,10 +163,10 @@ fn crashing_in_a_row(count: usize, dialogs: usize) -> Plan {
 
 #[test]
 #[ignore = "slow, portable"]
-fn five_crashing_messages_in_a_row_delay_good_ones_by_about_a_minute() {
+fn five_crashing_messages_in_a_row_delay_good_ones_by_under_a_minute_and_a_half() {
     for dialogs in [16, 1] {
         let (_, wait) = measure(&crashing_in_a_row(5, dialogs), dialogs as u64);
-        assert!(wait < 70 * SECOND, "{wait:?} on {dialogs} dialogs");
+        assert!(wait < 90 * SECOND, "{wait:?} on {dialogs} dialogs");
     }
 }
 

@@ -9,7 +9,7 @@ pub(super) const OLD: Duration = Duration::from_secs(120);
 /// How a handler stores a good message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Work {
-    /// It takes half a second and awaits an INSERT, like the handler of the manual.
+    /// It takes [`Plan::work_time`] and awaits an INSERT, like the handler of the manual.
     Slow,
     Deferred,
     /// It only replies, so many messages share a batch.
@@ -22,6 +22,10 @@ pub(super) enum Trouble {
     Bad,
     AlwaysCrashes,
     CrashesOnce,
+    /// It is good, and takes this much longer.
+    Long(Duration),
+    /// Its handler never returns.
+    Hangs,
     /// Its first call loses the transaction, takes long to return, and asks for a later attempt.
     SlowRollback,
     /// Its handler postpones it until it is a minute and a half old.
@@ -60,13 +64,26 @@ impl Outage {
     }
 }
 
-/// The settings of the application, which all activators share. The others keep their defaults.
+/// What an operator has set for a queue of jobs.
 #[derive(Clone, Copy, Debug)]
+pub(super) enum JobSetting {
+    /// It is paused for this long, once the first jobs have run.
+    Pause(Duration),
+    Rate(&'static str),
+    MaxRunning(usize),
+}
+
+/// The settings of the application, which all activators share. `None` keeps a key's default, as all other keys do.
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Settings {
     pub(super) min: usize,
     pub(super) max: usize,
     pub(super) is_resident: bool,
     pub(super) scales_by_backlog: bool,
+    pub(super) timeout: Option<Duration>,
+    pub(super) hang_after: Option<Duration>,
+    pub(super) ends_hangs: bool,
+    pub(super) longest_backoff: Option<Duration>,
 }
 
 #[derive(Clone, Debug)]
@@ -75,7 +92,18 @@ pub(super) struct Plan {
     pub(super) settings: Settings,
     /// How many jobs a worker runs at once, or `None` for ordered messages.
     pub(super) jobs: Option<usize>,
+    pub(super) job_setting: Option<JobSetting>,
+    /// The readers of a worker for ordered messages.
+    pub(super) readers: usize,
     pub(super) work: Work,
+    /// How long [`Work::Slow`] takes.
+    pub(super) work_time: Duration,
+    /// Whether the activators and the workers have only the permissions that `init --login` grants.
+    pub(super) is_restricted: bool,
+    /// Whether the application's configuration changes: at the end of the outage, or else in the middle of the traffic.
+    pub(super) reloads: bool,
+    /// Whether an operator finally requeues the good dead letters.
+    pub(super) requeues: bool,
     /// Message `n` is on dialog `n % dialogs`.
     pub(super) dialogs: usize,
     /// How many messages wait when the activators start.
@@ -96,14 +124,15 @@ impl Plan {
     pub(super) fn backlog(processes: usize, messages: usize, age: Duration) -> Self {
         Self {
             activators: 1,
-            settings: Settings {
-                min: processes,
-                max: processes,
-                is_resident: false,
-                scales_by_backlog: false,
-            },
+            settings: Settings { min: processes, max: processes, ..Settings::default() },
             jobs: None,
+            job_setting: None,
+            readers: 1,
             work: Work::Slow,
+            work_time: SECOND / 2,
+            is_restricted: false,
+            reloads: false,
+            requeues: false,
             dialogs: 16,
             backlog: messages,
             age,
@@ -116,7 +145,7 @@ impl Plan {
 
     /// The same messages arrive one a second, for up to four processes.
     pub(super) fn traffic(messages: usize) -> Self {
-        let settings = Settings { min: 1, max: 4, is_resident: false, scales_by_backlog: true };
+        let settings = Settings { min: 1, max: 4, scales_by_backlog: true, ..Settings::default() };
         Self { settings, traffic: messages, ..Self::backlog(1, 0, Duration::ZERO) }
     }
 
@@ -129,11 +158,40 @@ impl Plan {
         self.gap * (number + 1).saturating_sub(self.backlog) as u32
     }
 
+    /// When the last message has arrived, and the outage is over.
+    pub(super) fn end(&self) -> Duration {
+        let last_arrival = self.arrival(self.messages() - 1);
+        self.outage.map_or(last_arrival, |outage| outage.end().max(last_arrival))
+    }
+
     pub(super) fn trouble_of(&self, number: usize) -> Option<Trouble> {
         self.troubles.iter().find(|(each, _)| *each == number).map(|(_, trouble)| *trouble)
     }
 
     pub(super) fn is_good(&self, number: usize) -> bool {
-        !matches!(self.trouble_of(number), Some(Trouble::Bad | Trouble::AlwaysCrashes))
+        !matches!(self.trouble_of(number), Some(Trouble::Bad | Trouble::AlwaysCrashes | Trouble::Hangs))
+    }
+
+    pub(super) fn has_hangs(&self) -> bool {
+        self.troubles.iter().any(|(_, trouble)| *trouble == Trouble::Hangs)
+    }
+
+    /// Whether five bad messages hold up every dialog, so that a worker takes them for an outage and pauses.
+    pub(super) fn resembles_outage(&self) -> bool {
+        let bad: Vec<usize> =
+            (0..self.messages()).filter(|number| self.trouble_of(*number) == Some(Trouble::Bad)).collect();
+        let is_held_up = |dialog| bad.iter().any(|number| number % self.dialogs == dialog);
+        self.jobs.is_none() && bad.len() >= 5 && (0..self.dialogs).all(is_held_up)
+    }
+
+    /// Whether more than five messages can crash without a success between them, which looks like a broken release.
+    /// Jobs that have crashed return together, and so do the messages of several readers.
+    pub(super) fn has_long_run_of_crashes(&self) -> bool {
+        let crashes = |number: &usize| self.trouble_of(*number) == Some(Trouble::AlwaysCrashes);
+        let numbers: Vec<usize> = (0..self.messages()).collect();
+        if self.jobs.is_some() || self.readers > 1 {
+            return numbers.into_iter().filter(crashes).count() > 5;
+        }
+        numbers.windows(6).any(|run| run.iter().all(crashes))
     }
 }

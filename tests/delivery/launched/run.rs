@@ -10,17 +10,20 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until};
 
 use super::activators::{Alarm, Running};
-use super::plan::{Outage, Plan, SECOND, Symptom, Work};
-use super::workers::{self, Facts, Shop};
+use super::plan::{JobSetting, Outage, Plan, SECOND, Symptom, Work};
+use super::workers::{self, Facts, Shop, USER};
+use crate::delivery::logins::{create_user, run_printed_grants};
 use crate::delivery::seeds::Selection;
 use crate::support::{Embedded, Log, PROGRAM, recording};
 
-/// A run whose messages take longer is stuck.
+/// A run is stuck if messages are left this long after the end of its plan.
 const STUCK: Duration = Duration::from_secs(1_800);
 /// How long a run continues when all is well.
 const AFTERMATH: Duration = Duration::from_secs(120);
 /// How often the warnings are read, and the finished messages counted.
 const STEP: Duration = Duration::from_secs(2);
+/// When a pause of the jobs begins.
+const PAUSE_FROM: Duration = Duration::from_secs(3);
 
 /// Sends the number `@P2` on dialog `@P1`.
 const SEND: &str = "
@@ -36,12 +39,27 @@ const REJECT_ATTEMPTS: &str =
     "CREATE TRIGGER ssbroker.no_room ON ssbroker.attempts AFTER INSERT AS THROW 50001, N'no room', 1";
 const ACCEPT_ATTEMPTS: &str = "DROP TRIGGER ssbroker.no_room";
 
+/// The state of a run at one moment.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Sample {
+    pub(super) at: Duration,
+    /// Whether a message has arrived, and is neither stored nor a dead letter.
+    pub(super) has_waiting_message: bool,
+    /// Whether an activator says that work is blocked.
+    pub(super) is_warned: bool,
+}
+
 /// What a run has left.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Outcome {
     /// In the order in which they were stored.
     pub(super) stored: Vec<usize>,
     pub(super) dead: Vec<usize>,
+    /// The messages that are still in the queue, or stored as jobs.
+    pub(super) left: Vec<usize>,
+    /// The dead letters that were requeued.
+    pub(super) requeued: Vec<usize>,
+    pub(super) samples: Vec<Sample>,
     pub(super) facts: Facts,
     /// The warnings of all activators.
     pub(super) alarms: Vec<Alarm>,
@@ -68,7 +86,22 @@ pub(super) async fn play(plan: &Plan, seed: u64, server: Embedded) -> Outcome {
     if let Some(outage) = plan.outage {
         surroundings.spawn(cause(outage, Arc::clone(&shop), observer.clone()));
     }
-    watch(&shop, &observer, &mut activators).await;
+    if let Some(JobSetting::Pause(length)) = plan.job_setting {
+        surroundings.spawn(pause_jobs(length, observer.clone()));
+    }
+    if plan.reloads {
+        surroundings.spawn(reload(Arc::clone(&shop), activators.iter().map(Running::reload).collect()));
+    }
+
+    let mut watch =
+        Watch { shop: &shop, observer: &observer, activators: &mut activators, samples: Vec::new() };
+    watch.until_finished().await;
+    let requeued = if plan.requeues { requeue_good_dead_letters(plan, &observer).await } else { Vec::new() };
+    if !requeued.is_empty() {
+        watch.until_finished().await;
+    }
+    watch.aftermath().await;
+    let samples = watch.samples;
     surroundings.join_all().await;
 
     let counts = activators.iter().map(Running::counts).collect();
@@ -80,8 +113,13 @@ pub(super) async fn play(plan: &Plan, seed: u64, server: Embedded) -> Outcome {
     let (place, order) = results(plan);
     let stored = numbers_in(&observer, place, order).await;
     let dead = numbers_in(&observer, "ssbroker.dead_letters", "id").await;
+    let mut left = numbers_in(&observer, "dbo.Orders", "queuing_order").await;
+    if plan.jobs.is_some() {
+        left.extend(numbers_in(&observer, "ssbroker.work_items", "id").await);
+    }
+
     let facts = shop.facts().clone();
-    Outcome { stored, dead, facts, alarms, counts }
+    Outcome { stored, dead, left, requeued, samples, facts, alarms, counts }
 }
 
 /// Creates the database, and lets the backlog reach its age.
@@ -94,11 +132,39 @@ async fn set_up(plan: &Plan, server: &Embedded) -> Broker {
     };
     observer.ensure_tables(tables).await.unwrap().into_result().unwrap();
 
+    if plan.is_restricted {
+        restrict(&observer).await;
+    }
+    match plan.job_setting {
+        Some(JobSetting::Rate(rate)) => set_jobs(&observer, &format!("@rate = N'{rate}'")).await,
+        Some(JobSetting::MaxRunning(most)) => set_jobs(&observer, &format!("@max_running = {most}")).await,
+        Some(JobSetting::Pause(_)) | None => {}
+    }
+
     for number in 0..plan.backlog {
         send(plan, &observer, number).await;
     }
     sleep(plan.age).await;
     observer
+}
+
+/// Creates a user with the grants of `init --login`, and that of the handler's own statement.
+async fn restrict(observer: &Broker) {
+    observer.batch(&create_user(USER)).await.unwrap();
+    let services = "--from web --from-queue dbo.Web --to orders --to-queue dbo.Orders";
+    run_printed_grants(observer, &format!("{services} --to-user {USER}")).await;
+
+    let others = format!(
+        "GRANT RECEIVE ON dbo.Notices TO {USER};
+         GRANT VIEW DEFINITION TO {USER};
+         GRANT VIEW DATABASE STATE TO {USER};
+         GRANT INSERT ON dbo.Done TO {USER};"
+    );
+    observer.batch(&others).await.unwrap();
+}
+
+async fn set_jobs(broker: &Broker, settings: &str) {
+    broker.batch(&format!("EXEC ssbroker.set_jobs N'dbo.Orders', {settings}")).await.unwrap();
 }
 
 async fn send(plan: &Plan, broker: &Broker, number: usize) {
@@ -124,24 +190,85 @@ async fn cause(outage: Outage, shop: Arc<Shop>, broker: Broker) {
     }
 }
 
-/// Reads the warnings until [`AFTERMATH`] after the last message and the outage.
-async fn watch(shop: &Shop, observer: &Broker, activators: &mut [Running]) {
-    let plan = &shop.plan;
-    let earliest = plan.arrival(plan.messages() - 1).max(plan.outage.map_or(Duration::ZERO, |it| it.end()));
-    let mut end = None;
-    let mut now = Duration::ZERO;
+async fn pause_jobs(length: Duration, broker: Broker) {
+    sleep(PAUSE_FROM).await;
+    set_jobs(&broker, "@paused = 1").await;
 
-    while now < end.unwrap_or(STUCK) {
-        now += STEP;
-        sleep_until(shop.start + now).await;
-        for activator in &mut *activators {
-            activator.read_warnings(now);
-        }
+    sleep(length).await;
+    set_jobs(&broker, "@paused = 0").await;
+}
 
-        if end.is_none() && now >= earliest && finished(plan, observer).await >= plan.messages() {
-            // The count includes rows that have yet to be committed.
-            end = Some(now + SECOND + AFTERMATH);
+/// A reload forgets the failures, so it waits for the end of an outage, like one that deploys a fix.
+async fn reload(shop: Arc<Shop>, reloads: Vec<impl Future<Output = ()>>) {
+    let time = shop.plan.outage.map_or(SECOND + shop.plan.end() / 2, |outage| outage.end());
+    sleep_until(shop.start + time).await;
+    for reload in reloads {
+        reload.await;
+    }
+}
+
+/// Returns their numbers.
+async fn requeue_good_dead_letters(plan: &Plan, broker: &Broker) -> Vec<usize> {
+    let sql =
+        "SELECT id, CAST(CAST(message_body AS varchar(9)) AS int) FROM ssbroker.dead_letters ORDER BY id";
+    let mut requeued = Vec::new();
+    for row in broker.execute(sql, &[]).await.unwrap().into_rows() {
+        let number = row.get::<i32>(1).unwrap() as usize;
+        if plan.is_good(number) {
+            assert!(broker.dead_letters().hand_back(row.get(0).unwrap()).await.unwrap());
+            requeued.push(number);
         }
+    }
+    requeued
+}
+
+/// Reads the warnings and counts the finished messages, once in each [`STEP`].
+struct Watch<'a> {
+    shop: &'a Shop,
+    observer: &'a Broker,
+    activators: &'a mut [Running],
+    samples: Vec<Sample>,
+}
+
+impl Watch<'_> {
+    /// Continues until the plan has ended and no message waits, or until the run is stuck.
+    async fn until_finished(&mut self) {
+        let end = self.shop.plan.end();
+        let stuck = end.max(self.now()) + STUCK;
+        loop {
+            let Sample { at, has_waiting_message, .. } = *self.step().await;
+            if at >= stuck || (at >= end && !has_waiting_message) {
+                return;
+            }
+        }
+    }
+
+    async fn aftermath(&mut self) {
+        // The finished messages include rows that have yet to be committed.
+        let end = self.now() + SECOND + AFTERMATH;
+        while self.now() < end {
+            self.step().await;
+        }
+    }
+
+    fn now(&self) -> Duration {
+        self.samples.last().map_or(Duration::ZERO, |sample| sample.at)
+    }
+
+    async fn step(&mut self) -> &Sample {
+        let plan = &self.shop.plan;
+        let at = self.now() + STEP;
+        sleep_until(self.shop.start + at).await;
+
+        for activator in &mut *self.activators {
+            activator.read_warnings(at);
+        }
+        let is_warned = self.activators.iter().any(Running::is_blocked);
+
+        let arrived = (0..plan.messages()).filter(|number| plan.arrival(*number) <= at).count();
+        let has_waiting_message = finished(plan, self.observer).await < arrived;
+        self.samples.push(Sample { at, has_waiting_message, is_warned });
+        self.samples.last().unwrap()
     }
 }
 
@@ -153,7 +280,8 @@ fn results(plan: &Plan) -> (&'static str, &'static str) {
 async fn finished(plan: &Plan, observer: &Broker) -> usize {
     let (place, _) = results(plan);
     let sql = format!(
-        "SELECT (SELECT COUNT(*) FROM {place} WITH (NOLOCK)) + (SELECT COUNT(*) FROM ssbroker.dead_letters WITH (NOLOCK))"
+        "SELECT (SELECT COUNT(*) FROM {place} WITH (NOLOCK))
+            + (SELECT COUNT(*) FROM ssbroker.dead_letters WITH (NOLOCK) WHERE cause <> N'requeued')"
     );
     let count: i32 = observer.execute(&sql, &[]).await.unwrap().first_row().unwrap().get(0).unwrap();
     count as usize

@@ -1,6 +1,7 @@
 //! The program that the activators launch. Each process is a task with a network link of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -12,16 +13,29 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::plan::{Plan, SECOND, Symptom, Trouble, Work};
+use crate::delivery::logins::as_user;
 use crate::support::{Embedded, Link};
 
 /// The variable that holds the number of a process's activator.
 pub(super) const ACTIVATOR: &str = "ACTIVATOR";
+/// The user of a plan with a restricted login.
+pub(super) const USER: &str = "packer";
 
 const STORE: &str = "INSERT INTO dbo.Done (message_body) VALUES (@P1)";
 const END_TRANSACTION: &str = "SELECT CAST('x' AS int)";
 const START_UP: Duration = Duration::from_millis(10);
 const POSTPONEMENT: Duration = Duration::from_secs(90);
 const ABORTED: Outcome = Outcome::Signal(6);
+
+/// The end of a process that has crashed in its handler. Its times count from the start of the activators.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Crash {
+    pub(super) activator: String,
+    pub(super) launched: Duration,
+    pub(super) at: Duration,
+    /// Whether a handler of the process had succeeded before.
+    pub(super) follows_success: bool,
+}
 
 /// What the processes have done.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,7 +45,7 @@ pub(super) struct Facts {
     /// How often a handler has returned an error.
     pub(super) failed_calls: u64,
     pub(super) launches: usize,
-    pub(super) crashes: usize,
+    pub(super) crashes: Vec<Crash>,
     /// The most processes that each activator had at once.
     pub(super) peaks: BTreeMap<String, usize>,
     /// The errors with which workers have stopped.
@@ -71,7 +85,8 @@ impl Shop {
 
     /// A recording shows only the transfers of unencrypted connections.
     pub(super) fn connection_string(&self) -> String {
-        self.server.emulator.connection_string("Shop") + ";Encrypt=danger_plaintext"
+        let connection = self.server.emulator.connection_string("Shop") + ";Encrypt=danger_plaintext";
+        if self.plan.is_restricted { as_user(&connection, USER) } else { connection }
     }
 
     /// How the outage affects a call that is made now.
@@ -91,6 +106,13 @@ impl Shop {
         link.delay(1..=3, self.random.lock().unwrap().u64(..));
         link
     }
+}
+
+/// What the handlers of one process have done.
+#[derive(Default)]
+struct Calls {
+    has_succeeded: AtomicBool,
+    crash: CancellationToken,
 }
 
 /// A running process. Dropping it closes its connections, as an exit, a crash or a kill does.
@@ -114,15 +136,16 @@ impl Process {
         Self { shop: Arc::clone(shop), activator, link }
     }
 
-    async fn work(&self, task: Task, crash: CancellationToken) -> ssbroker::Result<()> {
+    async fn work(&self, task: Task, calls: Arc<Calls>) -> ssbroker::Result<()> {
         let options =
             BrokerOptions::from_connection_string(&self.link.route(&self.shop.connection_string()))?;
         let launch = task.connect_with(options).await?;
 
-        let mut worker = launch.worker(with_state((Arc::clone(&self.shop), crash), handle));
-        if let Some(count) = self.shop.plan.jobs {
-            worker = worker.jobs(count);
-        }
+        let worker = launch.worker(with_state((Arc::clone(&self.shop), calls), handle));
+        let worker = match self.shop.plan.jobs {
+            Some(count) => worker.jobs(count),
+            None => worker.readers(self.shop.plan.readers),
+        };
         worker.run_forever().await.map(drop)
     }
 }
@@ -145,20 +168,23 @@ impl Drop for Process {
 
 pub(super) async fn main(shop: Arc<Shop>, task: Task) -> Outcome {
     let activator = task.variable(ACTIVATOR).unwrap().into_string().unwrap();
-    let process = Process::start(&shop, activator).await;
+    let launched = shop.start.elapsed();
+    let process = Process::start(&shop, activator.clone()).await;
     sleep(START_UP).await;
     if shop.symptom() == Some(Symptom::FailedStart) {
         return Outcome::Code(1);
     }
 
-    let crash = CancellationToken::new();
+    let calls = Arc::new(Calls::default());
     let stopped = tokio::select! {
         biased;
-        () = crash.cancelled() => {
-            shop.facts().crashes += 1;
+        () = calls.crash.cancelled() => {
+            let follows_success = calls.has_succeeded.load(Ordering::Relaxed);
+            let crash = Crash { activator, launched, at: shop.start.elapsed(), follows_success };
+            shop.facts().crashes.push(crash);
             return ABORTED;
         }
-        stopped = process.work(task, crash.clone()) => stopped,
+        stopped = process.work(task, Arc::clone(&calls)) => stopped,
     };
 
     let Err(error) = stopped else { return Outcome::Code(0) };
@@ -166,15 +192,20 @@ pub(super) async fn main(shop: Arc<Shop>, task: Task) -> Outcome {
     Outcome::Code(1)
 }
 
-async fn handle(delivery: Delivery, (shop, crash): (Arc<Shop>, CancellationToken)) -> HandlerResult {
-    attempt(&shop, &delivery, &crash).await.inspect_err(|_| shop.facts().failed_calls += 1)
+async fn handle(delivery: Delivery, (shop, calls): (Arc<Shop>, Arc<Calls>)) -> HandlerResult {
+    let result = attempt(&shop, &delivery, &calls.crash).await;
+    match result {
+        Ok(()) => calls.has_succeeded.store(true, Ordering::Relaxed),
+        Err(_) => shop.facts().failed_calls += 1,
+    }
+    result
 }
 
 async fn attempt(shop: &Shop, delivery: &Delivery, crash: &CancellationToken) -> HandlerResult {
     let body = delivery.message().body.as_bytes().to_vec();
     let number: usize = delivery.message().body.to_utf8()?.parse()?;
     if shop.plan.work == Work::Slow {
-        sleep(SECOND / 2).await;
+        sleep(shop.plan.work_time).await;
     }
 
     meet_outage(shop, delivery, crash).await?;
@@ -214,6 +245,11 @@ async fn meet_trouble(
         Some(Trouble::Bad) => Err("no such customer".into()),
         Some(Trouble::AlwaysCrashes) => abort(crash).await,
         Some(Trouble::CrashesOnce) if is_first_call => abort(crash).await,
+        Some(Trouble::Long(time)) => {
+            sleep(time).await;
+            Ok(())
+        }
+        Some(Trouble::Hangs) => std::future::pending().await,
         Some(Trouble::SlowRollback) if is_first_call => {
             sleep(3 * SECOND).await;
             delivery.execute(END_TRANSACTION, &[]).await.unwrap_err();

@@ -94,6 +94,7 @@ impl Sending<'_> {
                 self.stage.run(&format!("DROP SERVICE {target};")).await;
             }
             Failure::RefusedContract(route) => self.send(route, "unaccepted").await,
+            Failure::InvalidBody => self.send_invalid_body().await,
             Failure::Cleanup => {
                 self.send(Route::SenderWithKey, "DEFAULT").await;
                 self.receive_and("END CONVERSATION @h WITH CLEANUP;").await;
@@ -115,10 +116,14 @@ impl Sending<'_> {
         match route {
             Route::Procedure => drop(self.broker.batch(&procedure).await.unwrap()),
             Route::ProcedureWithKey => {
+                self.stage.run(&format!("EXEC ssbroker.set_target N'{to}', N'shared';")).await;
                 self.stage.testimony().sharing_services.insert(from);
                 self.broker.batch(&format!("{procedure}, @key = N'customer'")).await.unwrap();
             }
             Route::Sender | Route::SenderWithKey => {
+                if route == Route::SenderWithKey {
+                    self.broker.share_dialogs(&to);
+                }
                 let sender = self.broker.sender(from, to).contract(contract);
                 let sender = if route == Route::Sender { sender } else { sender.key("customer") };
                 self.sender.get_or_insert(sender).send("DEFAULT", "order").await.unwrap();
@@ -128,6 +133,25 @@ impl Sending<'_> {
                 dialog.send("DEFAULT", "order").await.unwrap();
             }
         }
+    }
+
+    async fn send_invalid_body(&self) {
+        let (from, to) = (self.incident.sender(), self.incident.target());
+        self.stage
+            .run(&format!(
+                "ALTER SERVICE {to} (ADD CONTRACT numbers); EXEC ssbroker.set_target N'{to}', N'shared';"
+            ))
+            .await;
+        self.stage.testimony().sharing_services.insert(from.clone());
+
+        let sends = ["many", "1", "2"].map(|number| {
+            format!(
+                "EXEC ssbroker.send @from = N'{from}', @to = N'{to}', @contract = N'numbers', @type = N'number',
+                     @key = N'customer', @text = N'<n>{number}</n>';"
+            )
+        });
+        self.broker.batch(&format!("BEGIN TRANSACTION; {} COMMIT;", sends.concat())).await.unwrap();
+        eventually(|| async { self.stage.errors_of(&from).first().map(drop).ok_or("no error") }).await;
     }
 
     async fn send_with_lifetime(&mut self, choose_dialog: fn(Sender) -> Sender) {

@@ -59,6 +59,8 @@ pub(super) enum Failure {
     /// The target is dropped with unread messages.
     DroppedService(Route),
     RefusedContract(Route),
+    /// The first of three messages on a shared dialog of the pump violates its XML schema.
+    InvalidBody,
     /// The target removes its side of a pooled dialog, so the next message stays pending.
     Cleanup,
     /// The target reads its message, and does not answer within the dialog's lifetime.
@@ -106,6 +108,7 @@ impl Failure {
             Self::Withdrawal | Self::EarlyWithdrawal => Some(WITHDRAWN),
             Self::DroppedService(_) => Some(-8470),
             Self::RefusedContract(_) => Some(-8408),
+            Self::InvalidBody => Some(-9615),
             Self::Cleanup => Some(-8462),
             Self::RejectionAndExpiry | Self::Expiry | Self::ExpiryBeforeReading => Some(-8489),
             Self::EndWhileDisabled => None,
@@ -231,17 +234,6 @@ impl Incident {
         format!("target_{}", self.number)
     }
 
-    /// Only the owner of a conversation may end it, and the pump owns the dialogs of `ssbroker.send`.
-    pub(super) fn reader_may_end(self) -> bool {
-        let is_pumps = matches!(
-            self.failure,
-            Failure::Rejection(Route::Procedure | Route::ProcedureWithKey)
-                | Failure::DroppedService(Route::ProcedureWithKey)
-                | Failure::EndWhileDisabled
-        );
-        self.login == Login::Owner || (self.login == Login::Documented && !is_pumps)
-    }
-
     /// The `Application Name` of the reader.
     pub(super) fn reader_name(self) -> String {
         format!("reader_{}", self.number)
@@ -290,6 +282,27 @@ pub(super) fn in_this_process(random: &mut Rng) -> Vec<Incident> {
     // These readers move the messages to `ssbroker.unsent` before the sender flushes.
     for reader in [Reader::Worker(OnError::Missing), Reader::Receiver] {
         plan.add(Failure::RefusedContract(Route::SenderWithKey), reader, &[Start::BeforePump]);
+    }
+
+    // These readers take the Error message, but may not end the pump's dialog.
+    for reader in [Reader::Worker(OnError::Succeeds), Reader::Jobs(OnError::Succeeds), Reader::Receiver] {
+        plan.add(Failure::InvalidBody, reader, &[Start::BeforePump]);
+        plan.incidents.last_mut().unwrap().login = Login::Documented;
+    }
+    plan.incidents
+}
+
+/// A few readers with a rejection each, and none that starts hours later.
+pub(super) fn few(random: &mut Rng) -> Vec<Incident> {
+    let mut plan = Plan { random, incidents: Vec::new() };
+    for reader in [
+        Reader::Nobody,
+        Reader::Worker(OnError::Succeeds),
+        Reader::Worker(OnError::Fails),
+        Reader::Jobs(OnError::Succeeds),
+        Reader::Receiver,
+    ] {
+        plan.add_rejection(reader, &[Start::BeforePump, Start::AfterPump]);
     }
     plan.incidents
 }

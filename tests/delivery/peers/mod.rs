@@ -25,6 +25,8 @@ use stage::Stage;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Readers {
+    /// Some of those in this process, without the hours of traffic.
+    Few,
     InThisProcess,
     /// These need real time, so their seeds do not replay the same run.
     Processes,
@@ -37,6 +39,7 @@ impl Readers {
         let exemptions = [Expiry, TargetsSide, PendingMessages, SharedDialog, TimedOutRequest, DeadLetter];
         let mut fates = BTreeSet::from([Fate::Handled, Fate::InRejections]);
         match self {
+            Self::Few => return BTreeSet::from([Fate::Handled]),
             Self::InThisProcess => {
                 fates.extend([Fate::InUnsent, Fate::Queued]);
                 fates.extend(exemptions.map(Fate::Logged));
@@ -50,6 +53,7 @@ impl Readers {
 async fn play(stage: &Stage<'_>, seed: u64, readers: Readers) -> Vec<Incident> {
     let mut random = Rng::with_seed(seed);
     let incidents = match readers {
+        Readers::Few => incidents::few(&mut random),
         Readers::InThisProcess => incidents::in_this_process(&mut random),
         Readers::Processes => incidents::with_processes(&mut random),
     };
@@ -64,6 +68,9 @@ async fn play(stage: &Stage<'_>, seed: u64, readers: Readers) -> Vec<Incident> {
         }
     } else {
         join_all(incidents.iter().map(|incident| stage.begin(*incident))).await;
+    }
+
+    if readers == Readers::InThisProcess {
         job_queues::play(stage, random, seed % 2 == 1).await;
         join_all(incidents.iter().map(|incident| stage.finish(*incident))).await;
     }
@@ -99,20 +106,20 @@ fn simulate(seeds: Range<u64>, readers: Readers) {
 }
 
 #[test]
+fn every_rejection_is_accounted_for() {
+    simulate(0..1, Readers::Few);
+}
+
+#[test]
+#[ignore = "slow, portable"]
 fn every_error_reply_timer_and_endpoint_is_accounted_for() {
     simulate(0..1, Readers::InThisProcess);
 }
 
 #[test]
-#[ignore = "slow, portable"]
-fn more_seeds_account_for_every_error_and_endpoint() {
-    simulate(1..2, Readers::InThisProcess);
-}
-
-#[test]
 #[ignore = "slow"]
 fn further_seeds_account_for_every_error_and_endpoint() {
-    simulate(2..10, Readers::InThisProcess);
+    simulate(1..10, Readers::InThisProcess);
 }
 
 #[test]

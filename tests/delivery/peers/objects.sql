@@ -6,6 +6,11 @@ CREATE TABLE dbo.Waiting (handle uniqueidentifier NOT NULL, job nvarchar(50) NOT
 CREATE TABLE dbo.Handled (handle uniqueidentifier NOT NULL, code int NOT NULL);
 GRANT INSERT ON dbo.Handled TO public;
 CREATE CONTRACT unaccepted ([DEFAULT] SENT BY ANY);
+CREATE XML SCHEMA COLLECTION Numbers
+    AS N'<xs:schema xmlns:xs="http://www.w3.org/2001/XMLSchema"><xs:element name="n" type="xs:int"/></xs:schema>';
+GO
+CREATE MESSAGE TYPE number VALIDATION = VALID_XML WITH SCHEMA COLLECTION Numbers;
+CREATE CONTRACT numbers (number SENT BY INITIATOR);
 GO
 -- The first word of a job says what to do with it.
 CREATE PROCEDURE dbo.read_jobs @work_seconds int, @timer_seconds int AS

@@ -36,7 +36,9 @@ pub(super) async fn read(stage: &Stage<'_>, incident: Incident, sender: Option<&
             connect(stage, incident).await.long_worker(queue, IgnoreReplies).run(sleep(SHIFT)).await.unwrap();
         }
         Reader::Receiver => {
-            receive(&connect(stage, incident).await, &queue, incident.reader_may_end()).await.unwrap();
+            receive(&connect(stage, incident).await, &queue, incident.login != Login::OnlyReceive)
+                .await
+                .unwrap();
         }
         Reader::Process(process) => processes::read(stage, incident, process).await,
     }

@@ -7,14 +7,14 @@ use std::time::Duration;
 use ssbroker::Broker;
 use ssbroker::client::Row;
 use ssbroker_emulator::Emulator;
-use ssbroker_emulator::engine::RecordedError;
+use ssbroker_emulator::RecordedError;
 use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::incidents::{Incident, Login, Reader, Start};
 use super::{failures, readers};
 use crate::delivery::errors::{BY_HAND, Evidence, Fate, Testimony, code_of};
-use crate::delivery::logins::{as_user, create_user, grants_of_receiver, grants_of_sender};
+use crate::delivery::logins::{as_user, create_user, run_printed_grants};
 use crate::delivery::world::DATABASE;
 use crate::support::{Embedded, Log, run_script};
 
@@ -100,15 +100,24 @@ impl<'a> Stage<'a> {
             Login::Owner => {}
             Login::Documented => {
                 script += &(create_user(&sender) + &create_user(&target));
-                script += &grants_of_receiver(&target, &target, &target);
-                script += &grants_of_sender(&sender, &target, &["DEFAULT", "unaccepted"]);
+                for contract in ["unaccepted", "numbers"] {
+                    script += &format!("GRANT REFERENCES ON CONTRACT::{contract} TO {sender};");
+                }
             }
             Login::OnlyReceive => {
                 script += &format!("{} GRANT RECEIVE ON dbo.{sender} TO {sender};", create_user(&sender));
             }
         }
         self.run(&script).await;
-        if !incident.reader_may_end() {
+
+        if incident.login == Login::Documented {
+            let side = |side: &str, name: &str| {
+                format!("--{side} {name} --{side}-queue {name} --{side}-user {name}")
+            };
+            run_printed_grants(&self.admin, &format!("{} {}", side("from", &sender), side("to", &target)))
+                .await;
+        }
+        if incident.login == Login::OnlyReceive {
             self.testimony().cannot_end.insert(incident.reader_name());
         }
     }

@@ -62,6 +62,7 @@ pub(super) async fn run_command(
         "--type",
         ORDER,
         "--lines",
+        "--share-dialog",
     ]);
     let mut child =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

@@ -53,7 +53,6 @@ struct Origin {
     broker: Broker,
     service: String,
     contract: &'static str,
-    kind: ProducerKind,
 }
 
 impl Producer {
@@ -109,8 +108,7 @@ impl Process {
     async fn open(world: &Arc<World>, index: usize, broker: Broker) -> Self {
         let plan = world.scenario.producers[index];
         let contract = if plan.rejected { REJECTED_CONTRACT } else { CONTRACT };
-        let origin =
-            Origin { world: Arc::clone(world), broker, service: service(index), contract, kind: plan.kind };
+        let origin = Origin { world: Arc::clone(world), broker, service: service(index), contract };
         let state = match plan.kind {
             ProducerKind::Sender | ProducerKind::KeyedSender => State::Sender(pool::sender(&origin)),
             ProducerKind::Transaction => State::Transaction(pool::sender(&origin)),

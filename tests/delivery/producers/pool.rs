@@ -12,7 +12,6 @@ use crate::delivery::ledger::Sent;
 use crate::delivery::scenario::Order;
 use crate::delivery::world::{APPLICATION, DATABASE, ORDER, TARGET, poll};
 
-#[expect(deprecated, reason = "it covers the pool in a table")]
 pub(super) fn open(origin: &Origin) -> DialogPool {
     let (scenario, mut options) = (&origin.world.scenario, PoolOptions::default());
     if let Some(settings) = scenario.settings {
@@ -20,9 +19,6 @@ pub(super) fn open(origin: &Origin) -> DialogPool {
     }
     if scenario.limits_rate() {
         options = options.rate(100.0, 2);
-    }
-    if scenario.has_pool_in_table(origin.kind) {
-        options = options.shared("simulation");
     }
     origin.broker.dialog_pool(options).unwrap()
 }

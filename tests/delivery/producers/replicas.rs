@@ -17,5 +17,6 @@ pub(in crate::delivery) fn restart(scenario: &Scenario) -> bool {
 
 /// The broker of a new process, unless a fault keeps it from connecting.
 pub(super) async fn start(world: &World) -> Option<Broker> {
-    Broker::connect(&world.connection_string()).await.ok()
+    let broker = Broker::connect(&world.connection_string()).await.ok()?;
+    Some(crate::support::sharing(broker, &[crate::delivery::world::TARGET]))
 }

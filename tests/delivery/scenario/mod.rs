@@ -226,16 +226,6 @@ impl Scenario {
         self.settings.is_some() && self.seed % 7 % 3 == 1
     }
 
-    /// Whether this kind of producer has `PoolOptions::shared`. Such a pool lends no dialog, and ends none when it closes.
-    pub(crate) fn has_pool_in_table(&self, kind: ProducerKind) -> bool {
-        let borrows = matches!(kind, ProducerKind::Outbox | ProducerKind::Delayed);
-        self.settings.is_some()
-            && self.tables == Tables::All
-            && self.seed % 7 < 3
-            && kind.uses_pool()
-            && !borrows
-    }
-
     /// How many overlapping calls of `flush` each process makes after a wave. They repair dialogs, so half of the seeds
     /// leave that to other code. On real time they are rarer, because each may wait for seconds.
     pub(crate) fn flushes_after(&self, wave: usize) -> usize {
@@ -327,7 +317,6 @@ impl Scenario {
             words.push(format!("{} processes", replicas::count(self)));
             words.extend(replicas::restart(self).then(|| "restarts".to_owned()));
             words.extend(self.limits_rate().then(|| "has a rate".to_owned()));
-            words.extend(self.has_pool_in_table(producer.kind).then(|| "pool in a table".to_owned()));
         }
         words.extend(producer.rejected.then(|| "rejected contract".to_owned()));
         for order in orders {

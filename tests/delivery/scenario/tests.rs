@@ -81,15 +81,14 @@ fn every_handler_behaviour_and_table_set_occurs() {
 }
 
 #[test]
-fn pools_with_a_rate_and_pools_in_a_table_occur() {
-    let (mut with_rate, mut in_table) = (0, 0);
+fn pools_with_a_rate_occur() {
+    let mut with_rate = 0;
     for scenario in scenarios() {
         for kind in scenario.producers.iter().map(|producer| producer.kind) {
             with_rate += usize::from(kind.uses_pool() && scenario.limits_rate());
-            in_table += usize::from(scenario.has_pool_in_table(kind));
         }
     }
-    assert!(with_rate >= 3 && in_table >= 3, "{with_rate} with a rate, {in_table} in a table");
+    assert!(with_rate >= 3, "{with_rate} with a rate");
 }
 
 #[test]

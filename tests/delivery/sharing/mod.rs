@@ -223,7 +223,10 @@ async fn play(seed: u64, server: Embedded) -> Vec<String> {
         let connection = link.route(&server.emulator.connection_string("Shop")) + ";Encrypt=danger_plaintext";
         let replica = Replica {
             index,
-            broker: Broker::connect(&connection).await.unwrap(),
+            broker: crate::support::sharing(
+                Broker::connect(&connection).await.unwrap(),
+                &[hazards.tenants()[0], hazards.tenants()[1], &format!("relay{index}")],
+            ),
             tenants: hazards.tenants(),
         };
         let worker = replica.broker.worker(format!("dbo.Relay{index}"), with_state(replica.senders(), relay));

@@ -1,7 +1,7 @@
 //! Separate dialogs under faults: each accepted message is handled once, and the pump's keys keep their order.
 //!
 //! Four readers of a hand-written target take different times, and roll back now and then. With an even seed they end
-//! each conversation. With an odd seed they keep it, and the target changes between shared and separate.
+//! each conversation, and nothing is set, so the defaults must protect them. With an odd seed they keep it, and the target changes between shared and separate.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use futures_util::future::join_all;
-use ssbroker::client::{Destination, SendOnce, Table};
+use ssbroker::client::{Destination, PoolOptions, SendOnce, Table};
 use ssbroker::{Body, Broker, OutgoingMessage};
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::time::sleep;
@@ -20,10 +20,30 @@ use crate::delivery::runtime::on_virtual_time;
 use crate::delivery::seeds::Selection;
 use crate::support::{Embedded, eventually};
 
-const OBJECTS: &str = "CREATE QUEUE dbo.Web; CREATE SERVICE web ON QUEUE dbo.Web;
-    CREATE QUEUE dbo.Orders WITH POISON_MESSAGE_HANDLING (STATUS = OFF); CREATE SERVICE orders ON QUEUE dbo.Orders ([DEFAULT]);
-    CREATE TABLE dbo.Done (id int IDENTITY PRIMARY KEY, body nvarchar(50) NOT NULL);
-    EXEC ssbroker.set_target N'orders', N'separate';";
+/// A way that needs a shared dialog fails while the target is separate. `key1` and `key2` are keys of the procedure.
+const WAYS: [&str; 16] = [
+    "sender",
+    "sender",
+    "explicit",
+    "transaction",
+    "once",
+    "procedure",
+    "delay",
+    "key1",
+    "key1",
+    "key2",
+    "ordered",
+    "narrow",
+    "later",
+    "reminder",
+    "resend",
+    "job",
+];
+const WEB: &str = "//orders/client";
+const ORDERS: &str = "//orders/service";
+const OBJECTS: &str = "CREATE QUEUE dbo.Web; CREATE SERVICE [//orders/client] ON QUEUE dbo.Web;
+    CREATE QUEUE dbo.Orders WITH POISON_MESSAGE_HANDLING (STATUS = OFF); CREATE SERVICE [//orders/service] ON QUEUE dbo.Orders ([DEFAULT]);
+    CREATE TABLE dbo.Done (id int IDENTITY PRIMARY KEY, body nvarchar(50) NOT NULL);";
 
 async fn read(broker: Broker, mut random: Rng, ends: bool) {
     loop {
@@ -53,11 +73,31 @@ fn id_of(body: &str) -> Uuid {
     Uuid::from_u64_pair(0, BuildHasherDefault::<DefaultHasher>::default().hash_one(body))
 }
 
+async fn resend(broker: &Broker, body: &str) -> ssbroker::Result<()> {
+    let insert = "INSERT INTO ssbroker.unsent (noted, from_service_name, to_service_name, contract_name, message_type_name, reason,
+            message_body)
+        OUTPUT inserted.id VALUES (SYSUTCDATETIME(), @P1, @P2, N'DEFAULT', N'DEFAULT', N'', CAST(@P3 AS varbinary(max)));";
+    let inserted = broker.execute(insert, &[WEB.into(), ORDERS.into(), body.into()]).await?;
+    broker.sender(WEB, ORDERS).pool().send_unsent(inserted.first_row().unwrap().get(0)?).await.map(drop)
+}
+
 async fn send(broker: &Broker, way: &str, body: &str) -> ssbroker::Result<()> {
-    let sender = broker.sender("web", "orders");
+    let sender = broker.sender(WEB, ORDERS);
     let option = match way {
         "sender" => return sender.send("DEFAULT", Body::utf16(body)).await,
         "explicit" => return sender.dialog_per_message().send("DEFAULT", Body::utf16(body)).await,
+        "ordered" => return sender.key("k").send("DEFAULT", Body::utf16(body)).await,
+        "later" => return sender.delay(Duration::from_secs(1)).send("DEFAULT", Body::utf16(body)).await,
+        "job" => return broker.job_queue("orders").sender().send("DEFAULT", Body::utf16(body)).await,
+        "narrow" => {
+            let pool = broker.dialog_pool(PoolOptions::default().width(1))?;
+            return pool.sender(WEB, ORDERS).send("DEFAULT", Body::utf16(body)).await;
+        }
+        "reminder" => {
+            let reminder = sender.schedule(body).after(Duration::from_secs(1));
+            return reminder.save(&mut broker.clone(), "DEFAULT", Body::utf16(body)).await;
+        }
+        "resend" => return resend(broker, body).await,
         "transaction" => {
             let mut tx = broker.begin().await?;
             tx.send(&sender, "DEFAULT", Body::utf16(body)).await?;
@@ -65,11 +105,7 @@ async fn send(broker: &Broker, way: &str, body: &str) -> ssbroker::Result<()> {
         }
         "once" => {
             let message = (id_of(body), OutgoingMessage::new("DEFAULT".parse()?, Body::utf16(body)));
-            return match sender
-                .pool()
-                .send_once(&Destination::new("web", "orders")?, &[message])
-                .await?
-                .remove(0)
+            return match sender.pool().send_once(&Destination::new(WEB, ORDERS)?, &[message]).await?.remove(0)
             {
                 SendOnce::Failed(error) => Err(error),
                 _ => Ok(()),
@@ -80,7 +116,10 @@ async fn send(broker: &Broker, way: &str, body: &str) -> ssbroker::Result<()> {
         _ => "@key = @P2",
     };
     broker
-        .execute(&format!("EXEC ssbroker.send N'web', N'orders', @P1, {option};"), &[body.into(), way.into()])
+        .execute(
+            &format!("EXEC ssbroker.send N'{WEB}', N'{ORDERS}', @P1, {option};"),
+            &[body.into(), way.into()],
+        )
         .await
         .map(drop)
 }
@@ -90,19 +129,7 @@ async fn produce(connection: &str, replica: u64, mut random: Rng) -> Vec<String>
     let broker = Broker::connect(&format!("{connection};Application Name=producer")).await.unwrap();
     let mut accepted = Vec::new();
     for number in 0..30 {
-        let way = random
-            .choice([
-                "sender",
-                "explicit",
-                "transaction",
-                "once",
-                "procedure",
-                "delay",
-                "key1",
-                "key1",
-                "key2",
-            ])
-            .unwrap();
+        let way = random.choice(WAYS).unwrap();
         // So many concurrent calls share a request.
         let calls = if way == "sender" && number % 3 == 0 { 8 } else { 1 };
         let bodies: Vec<_> = (0..calls).map(|call| format!("{way} {replica} {number:02}.{call}")).collect();
@@ -119,7 +146,7 @@ async fn disturb(server: &Embedded, admin: &Broker, mut random: Rng, ends: bool)
     for mode in ["shared", "separate"].repeat(3) {
         sleep(Duration::from_millis(random.u64(100..400))).await;
         if !ends {
-            let sql = format!("EXEC ssbroker.set_target N'orders', N'{mode}';");
+            let sql = format!("EXEC ssbroker.set_target N'{ORDERS}', N'{mode}';");
             eventually(|| async { admin.batch(&sql).await.map(drop).map_err(|error| error.to_string()) })
                 .await;
         }
@@ -163,8 +190,8 @@ async fn play(seed: u64, server: Embedded) {
         let (stream, number) = body.rsplit_once(' ').unwrap();
         assert!(latest.insert(stream, number) < Some(number), "{body} is out of order");
     }
-    let open =
-        admin.batch("SELECT 1 FROM sys.conversation_endpoints WHERE far_service = N'orders';").await.unwrap();
+    let open = "SELECT 1 FROM sys.conversation_endpoints WHERE far_service IN (@P1, @P2) AND state <> 'CD';";
+    let open = admin.execute(open, &[WEB.into(), ORDERS.into()]).await.unwrap();
     assert_eq!(open.first_row().is_none(), ends);
 }
 

@@ -2,7 +2,6 @@
 
 #[allow(unreachable_pub, clippy::print_stderr, reason = "the manual has the same text")]
 mod own_loop;
-#[allow(unreachable_pub, reason = "the manual has the same text")]
 mod worker;
 
 use std::future::pending;
@@ -95,10 +94,8 @@ fn orders(numbers: Range<i32>) -> Vec<String> {
 
 #[test]
 fn the_page_has_the_code_of_these_tests() {
-    for source in [include_str!("own_loop.rs"), include_str!("worker.rs")] {
-        let (_, code) = source.split_once("use ").unwrap();
-        assert!(read(PAGE).contains(code), "the manual has another example");
-    }
+    let (_, code) = include_str!("own_loop.rs").split_once("use ").unwrap();
+    assert!(read(PAGE).contains(code), "the manual has another example");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,4 +1,4 @@
-//! The worker that the manual shows as the alternative.
+//! A worker with deferred statements, which the manual recommends for a table that can reject rows.
 
 use ssbroker::{Broker, Delivery, HandlerResult, Result, StopReason, with_json};
 
@@ -13,6 +13,6 @@ async fn store_order(delivery: Delivery, order: Order) -> HandlerResult {
     delivery.execute_deferred(insert, &[order.number.into(), order.item.into()]).await
 }
 
-pub async fn store_orders(broker: &Broker) -> Result<StopReason> {
+pub(super) async fn store_orders(broker: &Broker) -> Result<StopReason> {
     broker.worker("dbo.OrderQueue", with_json(store_order)).max_messages(100).run_forever().await
 }

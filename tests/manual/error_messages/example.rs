@@ -4,6 +4,7 @@ use ssbroker::client::workers::UnknownType;
 use ssbroker::{Broker, Result, Sender, StopReason};
 
 pub async fn record_errors(broker: &Broker, orders: &Sender) -> Result<StopReason> {
+    // With `repairs`, the worker also resends the undelivered messages of a failed dialog.
     let worker = broker.worker("dbo.orders_replies", UnknownType::Refuse).repairs(orders.pool());
     let worker = worker.on_error(|delivery, error| async move {
         let values = [delivery.message().conversation.into(), error.code.into(), error.description.into()];

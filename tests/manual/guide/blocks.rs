@@ -14,6 +14,13 @@ impl Blocks {
         Self { path, unread: Page::read(path).blocks.into() }
     }
 
+    /// Only the blocks in one language, for a page whose other blocks have tests of their own.
+    pub(super) fn of_language(path: &'static str, language: &str) -> Self {
+        let mut blocks = Self::of(path);
+        blocks.unread.retain(|block| block.language() == language);
+        blocks
+    }
+
     /// The next block, which must be in this language.
     #[track_caller]
     pub(super) fn next(&mut self, language: &str) -> String {

@@ -12,7 +12,7 @@ use tempfile::{NamedTempFile, TempDir};
 use super::programs;
 use crate::manual::tutorial::start_emulator;
 use crate::support::signals::{self, Signal};
-use crate::support::{Ended, eventually, path_with_program};
+use crate::support::{Ended, eventually, path_with_program, with_small_stack};
 
 /// The programs are built already, so `cargo build` has nothing to do.
 const CARGO: &str = r#"
@@ -23,7 +23,12 @@ case "$1 $2" in
 esac
 "#;
 
+/// Overrides the login of a connection string.
+const RESTRICTED: &str = "User ID=shop;Password=Try-it-2024";
+
 pub(super) struct Desk {
+    /// Whether [`restrict`](Self::restrict) has been called.
+    pub(super) is_restricted: bool,
     /// Connected to the emulator's database.
     pub(super) broker: Broker,
     connection: String,
@@ -44,7 +49,26 @@ impl Desk {
 
         let connection = printed.lines().find_map(|line| line.strip_suffix(" is set")).unwrap().to_owned();
         let broker = Broker::connect(&connection).await.unwrap();
-        Self { broker, connection, current: folder.path().to_owned(), _emulator: emulator, folder }
+        Self {
+            is_restricted: false,
+            broker,
+            connection,
+            current: folder.path().to_owned(),
+            _emulator: emulator,
+            folder,
+        }
+    }
+
+    /// From now on, `broker` and the programs of `build` have a login with the printed grants of both services.
+    pub(super) async fn restrict(&mut self) {
+        self.run_sql("CREATE LOGIN shop WITH PASSWORD = 'Try-it-2024';\n");
+        self.run(
+            "ssbroker setup print grants --from //orders/client --from-queue orders_replies --from-user shop --from-login shop \
+             --to //orders/service --to-queue orders_queue --to-user shop --to-login shop | ssbroker setup run -",
+        );
+        self.run_sql("GRANT SELECT, INSERT, DELETE ON dbo.Shipments TO shop; GRANT SELECT, INSERT ON dbo.Orders TO shop;\n");
+        self.broker = Broker::connect(&format!("{};{RESTRICTED}", self.connection)).await.unwrap();
+        self.is_restricted = true;
     }
 
     /// Changes to a folder, which it creates if necessary.
@@ -72,7 +96,11 @@ impl Desk {
 
     /// Puts the program that `programs` knows as `copy` where `cargo build` would put the program `name`.
     pub(super) fn build(&self, name: &str, copy: &str) {
-        write_script(&self.path(&format!("target/debug/{name}")), &programs::start_script(copy));
+        let mut script = programs::start_script(copy);
+        if self.is_restricted {
+            script.insert_str(0, &format!("SSBROKER_CONNECTION=\"$SSBROKER_CONNECTION;{RESTRICTED}\" "));
+        }
+        write_script(&self.path(&format!("target/debug/{name}")), &script);
     }
 
     /// Runs commands that must succeed, and returns their output.
@@ -181,7 +209,11 @@ impl Drop for Terminal {
 fn shell(folder: &Path, commands: &str) -> Command {
     let path = format!("{}:{}", folder.join("bin").display(), path_with_program());
     let mut shell = Command::new("sh");
-    shell.args(["-e", "-c", commands]).env("PATH", path).current_dir(folder).stdin(Stdio::null());
+    shell
+        .args(["-e", "-c", &with_small_stack(commands)])
+        .env("PATH", path)
+        .current_dir(folder)
+        .stdin(Stdio::null());
     shell
 }
 

@@ -2,7 +2,7 @@
 
 use ssbroker::Broker;
 
-use super::code::{launching, other_database, readme, sending, workers};
+use super::code::{launching, logins, migration, other_database, readme, sending, workers};
 
 /// Names the copy that the process runs.
 const COPY: &str = "MANUAL_PROGRAM";
@@ -31,6 +31,10 @@ fn program() -> Result<(), Box<dyn std::error::Error>> {
         "workers::service" => workers::service::main(),
         "workers::stopping" => serve_until_sigterm(),
         "launching::packer" => Ok(launching::packer::main()?),
+        "logins::booking" => logins::booking::main(),
+        "logins::labeller" => Ok(logins::labeller::main()?),
+        "logins::tracker" => logins::tracker::main(),
+        "migration::order_worker" => Ok(migration::order_worker::main()?),
         "other_database::stock" => other_database::stock::main(),
         _ => panic!("there is no program {copy}"),
     }

@@ -35,7 +35,7 @@ async fn min_workers_are_launched_and_ship_the_order() {
     let launching = build_programs(&desk);
 
     let terminal = desk.open_terminal(&launching.commands);
-    terminal.expect("2 of 8 running").await;
+    terminal.expect("2 of 5 running").await;
     desk.take_shipments(&["teapot"]).await;
     terminal.interrupt();
 

@@ -6,6 +6,7 @@ use std::process::Command;
 use super::page::root;
 
 fn run_pytest(file: &str, language: &str, needed: &str) {
+    crate::support::set_deadline();
     let tools = root().join("target/languages");
     if !tools.join(needed).exists() {
         return crate::support::skip(&format!("run `.ci/install languages` for the tests of {language}"));

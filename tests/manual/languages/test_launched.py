@@ -24,14 +24,14 @@ def create_queue(desk):
     return reader
 
 
-def start_rust_handler(desk, options=""):
+def start_rust_handler(desk, options="--kind worker"):
     create_queue(desk)
     script, commands = blocks_under("activator/launching", "A login of its own")
     # The sample is built already.
     commands = commands.split("cargo build\n")[1].replace("../target/debug/invoice-handler", str(SAMPLE))
 
     desk.write("handler.sql", script)
-    return desk.start(commands.replace("--login", f"{options} --login"))
+    return desk.start(commands.replace("--kind worker", options))
 
 
 def wait_until_idle(desk):
@@ -59,7 +59,7 @@ def test_the_rust_handler_keeps_a_failed_message_and_runs_it_again(desk: Desk):
 
 
 def test_the_rust_handler_does_not_start_without_the_dead_letter_table(desk: Desk):
-    start_rust_handler(desk, "--minimal").expect("the worker has failed", "05-dead-letters.sql")
+    start_rust_handler(desk, "--kind launch --minimal").expect("the worker has failed", "05-dead-letters.sql")
 
     desk.expect("ssbroker activator status --history invoices", "exit 1")
     desk.expect("ssbroker activator kick invoices; ssbroker activator status || true", "exits-with-error", "dlq add")

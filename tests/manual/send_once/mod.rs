@@ -19,7 +19,7 @@ const OBJECTS: &str = "
 #[test]
 fn the_page_has_the_code_of_this_test() {
     let (_, code) = include_str!("example.rs").split_once("use ").unwrap();
-    assert!(read("docs/library/sending.md").contains(code), "the manual has another example");
+    assert!(read("docs/library/dialog-pools.md").contains(code), "the manual has another example");
 }
 
 #[tokio::test(start_paused = true)]

@@ -98,6 +98,9 @@ async fn delayed_messages_without_a_name_are_listed_sent_and_removed() {
 async fn add_remarks_on_values_that_may_be_mistakes_and_on_no_others() {
     let stage = Stage::on_any_server().await;
     stage.sql("CREATE ROUTE far WITH SERVICE_NAME = 'far', ADDRESS = 'LOCAL';").await;
+    stage
+        .sql("EXEC ssbroker.set_target N'far', N'shared'; EXEC ssbroker.set_target N'Orders', N'shared';")
+        .await;
     for (arguments, expected) in [
         ("Orders --cron @monthly", "not found"),
         ("Orders --delay 0s", "not found"),

@@ -4,13 +4,7 @@ use ssbroker::client::{Broker, ErrorKind, Table};
 
 use super::{LEAP_DAY, MINUTELY, QUEUED, schedule};
 use crate::pump::stage::Stage;
-use crate::support::{Embedded, InDatabase, run_script};
-
-/// A database with the pump of schema version 2.
-const SCRIPTS: [&str; 2] = [
-    include_str!("../../released/v0_1_1/written/objects.sql"),
-    include_str!("../../released/v0_1_1/written/sql/tables.sql"),
-];
+use crate::support::{Embedded, InDatabase, run_script, written_by};
 
 async fn count(user: &Broker, sql: &str) -> i64 {
     user.execute(sql, &[]).await.unwrap().first_row().unwrap().get(0).unwrap()
@@ -67,9 +61,8 @@ async fn a_sender_sees_and_changes_only_the_schedules_of_its_own_services() {
 async fn an_upgrade_and_ensure_tables_add_schedules_to_an_older_pump() {
     for by_command in [true, false] {
         let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
-        for script in SCRIPTS {
-            run_script(&stage.broker, script).await;
-        }
+        run_script(&stage.broker, include_str!("../../released/objects.sql")).await;
+        run_script(&stage.broker, &written_by("v0_1_1", "sql/tables.sql")).await;
         let script = include_str!("../../../sql/17-schedules.sql");
         let alone = stage.run_with(&["setup", "run", "-"], script).await;
         assert!(String::from_utf8_lossy(&alone.stderr).contains("Run sql/15-pump.sql"), "{alone:?}");
@@ -107,7 +100,7 @@ async fn installing_again_keeps_a_schedule_and_the_teardown_does_not_delete_it()
 #[ignore = "slow, portable"]
 async fn the_schedules_of_version_4_keep_running_after_the_upgrade() {
     let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
-    run_script(&stage.broker, include_str!("../../released/v0_3_0/written/sql/tables.sql")).await;
+    run_script(&stage.broker, &written_by("v0_3_0", "sql/tables.sql")).await;
     stage
         .sql(&format!(
             "CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo.Replies;

@@ -8,6 +8,20 @@ use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase};
 
 #[tokio::test(start_paused = true)]
+async fn saving_a_paused_reminder_again_keeps_the_pause() {
+    let stage = Stage::start().await;
+    stage.sql(&schedule("n", "first", "@after_seconds = 3600")).await;
+    stage.change("n", "pause").await;
+
+    stage.sql(&schedule("n", "second", "@after_seconds = 1")).await;
+    seconds(60).await;
+    assert_eq!(stage.queued().await, [""; 0]);
+
+    stage.change("n", "resume").await;
+    assert_eq!(stage.receive("dbo.Inbox", 1).await, ["second"]);
+}
+
+#[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn a_reminder_is_moved_and_cancelled_in_the_callers_transaction() {
     let stage = Stage::start().await;

@@ -22,6 +22,7 @@ async fn member(stage: &Stage, role: &str) -> Broker {
 #[tokio::test(start_paused = true)]
 async fn the_commands_say_where_a_run_waits() {
     let stage = Stage::on_any_server().await;
+    stage.sql("EXEC ssbroker.set_target N'Orders', N'shared';").await;
     stage.sql(&format!("EXEC ssbroker.schedule N'web', N'Orders', N'n', {LEAP_DAY};")).await;
     stage.says("list", 0, "The target was not found").await;
     stage.says("run n", 0, "has not been delivered: The target service name could not be found").await;
@@ -94,6 +95,7 @@ async fn an_error_of_the_target_is_recorded_and_a_plain_end_is_not() {
         "The last run was rejected with error 50."
     );
     assert_eq!(text(&monitor, DESCRIBE, "reason").await, None);
+    stage.sql("EXEC ssbroker.set_target N'other', N'shared';").await;
     stage.sql(&format!("EXEC ssbroker.schedule N'web', N'other', N'n', {LEAP_DAY};")).await;
     assert_eq!(text(&stage.broker, LAST_ERROR, "last_error").await, None);
 }

@@ -93,6 +93,7 @@ async fn an_error_stays_in_its_row_and_the_run_follows_its_fix() {
 #[tokio::test(start_paused = true)]
 async fn a_pending_run_counts_and_a_changed_target_gets_only_its_own_runs() {
     let stage = Stage::start().await;
+    stage.sql("EXEC ssbroker.set_target N'later', N'shared';").await;
     stage.sql(&format!("EXEC ssbroker.schedule N'web', N'later', N'n', N'first', {LEAP_DAY};")).await;
     assert_eq!(stage.change("n", "run").await, "sent");
     assert_eq!(stage.change("n", "run").await, "skipped");

@@ -8,66 +8,43 @@ use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, ChildStdin};
 
 use super::*;
-use crate::support::{in_real_time, without_server};
+use crate::support::{in_real_time, without_server, written_by};
 
 const IDLE_PROCEDURE: &str = "WITH ACTIVATION (STATUS = OFF, PROCEDURE_NAME = dbo.target_keeps, MAX_QUEUE_READERS = 1, EXECUTE AS OWNER)";
 
 #[tokio::test(start_paused = true)]
-async fn lines_on_one_dialog_name_the_procedure_that_may_end_it() {
+async fn without_the_pump_lines_need_one_of_two_options() {
     let stage = without_pump().await;
-    assert!(stage.send_lines(1, "").await.contains("its reader, which is unknown"));
-    stage.attach("Replies", "cleanup_ends_all").await;
-    assert!(stage.send_lines(1, "").await.contains("cleanup_ends_all"));
-    stage.attach("Orders", "target_ends").await;
-    assert!(stage.send_lines(1, "").await.contains("target_ends"));
-    assert_eq!(stage.send_lines(5, "--dialog-per-message").await, "");
-    stage.has(8, HANDLED).await;
-    let keyed = ["send", "web", "orders", "--lines", "--dialog-per-message", "--key", "k"];
-    assert!(stage.fail(&keyed).await.contains("--key"));
+    let rejected = stage.try_lines(3, "").await;
+    let error = String::from_utf8(rejected.stderr).unwrap();
+    assert!(error.contains("--share-dialog") && error.contains("--dialog-per-message"), "{error}");
+    assert_eq!((rejected.status.code(), stage.count(INITIATORS).await), (Some(2), 0));
 
-    stage.install().await;
-    stage.set_target(Some("shared")).await;
-    assert_eq!(stage.send_lines(1, "").await, "");
+    assert_eq!(stage.send_lines(3, "--share-dialog").await, "");
+    assert_eq!(stage.count(INITIATORS).await, 1);
+    assert_eq!(stage.send_lines(3, "--dialog-per-message").await, "");
+    assert_eq!(stage.count(INITIATORS).await, 4);
+    for option in ["--dialog-per-message", "--share-dialog"] {
+        assert!(
+            stage.fail(&["send", "web", "orders", "--lines", option, "--key", "k"]).await.contains("--key")
+        );
+    }
 }
 
 #[tokio::test(start_paused = true)]
-async fn lines_warn_of_an_unknown_reader_without_the_pump_unless_it_is_known_to_be_elsewhere() {
-    let stage = without_pump().await;
-    let sent = stage.try_lines(1, "").await;
-    let warning = String::from_utf8(sent.stderr).unwrap();
-    assert!(warning.contains("--dialog-per-message") && !warning.contains("set_target"), "{warning}");
-
+async fn lines_on_a_given_conversation_warn_unless_the_target_is_shared() {
+    let stage = with_pump().await;
+    let sent = stage.try_lines(1, "--share-dialog").await;
     let printed: serde_json::Value = serde_json::from_slice(&sent.stdout).unwrap();
     let again =
         ["send", "--conversation", printed["conversation"].as_str().unwrap(), "--type=Work", "--lines"];
-    let again = stage.run_with(&again, "{}\n").await;
-    assert!(String::from_utf8_lossy(&again.stderr).contains("replace --conversation"), "{again:?}");
+    let warning = async || String::from_utf8(stage.run_with(&again, "{}\n").await.stderr).unwrap();
 
-    let elsewhere = stage.run_with(&["send", "web", "far", "--lines"], "{}\n").await;
-    assert!(!String::from_utf8_lossy(&elsewhere.stderr).contains("share one dialog"), "{elsewhere:?}");
-
-    // This login cannot see the target's service.
-    let mut command = without_server(&["send", "web", "orders", "--lines"]);
-    command.stdin(Stdio::null());
-    command.env("SSBROKER_CONNECTION", stage.login("other").await);
-    let hidden = in_real_time(command.output()).await.unwrap();
-    assert!(String::from_utf8_lossy(&hidden.stderr).contains("share one dialog"), "{hidden:?}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn lines_with_a_key_warn_of_an_unknown_reader_and_name_the_statement_that_protects_them() {
-    let stage = with_pump().await;
-    let warning = stage.send_lines(1, "--key k").await;
-    assert!(warning.contains("share one dialog") && !warning.contains("--dialog-per-message"), "{warning}");
-    assert_eq!(stage.send_lines(1, "--delay 1h").await, "");
-
-    stage.sql(warning.split('`').nth(1).unwrap()).await;
-    assert_eq!(stage.rule().await, "separate by setting");
-    assert_eq!(stage.send_lines(1, "--key k").await, "");
-
-    stage.set_target(None).await;
-    stage.record("dbo.Orders").await;
-    assert_eq!(stage.send_lines(1, "--key k").await, "");
+    assert!(warning().await.contains("replace --conversation"));
+    stage.attach("Orders", "target_keeps").await;
+    assert!(warning().await.contains("target_keeps"));
+    stage.set_target(Some("shared")).await;
+    assert_eq!(warning().await, "");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -81,14 +58,14 @@ async fn a_request_without_a_reply_names_the_procedure_on_its_queue() {
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn an_upgrade_exempts_a_target_that_has_consumed_two_messages_of_an_open_dialog() {
-    for (consumed, rule) in [(1, "separate by procedure"), (2, "shared by upgrade")] {
+    for (consumed, rule) in [(1, "separate for now"), (2, "shared by upgrade")] {
         let stage = without_pump().await;
-        run_script(&stage.broker, include_str!("../../released/v0_3_0/written/sql/tables.sql")).await;
+        run_script(&stage.broker, &written_by("v0_3_0", "sql/tables.sql")).await;
         stage.sql(&format!("ALTER QUEUE dbo.Orders {IDLE_PROCEDURE}; {}", burst(3, KEY))).await;
         stage.has(3, QUEUED).await;
         stage.sql(&format!("RECEIVE TOP ({consumed}) * FROM dbo.Orders;")).await;
         let output = stage.run_with(&["setup", "upgrade", "--yes"], "").await;
-        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("orders is now separate"), consumed == 1);
+        assert!(String::from_utf8_lossy(&output.stderr).contains("orders stays shared"));
         assert_eq!(stage.rule().await, rule);
 
         stage.set_target(None).await;
@@ -138,6 +115,7 @@ async fn a_run_that_the_pump_sends_again_is_not_reported_as_rejected() {
     let stage = with_pump().await;
     stage.sql("CREATE DATABASE Far; ALTER DATABASE Shop SET TRUSTWORTHY ON;").await;
     stage.sql("USE Far; CREATE QUEUE dbo.Inbox; CREATE SERVICE far ON QUEUE dbo.Inbox ([DEFAULT]);").await;
+    stage.sql("EXEC ssbroker.set_target N'far', N'shared';").await;
     stage.sql("EXEC ssbroker.schedule N'web', N'far', N'n', N'x', @cron = N'0 0 29 2 *';").await;
     let clean_up =
         "USE Far; DECLARE @h uniqueidentifier; RECEIVE TOP (1) @h = conversation_handle FROM dbo.Inbox;
@@ -168,50 +146,12 @@ async fn every_line_reaches_a_target_that_is_set_or_has_been_seen_to_end_dialogs
 }
 
 #[tokio::test(start_paused = true)]
-async fn lines_share_a_dialog_to_an_unknown_target_with_a_warning() {
+async fn lines_share_a_dialog_only_to_a_shared_target() {
     let stage = with_pump().await;
-    assert!(stage.send_lines(3, "").await.contains("warning"));
+    assert!(stage.send_lines(3, "").await.contains("each line gets its own dialog"));
     stage.record("dbo.Orders").await;
     assert_eq!(stage.send_lines(3, "").await, "");
-    assert_eq!(stage.count(INITIATORS).await, 2);
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn an_upgrade_records_and_lists_the_services_that_were_shared() {
-    let stage = without_pump().await;
-    run_script(&stage.broker, include_str!("../../released/v0_4_0/written/sql/tables.sql")).await;
-    stage.sql("EXEC ssbroker.set_target N'web', N'separate';").await;
-    orders(&stage.broker).send_all(messages(3)).await.unwrap();
-    assert_eq!(stage.count(INITIATORS).await, 1);
-
-    let output = stage.run_with(&["setup", "upgrade", "--yes"], "").await;
-    let remarks = String::from_utf8_lossy(&output.stderr);
-    assert!(remarks.contains("orders stays shared") && !remarks.contains("web stays"), "{remarks}");
-    assert_eq!(stage.rule().await, "shared by record");
-
-    stage.set_target(None).await;
-    stage.install().await;
-    assert_eq!(stage.rule().await, "unknown");
-}
-
-#[tokio::test(start_paused = true)]
-#[ignore = "slow, portable"]
-async fn the_library_and_watch_add_also_name_the_services_that_their_upgrade_records() {
-    for uses_library in [false, true] {
-        let stage = without_pump().await;
-        run_script(&stage.broker, include_str!("../../released/v0_4_0/written/sql/tables.sql")).await;
-        let log = crate::support::Log::capture();
-        let remarks = if uses_library {
-            stage.broker.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
-            log.lines_with("stays shared").concat()
-        } else {
-            let output =
-                stage.run_with(&["watch", "add", "dbo.Handled", "--capture", "trigger", "--yes"], "").await;
-            String::from_utf8(output.stderr).unwrap()
-        };
-        assert!(remarks.contains("stays shared") && remarks.contains("orders"), "{remarks}");
-    }
+    assert_eq!(stage.count(INITIATORS).await, 4);
 }
 
 #[tokio::test(start_paused = true)]
@@ -241,7 +181,7 @@ async fn init_shares_its_service_unless_it_is_set_and_suggests_a_send_that_leave
         1
     );
 
-    let command = steps.lines().find(|line| line.starts_with("  ssbroker jobs add")).unwrap();
+    let command = steps.lines().rfind(|line| line.starts_with("  ssbroker ")).unwrap();
     stage.succeed(&Vec::from_iter(command.split_whitespace().skip(1))).await;
     stage.receive("dbo.mail_queue", 1).await;
     tokio::time::sleep(Duration::from_secs(1260)).await;
@@ -274,7 +214,7 @@ async fn write_batch(pipe: &mut ChildStdin) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lines_warn_if_their_reader_has_ended_their_dialog() {
+async fn lines_fail_if_their_reader_has_ended_their_dialog() {
     for has_more_lines in [false, true] {
         let stage = with_record().await;
         let (child, mut pipe) = send_from_open_pipe(&stage).await;
@@ -287,7 +227,7 @@ async fn lines_warn_if_their_reader_has_ended_their_dialog() {
         drop(pipe);
 
         let output = child.wait_with_output().await.unwrap();
-        assert_eq!(output.status.success(), !has_more_lines, "{output:?}");
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
         assert!(String::from_utf8_lossy(&output.stderr).contains("lines may be lost"), "{output:?}");
     }
 }
@@ -434,7 +374,7 @@ async fn doctor_tells_every_login_the_rule_of_a_target_and_its_reason() {
         }
     };
 
-    assert_line("orders", ": unknown, because").await;
+    assert_line("orders", ": separate by default, because").await;
     stage.record("dbo.Orders").await;
     assert_line("orders", ": shared, because its queue is recorded").await;
     stage.attach("Orders", "target_ends").await;
@@ -455,7 +395,7 @@ async fn doctors_line_about_a_target_names_a_missing_pump_and_stays_out_of_json(
     let stage = without_pump().await;
     let connection = stage.backend.connection_string();
 
-    assert!(doctors_line(&connection, "orders").await.contains("without the pump every target is shared"));
+    assert!(doctors_line(&connection, "orders").await.contains("finds no pump"));
     assert!(!doctors_line(&connection, "a\u{1b}[2J\nb").await.contains('\u{1b}'));
-    assert!(!stage.succeed(&["doctor", "--to", "orders", "--json"]).await.contains("every target is shared"));
+    assert!(!stage.succeed(&["doctor", "--to", "orders", "--json"]).await.contains("finds no pump"));
 }

@@ -55,7 +55,9 @@ async fn reading_the_rule_again_costs_no_request() {
 #[tokio::test(start_paused = true)]
 async fn the_pump_stores_the_handle_of_a_target_that_it_has_found() {
     let stage = with_pump().await;
-    stage.sql(&[burst(1, ""), burst(1, KEY)].concat()).await;
+    stage.sql(&burst(1, "")).await;
+    stage.record("dbo.Orders").await;
+    stage.sql(&burst(1, KEY)).await;
     sweep().await;
     for table in ["dialogs", "separate_dialogs"] {
         let found = format!(

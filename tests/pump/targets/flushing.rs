@@ -23,7 +23,8 @@ async fn move_to_unsent(stage: &Stage, total: usize) {
 fn assert_reports(result: ssbroker::Result<()>, count: usize) {
     let error = result.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::MessageRefused, "{error}");
-    assert!(error.to_string().contains(&format!(": {count} messages were moved")), "{error}");
+    let moved = if count == 1 { "message was moved" } else { "messages were moved" };
+    assert!(error.to_string().contains(&format!(": {count} {moved}")), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -85,6 +86,7 @@ async fn shared_and_separate_dialogs_of_one_destination_are_counted_once() {
     for has_pump in [true, false] {
         let stage = rejecting(if has_pump { with_record().await } else { without_pump().await }).await;
         stage.broker.ensure_tables(&[Table::Sending]).await.unwrap().into_result().unwrap();
+        stage.broker.share_dialogs("orders");
         let (keyed, separate) = (orders(&stage.broker).key("k"), orders(&stage.broker).dialog_per_message());
         for (sender, count, total) in [(&keyed, 1, 1), (&separate, 2, 3), (&keyed, 4, 7)] {
             sender.send_all(messages(count)).await.unwrap();
@@ -101,6 +103,7 @@ async fn shared_and_separate_dialogs_of_one_destination_are_counted_once() {
 async fn the_role_lets_a_login_count_also_without_the_procedure_of_schema_9() {
     let stage = without_pump().await;
     stage.install().await;
+    stage.record("dbo.Orders").await;
     let stage = rejecting(stage).await;
     let sender = orders(&restricted(&stage).await).key("k");
     stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app;").await;
@@ -119,6 +122,7 @@ async fn the_role_lets_a_login_count_also_without_the_procedure_of_schema_9() {
 async fn the_role_lets_a_login_follow_messages_that_were_resent_on_separate_dialogs() {
     let stage = without_pump().await;
     stage.install().await;
+    stage.record("dbo.Orders").await;
     let login = restricted(&stage).await;
     stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app; ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
     let earlier = "INSERT INTO ssbroker.unsent
@@ -144,11 +148,10 @@ async fn the_role_lets_a_login_follow_messages_that_were_resent_on_separate_dial
 }
 
 #[tokio::test(start_paused = true)]
-#[expect(deprecated, reason = "it covers the pool in a table")]
 #[ignore = "slow, portable"]
 async fn a_login_that_cannot_see_its_dialogs_waits_for_messages_that_were_resent_elsewhere() {
     let options = || PoolOptions::default().lifetime(Duration::from_secs(10));
-    for options in [options(), options().shared("pool"), options().try_end_of_stream("NoMore").unwrap()] {
+    for options in [options(), options().try_end_of_stream("NoMore").unwrap()] {
         assert_waits_with_hidden_dialogs(options).await;
     }
 }
@@ -156,8 +159,7 @@ async fn a_login_that_cannot_see_its_dialogs_waits_for_messages_that_were_resent
 async fn assert_waits_with_hidden_dialogs(options: PoolOptions) {
     let stage = without_pump().await;
     stage.install().await;
-    stage.broker.ensure_tables(&[Table::SharedPool]).await.unwrap().into_result().unwrap();
-    stage.sql("GRANT SELECT, INSERT, UPDATE ON ssbroker.pool_dialogs TO ssbroker_sender;").await;
+    stage.record("dbo.Orders").await;
     let login = restricted(&stage).await;
     stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app; DENY VIEW DEFINITION TO app;").await;
     let pool = login.dialog_pool(options).unwrap();

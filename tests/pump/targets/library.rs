@@ -11,7 +11,7 @@ use crate::support::Log;
 const LOSS: &str = "may be lost";
 
 #[tokio::test(start_paused = true)]
-async fn without_the_pump_a_burst_arrives_or_a_warning_names_the_target() {
+async fn without_the_pump_a_declared_burst_arrives_or_a_warning_names_the_target() {
     for target in ["target_keeps", "target_ends", "target_replies_and_ends", "target_cleans_up"] {
         for cleans_up in [false, true] {
             let stage = without_pump().await;
@@ -20,6 +20,7 @@ async fn without_the_pump_a_burst_arrives_or_a_warning_names_the_target() {
             if cleans_up {
                 stage.attach("Replies", "cleanup_ends_all").await;
             }
+            stage.broker.share_dialogs("orders");
             let sender = orders(&stage.broker);
             try_join_all(messages(100).map(|(kind, body)| sender.send(kind, body))).await.unwrap();
             sweep().await;
@@ -46,7 +47,7 @@ async fn a_restricted_sender_learns_and_its_replicas_follow() {
     stage.sql("EXEC dbo.target_ends; DELETE FROM dbo.Handled;").await;
     assert!(stage.finding("target-ends-dialogs").await.is_some());
     orders(&app).flush().await.unwrap();
-    assert_eq!(stage.rule().await, "separate by end");
+    assert_eq!(stage.rule().await, "separate for now");
 
     let mut tx = stage.broker.begin().await.unwrap();
     for (kind, body) in messages(3) {
@@ -74,7 +75,7 @@ async fn a_worker_for_the_replies_does_not_hide_an_end() {
     stage.sql("EXEC dbo.target_replies_and_ends;").await;
     stage.has(0, OPEN).await;
     assert_eq!(log.lines_with(LOSS).len(), 1);
-    assert_eq!(stage.rule().await, "separate by end");
+    assert_eq!(stage.rule().await, "separate for now");
 }
 
 #[tokio::test(start_paused = true)]
@@ -88,6 +89,9 @@ async fn a_running_sender_follows_each_change_within_a_minute() {
             .unwrap()
             .sender("web", "orders")
             .contract("Classic");
+        stage.sql("CREATE SERVICE other ON QUEUE dbo.Orders (Classic);").await;
+        stage.record("dbo.Orders").await;
+        let keyed = sender.pool().sender("web", "other").contract("Classic").key("k");
         // Both slots get a dialog, so that no later request begins one.
         for _ in 0..2 {
             sender.send_all(messages(1)).await.unwrap();
@@ -104,7 +108,7 @@ async fn a_running_sender_follows_each_change_within_a_minute() {
                 "transaction" => send_in_transaction(&stage.broker, &sender, 20).await.unwrap(),
                 _ => {
                     let mut tx = stage.broker.begin().await.unwrap();
-                    tx.send(&sender.key("k"), "Work", "x").await.unwrap();
+                    tx.send(&keyed, "Work", "x").await.unwrap();
                     for (kind, body) in messages(20) {
                         tx.send(&sender, kind, body).await.unwrap();
                     }
@@ -118,45 +122,32 @@ async fn a_running_sender_follows_each_change_within_a_minute() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_running_sender_with_a_key_warns_of_a_procedure_and_fails_after_the_setting() {
+async fn a_running_sender_with_a_key_fails_while_its_target_is_not_shared() {
     let stage = with_pump().await;
-    let log = Log::capture();
     let sender = orders(&stage.broker).key("k");
     let send_burst = || join_all(messages(20).map(|(kind, body)| sender.send(kind, body)));
+    let assert_rejected = async |cause: &str| {
+        let committed = send_in_transaction(&stage.broker, &sender, 2).await;
+        for sent in send_burst().await.into_iter().chain([committed]) {
+            let error = sent.unwrap_err();
+            assert!(error.kind() == ErrorKind::Config && error.to_string().contains(cause), "{error}");
+        }
+    };
+
+    assert_rejected("no consumer of ssbroker").await;
+    stage.record("dbo.Orders").await;
     assert!(send_burst().await.iter().all(Result::is_ok));
-    assert_eq!(log.lines_with("messages with a key still share").len(), 0);
 
     stage.attach("Orders", "target_keeps").await;
     sweep().await;
-    assert!(send_burst().await.iter().all(Result::is_ok));
-    assert_eq!(log.lines_with("messages with a key still share").len(), 1);
-
+    assert_rejected("activation procedure").await;
     stage.set_target(Some("separate")).await;
-    sweep().await;
-    let committed = send_in_transaction(&stage.broker, &sender, 2).await;
-    for sent in send_burst().await.into_iter().chain([committed]) {
-        assert_eq!(sent.unwrap_err().kind(), ErrorKind::Config);
-    }
+    assert_rejected("has made it separate").await;
 
     stage.set_target(Some("shared")).await;
     sender.send_all(messages(1)).await.unwrap();
     sweep().await;
-    assert_eq!((stage.count(HANDLED).await, stage.count(INITIATORS).await), (41, 1));
-}
-
-#[tokio::test(start_paused = true)]
-async fn without_the_pump_a_first_trial_with_one_message_shows_the_danger() {
-    for target in ["target_ends", "target_replies_and_ends", "target_cleans_up", "target_keeps"] {
-        let stage = without_pump().await;
-        let log = Log::capture();
-        orders(&stage.broker).send_all(messages(1)).await.unwrap();
-        stage.sql(&format!("EXEC dbo.{target};")).await;
-        orders(&stage.broker).flush().await.unwrap();
-
-        let ends = target != "target_keeps";
-        assert_eq!(log.lines_with("would be lost").len(), usize::from(ends), "{target}");
-        assert_eq!(stage.finding("target-ends-dialogs").await.is_some(), ends, "{target}");
-    }
+    assert_eq!((stage.count(HANDLED).await, stage.count(INITIATORS).await), (21, 1));
 }
 
 #[tokio::test(start_paused = true)]
@@ -183,6 +174,7 @@ async fn a_repeated_or_rejected_identifier_leaves_no_separate_dialog() {
 async fn a_dialog_per_message_needs_no_object_and_leaves_none_for_a_rejected_message() {
     let stage = without_pump().await;
     let mut app = restricted(&stage).await;
+    app.share_dialogs("orders");
     let sender = orders(&app).dialog_per_message();
     let outcomes = sender.send_all([("Work", "1"), ("Answer", "2"), ("Work", "")]).await.unwrap();
     assert_eq!(Vec::from_iter(outcomes.iter().map(|it| it.is_sent())), [true, false, true]);
@@ -255,7 +247,7 @@ async fn a_repair_resends_separately_to_a_target_that_has_ended_the_dialog() {
 
 #[tokio::test(start_paused = true)]
 async fn a_repair_keeps_the_messages_of_a_key_on_one_dialog() {
-    let stage = with_pump().await;
+    let stage = with_record().await;
     let sender = orders(&stage.broker).key("k");
     sender.send_all(messages(1)).await.unwrap();
     stage.sql("EXEC dbo.target_cleans_up;").await;
@@ -263,7 +255,7 @@ async fn a_repair_keeps_the_messages_of_a_key_on_one_dialog() {
     assert_eq!(stage.count(QUEUED).await, 0);
 
     sender.flush().await.unwrap();
-    assert_eq!(stage.rule().await, "separate by end");
+    assert_eq!(stage.rule().await, "separate for now");
     assert_eq!(stage.count(&format!("{QUEUED} AND message_sequence_number = 9")).await, 1);
 }
 
@@ -319,6 +311,7 @@ async fn a_pool_with_a_lifetime_warns_once_unless_ssbroker_reads_its_target() {
     let log = Log::capture();
     let new_warnings = async |stage: &Stage, options: PoolOptions| {
         let before = log.lines_with("`lifetime` can lose messages").len();
+        stage.broker.share_dialogs("orders");
         let pool = stage.broker.dialog_pool(options).unwrap();
         for from in ["web", "orders", "web"] {
             pool.sender(from, "orders").contract("Classic").send_all(messages(1)).await.unwrap();

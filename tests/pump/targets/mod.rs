@@ -1,13 +1,17 @@
-//! Shared, separate and unknown targets, with the hand-written peers of `tests/peers.sql`.
+//! Shared and separate targets, with the hand-written peers of `tests/peers.sql`.
 
 mod commands;
 mod cost;
+mod declared;
+mod ending_readers;
 mod flushing;
 mod library;
 mod peers;
 mod receivers;
 mod rule;
 mod unknown;
+mod upgrades;
+mod waves;
 
 use std::time::Duration;
 

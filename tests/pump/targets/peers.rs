@@ -35,8 +35,6 @@ enum Way {
     PerMessage,
     SeparateLines,
     WidePool,
-    TablePool,
-    TablePoolTransaction,
     PoolWithLifetime,
     SendDue,
     Lines,
@@ -52,7 +50,7 @@ enum Way {
     Outbox,
 }
 
-/// The ways that share a dialog only to a shared target.
+/// The ways that promise no order.
 const UNORDERED: &[Way] = &[
     Way::Procedure,
     Way::Delayed,
@@ -65,12 +63,10 @@ const UNORDERED: &[Way] = &[
     Way::PerMessage,
     Way::SeparateLines,
     Way::WidePool,
-    Way::TablePool,
-    Way::TablePoolTransaction,
     Way::PoolWithLifetime,
     Way::SendDue,
 ];
-/// The ways that share a dialog unless the target is separate.
+/// The ways that keep their order on the dialog to a shared target.
 const ORDERED: &[Way] = &[Way::Keyed, Way::Lines, Way::Once, Way::Resend];
 /// The ways that cannot do without a shared dialog.
 const SHARING: &[Way] = &[
@@ -90,7 +86,6 @@ async fn forward(delivery: Delivery, sender: Sender) -> HandlerResult {
     Ok(())
 }
 
-#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn sender_for(stage: &Stage, way: Way) -> Sender {
     let options = PoolOptions::default();
     let options = match way {
@@ -98,10 +93,6 @@ async fn sender_for(stage: &Stage, way: Way) -> Sender {
         Way::NarrowPool | Way::Resend => options.width(1),
         Way::PoolWithLifetime => options.lifetime(Duration::from_secs(86_400)),
         Way::Stream | Way::StreamTransaction => options.try_end_of_stream("NoMore").unwrap(),
-        Way::TablePool | Way::TablePoolTransaction => {
-            stage.broker.ensure_tables(&[Table::SharedPool]).await.unwrap().into_result().unwrap();
-            options.shared("pool")
-        }
         Way::LibraryKey | Way::KeyedTransaction | Way::KeyedSendDue => return orders(&stage.broker).key("k"),
         Way::LibraryDelay => return orders(&stage.broker).delay(Duration::from_secs(1)),
         Way::PerMessage => return orders(&stage.broker).dialog_per_message(),
@@ -113,7 +104,7 @@ async fn sender_for(stage: &Stage, way: Way) -> Sender {
 /// Puts a message on a third queue, whose reader then sends.
 async fn fill_relay(stage: &Stage) {
     stage.sql("IF OBJECT_ID(N'dbo.Relay') IS NULL BEGIN CREATE QUEUE dbo.Relay; CREATE SERVICE relay ON QUEUE dbo.Relay ([DEFAULT]); END;").await;
-    stage.broker.sender("relay", "relay").key("k").send("DEFAULT", "go").await.unwrap();
+    stage.broker.sender("relay", "relay").send("DEFAULT", "go").await.unwrap();
 }
 
 async fn send(stage: &Stage, way: Way) -> ssbroker::Result<()> {
@@ -131,7 +122,7 @@ async fn send(stage: &Stage, way: Way) -> ssbroker::Result<()> {
         Way::Concurrent => {
             _ = try_join_all(messages(COUNT).map(|(kind, body)| sender.send(kind, body))).await?
         }
-        Way::Transaction | Way::TablePoolTransaction | Way::KeyedTransaction | Way::StreamTransaction => {
+        Way::Transaction | Way::KeyedTransaction | Way::StreamTransaction => {
             send_in_transaction(&stage.broker, &sender, COUNT).await?;
         }
         Way::Handler => {
@@ -252,27 +243,29 @@ async fn any_other_outside_reader_loses_nothing() {
     }
 }
 
-/// By default that holds for the ways without an order, and after `set_target` for every send that succeeds.
+/// That holds for every send that succeeds.
 async fn assert_outside_reader_gets_all(target: &str) {
     let all = [UNORDERED, ORDERED, &[Way::KeyedSendDue]].concat();
-    for (setting, ways, rejected) in [(None, UNORDERED, &[][..]), (Some("separate"), &all[..], SHARING)] {
+    for setting in [None, Some("separate")] {
         println!("{target}, {setting:?}");
         let stage = with_pump().await;
         stage.set_target(setting).await;
         if target.contains("replies") || setting.is_some() {
             stage.attach("Replies", "cleanup_ends_all").await;
         }
-        for &way in rejected {
+        // A pool with an end of stream declares its target.
+        let is_declared = |way| setting.is_none() && matches!(way, Way::Stream | Way::StreamTransaction);
+        for way in SHARING.iter().copied().filter(|way| !is_declared(*way)) {
             assert_eq!(send(&stage, way).await.unwrap_err().kind(), ErrorKind::Config, "{way:?}");
         }
         assert_eq!(stage.count(INITIATORS).await, 0);
-        assert_all_arrive(&stage, ways, Some(target)).await;
+        assert_all_arrive(&stage, &all, Some(target)).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_ways_with_an_order_keep_one_dialog_to_an_unknown_target() {
-    let stage = with_pump().await;
+async fn the_ways_with_an_order_keep_one_dialog_to_a_shared_target() {
+    let stage = with_record().await;
     for way in [ORDERED, SHARING].concat() {
         send(&stage, way).await.unwrap();
         stage.has(COUNT, QUEUED).await;

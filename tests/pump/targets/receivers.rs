@@ -1,4 +1,4 @@
-//! A `Receiver` leaves its target unknown. The log and `doctor` show what that costs.
+//! A `Receiver` leaves its target separate by default. The log and `doctor` show what that costs.
 
 use super::*;
 use crate::support::Log;
@@ -50,7 +50,7 @@ async fn there_is_no_warning_without_the_pump_with_a_setting_or_for_replies() {
     stage.sql("EXEC dbo.target_replies;").await;
     receive_batches(&stage.broker, "dbo.Replies", 1).await;
     receive_batches(&restricted(&stage).await, "dbo.Replies", 1).await;
-    assert_eq!(log.lines_with("unknown target"), Vec::<String>::new());
+    assert_eq!(log.lines_with("separate by default"), Vec::<String>::new());
 }
 
 #[tokio::test(start_paused = true)]

@@ -8,7 +8,7 @@ const OUR_SIDE: &str = "far_service = N'orders'";
 
 /// A shared dialog with this many unread messages.
 async fn with_backlog(count: usize) -> Stage {
-    let stage = with_pump().await;
+    let stage = with_record().await;
     stage.sql(&burst(count, KEY)).await;
     stage.has(count, QUEUED).await;
     stage
@@ -27,7 +27,7 @@ async fn any_foreign_end_is_learned_and_reported_until_the_user_has_chosen() {
         let stage = with_backlog(2).await;
         stage.sql(&end_all(side, how)).await;
         sweep().await;
-        assert_eq!(stage.rule().await, "separate by end", "{side} {how}");
+        assert_eq!(stage.rule().await, "separate for now", "{side} {how}");
         let finding = stage.finding("target-ends-dialogs").await.unwrap();
         stage.sql(finding["cure"].as_str().unwrap()).await;
         assert_eq!(stage.finding("target-ends-dialogs").await, None);
@@ -46,7 +46,7 @@ async fn an_end_after_one_message_is_learned_but_is_no_loss() {
         }
         stage.sql("EXEC dbo.target_ends;").await;
         sweep().await;
-        assert_eq!(stage.rule().await, "separate by end");
+        assert_eq!(stage.rule().await, "separate for now");
         assert_eq!(stage.finding("target-ends-dialogs").await, None);
         assert_eq!(stage.finding("sender-has-procedure").await.is_some(), cleans_up);
     }
@@ -76,7 +76,7 @@ async fn own_commands_restores_and_idle_dialogs_teach_nothing() {
         orders(&stage.broker).key("k").send_all(messages(1)).await.unwrap();
         orders(&stage.broker).flush().await.unwrap();
         sweep().await;
-        assert_eq!(stage.rule().await, "unknown", "{event}");
+        assert_eq!(stage.rule().await, "shared by record", "{event}");
         assert_eq!(stage.count(QUEUED).await, 2, "{event}");
     }
 }
@@ -129,23 +129,38 @@ async fn a_separate_dialog_survives_a_restore_and_stays_until_its_reply_is_read(
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_to_another_database_stay_shared_or_are_an_error() {
+async fn a_send_to_another_database_is_an_error_until_the_target_is_set() {
     let mut stage = with_pump().await;
     stage.set("TRUSTWORTHY ON").await;
     stage.sql("CREATE DATABASE Far;").await;
     let far = Broker::connect(&format!("{};Database=Far", stage.backend.connection_string())).await.unwrap();
     far.batch("ALTER DATABASE Far SET TRUSTWORTHY ON; CREATE QUEUE dbo.Far; CREATE SERVICE far ON QUEUE dbo.Far ([DEFAULT]);").await.unwrap();
     let keyed = "EXEC ssbroker.send N'web', N'far', N'x', @key = N'k';";
-    stage.sql(keyed).await;
-    stage.has(1, "Far.dbo.Far").await;
-    far.batch(&end_all(TARGET_SIDE, "")).await.unwrap();
-    sweep().await;
-    stage.sql(&[keyed, "EXEC ssbroker.send N'web', N'far', N'x';"].concat().repeat(2)).await;
+    let plain = "EXEC ssbroker.send N'web', N'far', N'x';";
+    let recurring = "EXEC ssbroker.schedule N'web', N'far', N'n', N'x', @cron = N'* * * * *';";
+    for error in [
+        stage.broker.batch(keyed).await.unwrap_err(),
+        stage.broker.batch(plain).await.unwrap_err(),
+        stage.broker.batch(recurring).await.unwrap_err(),
+        stage
+            .broker
+            .sender("web", "far")
+            .delay(Duration::from_secs(1))
+            .send("DEFAULT", "x")
+            .await
+            .unwrap_err(),
+    ] {
+        assert!(error.server().unwrap().message.contains("set_target N'far', N'shared'"), "{error:?}");
+    }
+
+    stage.sql("EXEC ssbroker.set_target N'far', N'shared';").await;
+    stage.sql(&keyed.repeat(2)).await;
+    stage.has(2, "Far.dbo.Far").await;
+    stage.sql("EXEC ssbroker.set_target N'far', N'separate';").await;
+    stage.sql(&plain.repeat(2)).await;
     stage.has(4, "Far.dbo.Far").await;
     assert_eq!(stage.count("ssbroker_internal.separate_dialogs").await, 2);
 
-    let finding = stage.finding("target-keys-shared").await.unwrap();
-    stage.sql(finding["cure"].as_str().unwrap()).await;
     let delayed = stage.broker.sender("web", "far").key("k").delay(Duration::from_secs(1));
     let reminder = "EXEC ssbroker.schedule @name = N'r', @from = N'web', @to = N'far', @after_seconds = 60, @key = N'k';";
     for error in [
@@ -243,4 +258,31 @@ async fn a_login_that_is_denied_view_definition_follows_the_rule_and_finds_the_p
     let log = crate::support::Log::capture();
     orders(&app).delay(Duration::from_secs(60)).send("Work", "x").await.unwrap();
     assert_eq!(log.lines_with("has no pump"), Vec::<String>::new());
+}
+
+#[tokio::test(start_paused = true)]
+async fn text_that_is_not_ascii_gets_a_mark_only_for_a_recorded_reader() {
+    let stage = with_pump().await;
+    let first_bytes = async |text: &str| {
+        let send = "EXEC ssbroker.send N'web', N'orders', @P1, @contract = N'Classic', @type = N'Work';";
+        stage.broker.execute(send, &[text.into()]).await.unwrap();
+        stage.sql("RECEIVE message_body FROM dbo.Orders;").await[0].get::<Vec<u8>>(0).unwrap()
+    };
+
+    assert_eq!(first_bytes("中").await, [0x2D, 0x4E]);
+    stage.record("dbo.Orders").await;
+    assert_eq!(first_bytes("中").await, [0xFF, 0xFE, 0x2D, 0x4E]);
+    assert_eq!(first_bytes("\u{feff}中").await, [0xFF, 0xFE, 0x2D, 0x4E]);
+    assert_eq!(first_bytes("a中").await, [0x61, 0, 0x2D, 0x4E]);
+
+    stage.set_target(Some("shared")).await;
+    assert_eq!(first_bytes("中").await, [0xFF, 0xFE, 0x2D, 0x4E], "a declaration keeps the record");
+    stage.set_target(Some("separate")).await;
+    assert_eq!(first_bytes("中").await, [0x2D, 0x4E], "the queue was handed to other code");
+
+    stage.set_target(None).await;
+    stage.set_target(Some("shared")).await;
+    assert_eq!(first_bytes("中").await, [0x2D, 0x4E], "a declaration does not say who reads");
+    stage.record("dbo.Orders").await;
+    assert_eq!(first_bytes("中").await, [0xFF, 0xFE, 0x2D, 0x4E]);
 }

@@ -42,7 +42,7 @@ async fn a_record_holds_only_for_its_queue_and_needs_the_permission_to_read_that
     let app = restricted(&stage).await;
     stage.sql("CREATE QUEUE dbo.Other; ALTER SERVICE orders ON QUEUE dbo.Other; ALTER ROLE ssbroker_consumer ADD MEMBER app;").await;
     app.batch("EXEC ssbroker_internal.record_reader N'dbo.Other';").await.unwrap();
-    assert_eq!(stage.rule().await, "unknown");
+    assert_eq!(stage.rule().await, "separate for now");
     stage.record("dbo.Other").await;
     assert_eq!(stage.rule().await, "shared by record");
 }
@@ -89,15 +89,20 @@ async fn the_public_procedures_serve_only_the_callers_own_services() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_target_stays_shared_where_the_pump_could_not_close_separate_dialogs() {
+async fn a_send_fails_where_the_pump_could_not_close_separate_dialogs() {
     let stage = with_pump().await;
     let app = restricted(&stage).await;
     stage.sql("DENY EXECUTE ON ssbroker_internal.adopt_separate TO app;").await;
     let elsewhere = orders(&stage.broker).broker_instance("11111111-1111-1111-1111-111111111111");
-    for sender in [orders(&app), elsewhere, stage.broker.sender("web", "far").contract("Classic")] {
-        sender.send_all(messages(3)).await.unwrap();
+    for (sender, fix) in [
+        (orders(&app), "share_dialogs(\"orders\")"),
+        (elsewhere, "set_target N'orders', N'shared'"),
+        (stage.broker.sender("web", "far").contract("Classic"), "set_target N'far', N'shared'"),
+    ] {
+        let error = sender.send_all(messages(3)).await.unwrap_err();
+        assert!(error.kind() == ErrorKind::Config && error.to_string().contains(fix), "{error}");
     }
-    assert_eq!(stage.count("sys.conversation_endpoints WHERE far_service IN (N'orders', N'far')").await, 3);
+    assert_eq!(stage.count("sys.conversation_endpoints WHERE far_service IN (N'orders', N'far')").await, 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -136,7 +141,7 @@ async fn unsent_messages_that_were_never_on_a_dialog_do_not_share_one_when_they_
     stage.sql("DROP SERVICE web;").await;
     let pool = stage.broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
     stage.sql("UPDATE ssbroker.delayed_messages SET due = '20000101';").await;
-    pool.send_due().await.unwrap();
+    orders(&stage.broker).pool().send_due().await.unwrap();
     stage.has(3, "ssbroker.unsent WHERE conversation_handle IS NULL").await;
 
     stage.sql("CREATE SERVICE web ON QUEUE dbo.Replies;").await;

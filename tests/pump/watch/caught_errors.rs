@@ -62,7 +62,7 @@ async fn a_failed_check_of_the_row_count_stores_any_error_but_a_lock_timeout() {
 #[tokio::test(start_paused = true)]
 async fn an_error_that_only_lanes_sent_together_have_is_stored() {
     let insert = "INSERT INTO dbo.Orders (id) VALUES (2), (3), (4), (5), (6), (7), (8), (9);";
-    let stage = with_fault("SET @plan = IIF(@is_separate", 8134, &[insert]).await;
+    let stage = with_fault("SET @plan = IIF(@rule", 8134, &[insert]).await;
     assert_stored_once(&stage, "send_lanes").await;
     assert_eq!(stage.changes(8).await.len(), 8);
 }

@@ -15,6 +15,7 @@ mod sample;
 mod simulation;
 mod stale;
 mod subscribers;
+mod without_consumer;
 mod writers;
 
 use serde_json::Value;
@@ -34,8 +35,14 @@ async fn database(statements: &str) -> Stage {
 }
 
 impl Stage {
-    /// Adds a watch and returns its queue.
+    /// Adds a watch, records a consumer for it, and returns its queue.
     async fn watch(&self, table: &str, mode: &str, more: &[&str]) -> String {
+        let queue = self.watch_without_consumer(table, mode, more).await;
+        self.record(&queue).await;
+        queue
+    }
+
+    async fn watch_without_consumer(&self, table: &str, mode: &str, more: &[&str]) -> String {
         let printed = self
             .succeed(&[&["watch", "add", table, "--capture", mode, "--yes", "--json"], more].concat())
             .await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::deployments::command;
 use super::row_security::{POLICY, PREDICATE};
 use super::{ORDERS, database};
-use crate::support::run_script;
+use crate::support::{run_script, written_by};
 
 const ROWS: &str = "INSERT INTO dbo.Orders (id, n) VALUES (1, 0), (2, 0);";
 const STAMP: &str = "CREATE TRIGGER dbo.stamp ON dbo.Orders AFTER UPDATE AS
@@ -52,10 +52,11 @@ async fn the_comparison_waits_for_no_writer_and_ignores_hidden_rows_and_volatile
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "reads the git history"]
 async fn an_upgraded_watch_notices_the_reversed_events_of_a_merge() {
     let stage = database(&format!("{ORDERS} {ROWS}")).await;
-    run_script(&stage.broker, include_str!("../../released/v0_4_0/written/sql/tables.sql")).await;
-    run_script(&stage.broker, include_str!("../../released/v0_4_0/written/sql/watch-orders.sql")).await;
+    run_script(&stage.broker, &written_by("v0_4_0", "sql/tables.sql")).await;
+    run_script(&stage.broker, &written_by("v0_4_0", "sql/watch-orders.sql")).await;
     stage.sql("CREATE TRIGGER dbo.touch ON dbo.Orders AFTER INSERT AS UPDATE dbo.Orders SET n += 1;").await;
     command(&stage, "setup upgrade --yes").await;
     assert_eq!(stage.finding("watch-stale").await, None);

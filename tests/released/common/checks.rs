@@ -1,35 +1,22 @@
 //! The checks that the table of releases names. Each runs today's code on the files that a release wrote.
 
-use std::fs;
-
 use serde_json::Value;
 
 pub(in crate::released) use super::database::assert_upgrade_equals_installation as upgrade;
-use super::release::{Release, Restored};
+use super::release::Release;
 #[cfg(unix)]
 pub(in crate::released) use super::state_folder::check as state_folder;
+pub(in crate::released) use super::waiting::{refusal, waiting_messages};
 use crate::support::blocking_command;
-
-/// Runs the lines of `commands.txt`, and checks their exit codes.
-#[tokio::main]
-pub(in crate::released) async fn commands(release: Release) {
-    let restored = Restored::start(release).await;
-    fs::copy(release.written("objects.sql"), restored.folder.path().join("objects.sql")).unwrap();
-    let dialog = restored.broker.dialog("//Web", "//Invoices").begin().await.unwrap();
-    let conversation = dialog.handle().as_uuid().to_string();
-    for line in release.read("commands.txt").lines().filter(|line| !line.starts_with('#')) {
-        let (code, arguments) = line.split_once(' ').unwrap();
-        let output =
-            restored.command(&arguments.replace("CONVERSATION", &conversation)).output().await.unwrap();
-        let errors = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), code.parse().ok(), "ssbroker {arguments}\n{errors}");
-    }
-}
 
 /// Checks that `snapshot.json` yields every finding of `findings.json`.
 pub(in crate::released) fn snapshot(release: Release) {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("snapshot.json");
+    std::fs::write(&path, release.read("snapshot.json")).unwrap();
+
     let mut doctor = blocking_command(&["doctor", "--json"]);
-    doctor.arg(release.written("snapshot.json"));
+    doctor.arg(path);
     let output = doctor.output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{}", String::from_utf8_lossy(&output.stderr));
     let now: Value = serde_json::from_slice(&output.stdout).unwrap();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Release;
+use super::{OBJECTS, Release};
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
 
@@ -24,15 +24,17 @@ const CATALOG: &str = "
     ) AS fact (text)
     WHERE (SCHEMA_NAME(o.schema_id) LIKE N'ssbroker%' OR o.name LIKE N'ssbroker%') AND o.name NOT LIKE N'PK[_][_]%';";
 
-pub(in crate::released) async fn restore(scripts: &[&str]) -> Stage {
+pub(in crate::released) async fn restore(scripts: impl IntoIterator<Item: AsRef<str>>) -> Stage {
     restore_on_server(scripts).await.0
 }
 
-pub(in crate::released) async fn restore_on_server(scripts: &[&str]) -> (Stage, std::sync::Arc<InDatabase>) {
+pub(in crate::released) async fn restore_on_server(
+    scripts: impl IntoIterator<Item: AsRef<str>>,
+) -> (Stage, std::sync::Arc<InDatabase>) {
     let server = InDatabase::create(Embedded::start().await, "Shop").await;
     let stage = Stage::empty(server.clone()).await;
     for script in scripts {
-        run_script(&stage.broker, script).await;
+        run_script(&stage.broker, script.as_ref()).await;
     }
     (stage, server)
 }
@@ -47,9 +49,9 @@ pub(in crate::released) fn assert_same(upgraded: &BTreeSet<String>, fresh: &BTre
 }
 
 #[tokio::main(flavor = "current_thread", start_paused = true)]
-pub(in crate::released) async fn assert_upgrade_equals_installation(Release { scripts, .. }: Release) {
-    let upgraded = restore(scripts).await;
-    let fresh = restore(&scripts[..1]).await;
+pub(in crate::released) async fn assert_upgrade_equals_installation(release: Release) {
+    let upgraded = restore(release.scripts()).await;
+    let fresh = restore([OBJECTS]).await;
     upgraded.succeed(&UPGRADE).await;
     fresh.install().await;
     for command in [

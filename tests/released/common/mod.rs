@@ -1,7 +1,7 @@
 //! The fixtures that the releases share.
 //!
 //! `release` finds a release's recordings, and `checks` runs today's code on them. `configuration`, `database` and
-//! `state_folder` load or restore each kind of recording.
+//! `state_folder` load or restore each kind of recording, and `waiting` fills a database with messages.
 
 pub(super) mod checks;
 pub(super) mod configuration;
@@ -9,5 +9,6 @@ pub(super) mod database;
 mod release;
 #[cfg(unix)]
 pub(super) mod state_folder;
+mod waiting;
 
-pub(super) use release::{Release, Restored};
+pub(super) use release::{OBJECTS, Release, Restored};

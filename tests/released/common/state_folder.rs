@@ -9,11 +9,11 @@ use ssbroker::activator::journal::Journal;
 use ssbroker::activator::launch::Outcome;
 use tempfile::TempDir;
 
-use super::{Release, Restored};
+use super::{OBJECTS, Release, Restored};
 use crate::activator::daemon::{signal, within};
 use crate::activator::endpoint::{self, Endpoint};
 use crate::activator::site::{order, until};
-use crate::released::releases::v0_1_0_b631b5d9::RELEASE;
+use crate::released::releases::ALL;
 
 pub(in crate::released) fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
@@ -43,11 +43,12 @@ pub(in crate::released) fn renew_deliveries(state: &Path, conversation: uuid::Uu
     fs::write(&path, renewed.collect::<String>().replace(old, &conversation.to_string())).unwrap();
 }
 
-/// Each release has written its state folder with the configuration of commit b631b5d9.
+/// A state folder does not depend on the schema version, so this uses the newest recorded one.
 #[tokio::main]
 pub(in crate::released) async fn check(release: Release) {
     check_journal(release);
-    check_activator(release, Restored::start(release).await).await;
+    let tables = ALL.last().unwrap().tables();
+    check_activator(release, Restored::start(&[OBJECTS, &tables]).await).await;
 }
 
 fn check_journal(release: Release) {
@@ -61,7 +62,7 @@ fn check_journal(release: Release) {
 async fn check_activator(release: Release, restored: Restored) {
     let (folder, state) = (restored.folder.path(), restored.folder.path().join("state"));
     copy(&release.written("state"), &state);
-    fs::copy(RELEASE.written("activator.toml"), folder.join("activator.toml")).unwrap();
+    fs::write(folder.join("activator.toml"), include_str!("../activator.toml")).unwrap();
     for line in ["send //Web //Hooks hook", "send //Web //Retired late"] {
         assert!(restored.command(line).output().await.unwrap().status.success());
     }

@@ -1,15 +1,24 @@
-//! The programs, files and tables of version 0.10.0, commit 8a9e6933, keep working.
-//! `written` holds the files that its program wrote.
+//! The errors that the pump of commit 8a9e6933 has caught survive an upgrade.
 
-mod api;
-mod database;
+use super::releases::v0_10_0::RELEASE;
 
-/// The objects, a trigger watch on `dbo.Orders` that has only the subscriber `search`, and a tracking watch on
-/// `dbo.Prices`.
-pub(super) const SCRIPTS: [&str; 5] = [
-    super::v0_7_0::SCRIPTS[0],
-    include_str!("written/sql/tables.sql"),
-    include_str!("written/sql/watch-orders.sql"),
-    include_str!("written/sql/subscribe-search.sql"),
-    include_str!("written/sql/watch-prices.sql"),
-];
+/// Stores an error as a CATCH block of the pump does.
+const CATCH: &str = "
+    BEGIN TRY
+        THROW 50000, N'the table is gone', 1;
+    END TRY
+    BEGIN CATCH
+        EXEC ssbroker_internal.store_error N'read_watches', N'Prices';
+    END CATCH;";
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
+async fn an_upgrade_keeps_the_caught_errors_and_the_scripts_of_that_commit_do_not_undo_it() {
+    let stage = RELEASE.restore_with(&[CATCH]).await;
+    RELEASE.upgrade_and_repeat_script(&stage).await;
+
+    let rows =
+        "ssbroker_internal.caught_errors WHERE subject = N'Prices' AND reason LIKE N'the table is gone%'";
+    assert_eq!(stage.count(rows).await, 1);
+    assert_eq!(stage.finding("objects-outdated").await, None);
+}

@@ -73,6 +73,7 @@ fn outliving_handler(state: &Path) -> Child {
 /// The launch of `returns`, which ran when the daemon was killed.
 const RETURNS: &str = "ddcb452a-8b63-431d-a740-657c8a225a1c";
 
+#[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread")]
 async fn todays_activator_goes_on_where_the_written_folder_ends() {
     let server = InDatabase::create(Embedded::start().await, "Sales").await;

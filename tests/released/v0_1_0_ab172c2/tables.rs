@@ -1,15 +1,17 @@
-//! The tables of `sql/` as the first version made and filled them: opened whole, and gone on with.
+//! The rows that the first release left in its tables take effect after an upgrade.
 
-use std::fmt::Write;
 use std::time::Duration;
 
+use ssbroker::client::workers::{LongHandler, WorkItem};
 use ssbroker::client::{
-    Body, Broker, DeadLetterCause, Envelope, PoolOptions, SendOnce, SqlValue, Table, Wait, handler_fn,
+    Body, Broker, DeadLetterCause, Destination, DiscardReplies, Envelope, OutgoingMessage, PoisonPolicy,
+    PoolOptions, QueueName, RetrySchedule, SendOnce, SqlValue, Wait,
 };
-use ssbroker_emulator::value::Timestamp;
-use ssbroker_emulator::{Clock, Emulator};
+use ssbroker::{Delivery, DeliveryRef, HandlerError, HandlerResult};
+use ssbroker_emulator::Emulator;
+use uuid::Uuid;
 
-use super::shop::{self, Carving, ONCE, Orders, destination, order, orders, rows, slow};
+use crate::support::{TABLES_WITHOUT_PUMP, run_script};
 
 /// That version's scripts of its tables.
 pub(in crate::released) const SCRIPTS: [&str; 9] = [
@@ -23,26 +25,59 @@ pub(in crate::released) const SCRIPTS: [&str; 9] = [
     include_str!("written/sql/12-handled-messages.sql"),
     include_str!("written/sql/13-runs.sql"),
 ];
+/// The objects to which the rows refer, and a table for the handlers of these tests.
+const OBJECTS: &str = "
+    CREATE MESSAGE TYPE [//shop/order]; CREATE MESSAGE TYPE [//shop/answer];
+    CREATE CONTRACT [//shop/contract] ([//shop/order] SENT BY INITIATOR, [//shop/answer] SENT BY TARGET);
+    CREATE QUEUE CustomerQueue; CREATE QUEUE QuestionQueue; CREATE QUEUE OrderQueue; CREATE QUEUE SlowQueue;
+    CREATE SERVICE [//shop/customer] ON QUEUE CustomerQueue; CREATE SERVICE [//shop/asking] ON QUEUE QuestionQueue;
+    CREATE SERVICE [//shop/orders] ON QUEUE OrderQueue ([//shop/contract]);
+    CREATE SERVICE [//shop/slow] ON QUEUE SlowQueue ([//shop/contract]);
+    CREATE TABLE dbo.Done (what nvarchar(100) NOT NULL);";
 /// The rows that its library left in them.
 const ROWS: &str = include_str!("written/rows.sql");
 const IDLE: Duration = Duration::from_millis(100);
 /// Longer than the rows are old.
 const AGES: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
+/// The id in `sent_messages`.
+const SENT: Uuid = Uuid::from_u128(0x05ce);
+/// The id in `handled_messages`.
+const HANDLED: Uuid = Uuid::from_u128(0xda9d1ed);
 
 /// A server with the shop's objects and the written tables. Its conversations are new: the tables outlive them.
 async fn restored() -> (Emulator, Broker) {
     let emulator = Emulator::start().await.unwrap();
     let broker = Broker::connect(&emulator.connection_string("msdb")).await.unwrap();
-    broker.batch(shop::OBJECTS).await.unwrap();
-    broker.batch("CREATE TABLE dbo.Carved (what nvarchar(100) NOT NULL)").await.unwrap();
-    make_tables(&broker).await;
-    broker.batch(ROWS).await.unwrap();
+    for script in [OBJECTS].into_iter().chain(SCRIPTS).chain([ROWS]) {
+        run_script(&broker, script).await;
+    }
+    broker.ensure_tables(&TABLES_WITHOUT_PUMP).await.unwrap().into_result().unwrap();
+    broker.share_dialogs("//shop/orders");
     (emulator, broker)
 }
 
-async fn make_tables(broker: &Broker) {
-    for script in SCRIPTS {
-        crate::support::run_script(broker, script).await;
+async fn answer(delivery: Delivery) -> HandlerResult {
+    delivery.reply("//shop/answer", Body::utf8("yours")).await
+}
+
+async fn store_attempt(delivery: Delivery) -> HandlerResult {
+    let what = format!("{}, attempt {}", delivery.message().body.to_utf8()?, delivery.attempt());
+    delivery.execute("INSERT INTO dbo.Done (what) VALUES (@P1)", &[what.into()]).await?;
+    Ok(())
+}
+
+struct Carving;
+
+impl LongHandler for Carving {
+    type Output = String;
+
+    async fn work(&self, item: &WorkItem) -> Result<String, HandlerError> {
+        Ok(format!("{}, carved", item.message().body.to_utf8()?))
+    }
+
+    async fn complete(&self, output: String, delivery: &mut DeliveryRef<'_>) -> HandlerResult {
+        delivery.execute("INSERT INTO dbo.Done (what) VALUES (@P1)", &[output.into()]).await?;
+        Ok(())
     }
 }
 
@@ -54,28 +89,18 @@ async fn count(broker: &Broker, what: &str) -> i32 {
 #[tokio::test]
 async fn the_written_tables_are_the_tables_of_today() {
     let (_emulator, broker) = restored().await;
-    let tables = [
-        Table::DeadLetters,
-        Table::SharedPool,
-        Table::Sending,
-        Table::DelayedMessages,
-        Table::Waiters,
-        Table::Retries,
-        Table::WorkItems,
-        Table::HandledMessages,
-        Table::Runs,
-    ];
-    let found = broker.verify_tables(&tables).await.unwrap();
+    let found = broker.verify_tables(&TABLES_WITHOUT_PUMP).await.unwrap();
     assert!(found.is_complete(), "{found}");
     assert_eq!(count(&broker, "ssbroker.attempts WHERE last_reason = N'the saucer slipped'").await, 1);
-    assert_eq!(broker.forget_runs(AGES, 10).await.unwrap(), 0);
-    assert_eq!(broker.forget_runs(Duration::from_secs(1), 10).await.unwrap(), 1);
+    assert_eq!(count(&broker, "ssbroker.runs WHERE stderr_tail = N'no stock'").await, 1);
+    assert_eq!(count(&broker, "ssbroker.pool_dialogs WHERE pool_name = N'shop'").await, 2);
 }
 
 #[tokio::test]
 async fn a_written_dead_letter_is_seen_and_goes_back_to_work() {
     let (_emulator, broker) = restored().await;
-    let letters = broker.dead_letters().list(Some(&orders().unwrap()), 0, 10).await.unwrap();
+    let orders = QueueName::new("dbo.OrderQueue").unwrap();
+    let letters = broker.dead_letters().list(Some(&orders), 0, 10).await.unwrap();
     assert_eq!(letters.len(), 1);
     assert_eq!((letters[0].cause, letters[0].attempts), (DeadLetterCause::Refused, 1));
     assert!(letters[0].reason.contains("there are no unicorns"), "{}", letters[0].reason);
@@ -91,14 +116,11 @@ async fn a_written_dead_letter_is_seen_and_goes_back_to_work() {
 #[tokio::test]
 async fn what_was_written_to_be_sent_is_sent_and_what_was_sent_is_not_sent_twice() {
     let (_emulator, broker) = restored().await;
-    let places = count(&broker, "ssbroker.pool_dialogs").await;
-    let fork = [order(Body::utf8("a fork")).unwrap()];
-    let outcomes = shop::shared_pool(&broker).unwrap().send(&destination().unwrap(), &fork).await.unwrap();
-    assert!(outcomes[0].is_sent() && places == count(&broker, "ssbroker.pool_dialogs").await, "{outcomes:?}");
-
+    let orders =
+        Destination::new("//shop/customer", "//shop/orders").unwrap().contract("//shop/contract").unwrap();
     let pool = broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
-    let spoon = [(ONCE, order(Body::utf8("a spoon")).unwrap())];
-    let again = pool.send_once(&destination().unwrap(), &spoon).await.unwrap();
+    let spoon = [(SENT, OutgoingMessage::new("//shop/order".try_into().unwrap(), Body::utf8("a spoon")))];
+    let again = pool.send_once(&orders, &spoon).await.unwrap();
     assert!(matches!(again[..], [SendOnce::AlreadySent]), "{again:?}");
     let due = pool.send_due().await.unwrap();
     assert_eq!((due.sent, due.unsent), (1, 0));
@@ -111,7 +133,7 @@ async fn what_was_written_to_be_sent_is_sent_and_what_was_sent_is_not_sent_twice
     assert_eq!((unsent.len(), unsent[0].message_type.as_str()), (1, "//shop/answer"));
     broker.execute("UPDATE ssbroker.unsent SET message_type_name = N'//shop/order'", &[]).await.unwrap();
     assert!(pool.send_unsent(unsent[0].id).await.unwrap());
-    assert_eq!(count(&broker, "dbo.OrderQueue").await, 3);
+    assert_eq!(count(&broker, "dbo.OrderQueue").await, 2);
 }
 
 #[tokio::test]
@@ -125,7 +147,12 @@ async fn a_written_request_gets_its_reply() {
         WHERE note = N'a favour'";
     broker.execute(open, &[SqlValue::from(dialog.handle())]).await.unwrap();
 
-    let requester = shop::requester(&broker).await.unwrap();
+    let requester = broker
+        .requester("//shop/asking", DiscardReplies)
+        .remember_as("the shop's questions")
+        .open()
+        .await
+        .unwrap();
     let unfinished = requester.unfinished().await.unwrap();
     let of = |note: &str| unfinished.iter().find(|request| request.note.as_deref() == Some(note)).unwrap();
     let (price, favour) = (of("a price"), of("a favour"));
@@ -136,7 +163,7 @@ async fn a_written_request_gets_its_reply() {
 
     let pending = requester.attach(favour.conversation, Wait::default()).unwrap();
     dialog.send("//shop/order", Body::utf8("a favour")).await.unwrap();
-    broker.worker(orders().unwrap(), Orders).drain_then_exit(IDLE).run(std::future::pending()).await.unwrap();
+    broker.worker("dbo.OrderQueue", answer).drain_then_exit(IDLE).run_forever().await.unwrap();
     let reply = pending.reply().await.unwrap();
     assert_eq!(reply.body.to_utf8().unwrap(), "yours");
     reply.settle().await.unwrap();
@@ -146,130 +173,26 @@ async fn a_written_request_gets_its_reply() {
 #[tokio::test]
 async fn written_retries_and_long_work_are_taken_up() {
     let (_emulator, broker) = restored().await;
-    let (sender, mut handled) = tokio::sync::mpsc::unbounded_channel();
-    let handler = handler_fn(move |delivery| {
-        let sender = sender.clone();
-        Box::pin(async move {
-            let text = delivery.message().body.to_utf8()?.to_owned();
-            sender.send((text, delivery.attempt())).map_err(ssbroker::client::Error::handler)?;
-            Ok(())
-        })
-    });
-    let policy = ssbroker::client::PoisonPolicy::default().with_retries(Default::default());
-    let worker = broker.worker(slow().unwrap(), handler).poison(policy).drain_then_exit(IDLE);
-    worker.run(std::future::pending()).await.unwrap();
-    assert_eq!(handled.recv().await.unwrap(), ("a candle".to_owned(), 2));
+    let policy = PoisonPolicy::default().with_retries(RetrySchedule::default());
+    let worker = broker.worker("dbo.SlowQueue", store_attempt).poison(policy).drain_then_exit(IDLE);
+    worker.run_forever().await.unwrap();
+    assert_eq!(count(&broker, "dbo.Done WHERE what = N'a candle, attempt 2'").await, 1);
     assert_eq!(count(&broker, "ssbroker.retries").await, 0);
 
-    let worker = broker.long_worker(slow().unwrap(), Carving(Duration::ZERO)).drain_then_exit(IDLE);
+    let worker = broker.long_worker("dbo.SlowQueue", Carving).drain_then_exit(IDLE);
     worker.run(std::future::pending()).await.unwrap();
-    assert_eq!(count(&broker, "dbo.Carved WHERE what = N'a chair, carved'").await, 1);
+    assert_eq!(count(&broker, "dbo.Done WHERE what = N'a chair, carved'").await, 1);
     assert_eq!(count(&broker, "ssbroker.work_items").await, 0);
 }
 
 #[tokio::test]
 async fn what_was_handled_then_is_not_handled_again() {
     let (_emulator, broker) = restored().await;
-    let pool = broker.dialog_pool(PoolOptions::default()).unwrap();
-    let teapot = Envelope::new(Body::utf8("a teapot")).identified(shop::HANDLED);
-    pool.send(&destination().unwrap(), &[order(teapot).unwrap()]).await.unwrap();
-    let worker = broker.worker(orders().unwrap(), Orders).skip_repeated(AGES).drain_then_exit(IDLE);
+    let orders = broker.sender("//shop/customer", "//shop/orders").contract("//shop/contract");
+    let teapot = Envelope::new(Body::utf8("a teapot")).identified(HANDLED);
+    orders.send("//shop/order", teapot).await.unwrap();
+    let worker = broker.worker("dbo.OrderQueue", answer).skip_repeated(AGES).drain_then_exit(IDLE);
     let handle = worker.handle();
-    worker.run(std::future::pending()).await.unwrap();
+    worker.run_forever().await.unwrap();
     assert_eq!((handle.stats().repeated, count(&broker, "dbo.CustomerQueue").await), (1, 0));
-}
-
-/// The same program leaves the same today; what it left on that version is in `written/`.
-#[tokio::test]
-async fn the_shop_fills_every_table() {
-    let rows = fill(Clock::real()).await;
-    for table in TABLES {
-        assert!(rows.contains(&format!("INSERT INTO [ssbroker].[{table}]")), "{table}\n{rows}");
-    }
-}
-
-/// Writes the rows to the file that `SSBROKER_WRITE_ROWS` names. The server's clock is two years behind, so that what is to
-/// come later is due wherever the rows are read.
-#[tokio::test]
-#[ignore = "makes the fixture; see written/README.md"]
-async fn write() {
-    let (clock, manual) = Clock::manual(Timestamp(Clock::real().now().0 - 2 * 365 * 24 * 3600 * 10_000_000));
-    let ticking = tokio::spawn(async move {
-        let mut last = std::time::Instant::now();
-        loop {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-            let now = std::time::Instant::now();
-            manual.advance(now - last);
-            last = now;
-        }
-    });
-    let rows = fill(clock).await;
-    ticking.abort();
-    std::fs::write(std::env::var("SSBROKER_WRITE_ROWS").unwrap(), rows).unwrap();
-}
-
-const TABLES: [&str; 12] = [
-    "attempts",
-    "dead_letters",
-    "pool_dialogs",
-    "unsent",
-    "sent_messages",
-    "delayed_messages",
-    "waiters",
-    "waiter_messages",
-    "retries",
-    "work_items",
-    "handled_messages",
-    "runs",
-];
-
-/// Runs the shop on a new server and answers what it left in the tables, as statements.
-async fn fill(clock: Clock) -> String {
-    let emulator = Emulator::builder().clock(clock).start().await.unwrap();
-    let broker = Broker::connect(&emulator.connection_string("msdb")).await.unwrap();
-    broker.batch(shop::OBJECTS).await.unwrap();
-    make_tables(&broker).await;
-    shop::fill(&broker).await.unwrap();
-    rows(&broker, "SELECT COUNT(*) AS n FROM ssbroker.attempts", 1).await;
-    let mut text = String::new();
-    for table in TABLES {
-        let results = broker.execute(&format!("SELECT * FROM [ssbroker].[{table}]"), &[]).await.unwrap();
-        let has_identity = results.sets()[0].columns()[0] == "id";
-        let switch = |to| format!("SET IDENTITY_INSERT [ssbroker].[{table}] {to};\n");
-        text += &if has_identity { switch("ON") } else { String::new() };
-        for row in results.into_rows() {
-            let values: Vec<String> = row.values().iter().map(literal).collect();
-            writeln!(
-                text,
-                "INSERT INTO [ssbroker].[{table}] ({})\n    VALUES ({});",
-                row.columns().join(", "),
-                values.join(", ")
-            )
-            .unwrap();
-        }
-        text += &if has_identity { switch("OFF") } else { String::new() };
-    }
-    text
-}
-
-fn literal(value: &SqlValue) -> String {
-    match value {
-        SqlValue::Null => "NULL".to_owned(),
-        SqlValue::Bool(value) => i32::from(*value).to_string(),
-        SqlValue::I32(value) => value.to_string(),
-        SqlValue::I64(value) => value.to_string(),
-        SqlValue::F64(value) => value.to_string(),
-        SqlValue::Text(text) => format!("N'{}'", text.replace('\'', "''")),
-        SqlValue::Bytes(bytes) => {
-            bytes.iter().fold("0x".to_owned(), |text, byte| text + &format!("{byte:02X}"))
-        }
-        SqlValue::Uuid(id) => format!("'{id}'"),
-        SqlValue::DateTime(moment) => {
-            let ((year, month, day), milliseconds) = (moment.date(), moment.nanoseconds / 1_000_000);
-            let (seconds, rest) = (milliseconds / 1000, milliseconds % 1000);
-            let (hour, minute, second) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
-            format!("'{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{rest:03}'")
-        }
-        other => panic!("no table has a {other:?}"),
-    }
 }

@@ -28,7 +28,7 @@ const LONGEST_INSTANCE: usize = 128;
 
 /// What a new dialog is related to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Related {
+pub(crate) enum Related {
     /// RELATED_CONVERSATION: joins the group of that conversation.
     Conversation(Uuid),
     /// RELATED_CONVERSATION_GROUP: joins that group, which is created if it does not exist.
@@ -37,7 +37,7 @@ pub enum Related {
 
 /// The clauses of BEGIN DIALOG.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BeginDialog {
+pub(crate) struct BeginDialog {
     /// FROM SERVICE
     pub from_service: String,
     /// TO SERVICE
@@ -57,7 +57,7 @@ pub struct BeginDialog {
 impl Tx<'_> {
     /// Begins a dialog and returns its handle. Errors: 208 for an unknown initiating service or contract, 8412, 8413,
     /// 8411, 8426, 8414, 9610, 1088, 229. Waits for the lock of the group that the dialog joins.
-    pub fn begin_dialog(&mut self, dialog: &BeginDialog) -> Op<Uuid> {
+    pub(crate) fn begin_dialog(&mut self, dialog: &BeginDialog) -> Op<Uuid> {
         self.require_writable()?;
         let (service, contract) = self.parties(dialog)?;
         let instance = self.named_instance(dialog)?;

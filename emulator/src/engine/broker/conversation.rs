@@ -24,7 +24,7 @@ const LONGEST_TIMER: i32 = i32::MAX - 1;
 
 /// The forms of END CONVERSATION.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum End {
+pub(crate) enum End {
     /// Plain: the peer gets an EndDialog message.
     Plain,
     /// WITH ERROR: the peer gets an Error message.
@@ -41,7 +41,7 @@ pub enum End {
 impl Tx<'_> {
     /// Ends this side of a conversation. Errors: 8426, 8165 for a code that is not positive, 28006, 229.
     /// Waits for the lock of the group.
-    pub fn end_conversation(&mut self, handle: Uuid, end: &End) -> Op<()> {
+    pub(crate) fn end_conversation(&mut self, handle: Uuid, end: &End) -> Op<()> {
         self.require_writable()?;
         if let End::Error { code, .. } = end
             && *code <= 0
@@ -65,7 +65,7 @@ impl Tx<'_> {
 
     /// Moves a conversation into another group of the same service. Errors: 8426, 8439, 229. Waits for the
     /// locks of both groups.
-    pub fn move_conversation(&mut self, handle: Uuid, group: Uuid) -> Op<()> {
+    pub(crate) fn move_conversation(&mut self, handle: Uuid, group: Uuid) -> Op<()> {
         self.require_writable()?;
         let endpoint = self.locked_endpoint(handle, Naming::Move)?;
         let known = self.state().groups.get(&group);
@@ -81,7 +81,7 @@ impl Tx<'_> {
 
     /// Sets or replaces the endpoint's timer, in seconds from now. Errors: 8426, 8410, 8458, 8165, 229. Waits
     /// for the lock of the group. The timer runs once the transaction commits.
-    pub fn begin_timer(&mut self, handle: Uuid, seconds: i64) -> Op<()> {
+    pub(crate) fn begin_timer(&mut self, handle: Uuid, seconds: i64) -> Op<()> {
         self.require_writable()?;
         let in_range = (1..=i64::from(LONGEST_TIMER)).contains(&seconds);
         let wait = u64::try_from(seconds).ok().filter(|_| in_range).map(Duration::from_secs);
@@ -103,7 +103,7 @@ impl Tx<'_> {
 
     /// Why the oldest pending message of a conversation is held, or else why its last acknowledgement could not leave.
     /// Empty if neither applies or the handle is unknown.
-    pub fn transmission_status(&self, handle: Uuid) -> String {
+    pub(crate) fn transmission_status(&self, handle: Uuid) -> String {
         let mut pending = self.state().transmission.of_handle(handle);
         let status = pending.find(|row| !row.arrived).map(|row| row.status.to_string());
         let of_acknowledgement = || {

@@ -35,7 +35,7 @@ const WITHOUT_BROKER: [DatabaseId; 2] = [DatabaseId(1), DatabaseId(3)];
 
 /// The scope that a notification is created on.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NotifyOn {
+pub(crate) enum NotifyOn {
     /// ON SERVER
     Server,
     /// ON DATABASE
@@ -46,7 +46,7 @@ pub enum NotifyOn {
 
 /// CREATE EVENT NOTIFICATION.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewNotification {
+pub(crate) struct NewNotification {
     /// Name.
     pub name: String,
     /// ON
@@ -64,7 +64,7 @@ pub struct NewNotification {
 impl Tx<'_> {
     /// Creates an event notification and begins its dialog. Errors: 2714, 9718, 2104 without permission, 2102 for ON
     /// SERVER without a user in msdb, 2116 for `current database` in master and model, 40510 for trace events.
-    pub fn create_event_notification(&mut self, new: &NewNotification) -> Op<()> {
+    pub(crate) fn create_event_notification(&mut self, new: &NewNotification) -> Op<()> {
         self.require_writable()?;
         let events = known_events(&new.events)?;
         let (database, scope) = self.scope_of(&new.on);
@@ -98,7 +98,7 @@ impl Tx<'_> {
     }
 
     /// Drops an event notification and ends its dialog. Errors: 15151.
-    pub fn drop_event_notification(&mut self, name: &str, on: &NotifyOn) -> Op<()> {
+    pub(crate) fn drop_event_notification(&mut self, name: &str, on: &NotifyOn) -> Op<()> {
         self.require_writable()?;
         let (database, scope) = self.scope_of(on);
         let found = self.find_notification(database, scope, name);

@@ -8,7 +8,7 @@ use crate::value::Timestamp;
 
 /// The fault to apply to the events of event notifications.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum EventFault {
+pub(crate) enum EventFault {
     /// No fault.
     #[default]
     None,

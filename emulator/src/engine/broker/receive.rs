@@ -22,7 +22,7 @@ use crate::error::SqlError;
 
 /// WHERE of RECEIVE.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Filter {
+pub(crate) enum Filter {
     /// No WHERE: the next group that is free.
     #[default]
     None,
@@ -34,7 +34,7 @@ pub enum Filter {
 
 /// What to do when no message is available immediately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Waiting {
+pub(crate) enum Waiting {
     /// A plain RECEIVE returns an empty result, but it does wait for the lock of a group named in WHERE (U-17).
     #[default]
     No,
@@ -46,7 +46,7 @@ pub enum Waiting {
 
 /// A RECEIVE statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Receive {
+pub(crate) struct Receive {
     /// FROM
     pub queue: QueueKey,
     /// TOP; `None` takes everything of the group.
@@ -60,7 +60,7 @@ pub struct Receive {
 impl Tx<'_> {
     /// Receives messages of one conversation group. Errors: 208 when the queue was dropped, 1088, 9617, 8426,
     /// 8468 and 9684 (U-06). In a WAITFOR it blocks on the queue while there is nothing.
-    pub fn receive(&mut self, receive: &Receive) -> Op<Vec<QueuedMessage>> {
+    pub(crate) fn receive(&mut self, receive: &Receive) -> Op<Vec<QueuedMessage>> {
         self.require_writable()?;
         let def = self.open_queue(receive.queue)?;
         let found = self.find_messages(receive)?;
@@ -78,7 +78,7 @@ impl Tx<'_> {
 
     /// Locks and returns the group that RECEIVE would serve next, without taking messages. `None` when there
     /// is none (U-18). Errors: 208, 1088, 9617. In a WAITFOR it blocks on the queue while there is nothing.
-    pub fn get_conversation_group(&mut self, queue: QueueKey, waiting: Waiting) -> Op<Option<Uuid>> {
+    pub(crate) fn get_conversation_group(&mut self, queue: QueueKey, waiting: Waiting) -> Op<Option<Uuid>> {
         self.require_writable()?;
         self.open_queue(queue)?;
         let group = self.lock_next_group(queue);

@@ -111,7 +111,7 @@ pub(crate) struct BrokerState {
 
 impl Core {
     /// Counts of broker activity since the instance started.
-    pub fn broker_counters(&self) -> BrokerCounters {
+    pub(crate) fn broker_counters(&self) -> BrokerCounters {
         self.broker.counters
     }
 }

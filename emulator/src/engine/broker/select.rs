@@ -20,7 +20,7 @@ use crate::engine::tables::rows::ReadHint;
 
 /// The set of broker rows that a reader accesses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum BrokerRows {
+pub(crate) enum BrokerRows {
     /// The messages of a queue.
     Queue(QueueKey),
     /// The conversation endpoints of a database, or one of them by its handle.
@@ -71,7 +71,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// Any error from `read`; 1205, 1222. Blocks on a transaction that has touched the rows.
-    pub fn read_broker<T>(
+    pub(crate) fn read_broker<T>(
         &mut self,
         rows: BrokerRows,
         hint: ReadHint,

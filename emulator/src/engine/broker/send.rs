@@ -27,7 +27,7 @@ impl Tx<'_> {
     /// Sends one message on each handle. `message_type`: `None` is `DEFAULT`. Errors: 8402 for a repeated
     /// handle (U-38), 208, 8426, 8429, 8431, 8432, 8433, 8434, 8459, 9618, 229; then nothing is sent
     /// anywhere. Waits for the locks of the handles' groups.
-    pub fn send(&mut self, handles: &[Uuid], message_type: Option<&str>, body: &Body) -> Op<()> {
+    pub(crate) fn send(&mut self, handles: &[Uuid], message_type: Option<&str>, body: &Body) -> Op<()> {
         self.require_writable()?;
         require_distinct(handles)?;
         let body = stored_body(body)?;

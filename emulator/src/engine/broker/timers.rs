@@ -16,7 +16,7 @@ use crate::value::Timestamp;
 
 impl Core {
     /// The next moment at which [`Core::tick`] has something to do; `None` when only a call can change that.
-    pub fn next_deadline(&self) -> Option<Timestamp> {
+    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
         let others = [
             self.monitor_deadline(),
             self.held_event_deadline(),
@@ -39,7 +39,7 @@ impl Core {
     }
 
     /// Does what is due at `now`: conversation timers, lifetimes, purges, queue monitors.
-    pub fn tick(&mut self, now: Timestamp) {
+    pub(crate) fn tick(&mut self, now: Timestamp) {
         let due: Vec<Uuid> = self.state.endpoints.due(now).collect();
         for handle in due {
             let Some(database) = self.state.endpoints.get(handle).map(|endpoint| endpoint.database) else {

@@ -349,7 +349,7 @@ fn a_notification_service_without_the_contract_gets_nothing() {
         bench.run(bench.a, |tx| tx.resolve_queue(&ObjectName::plain("EventNotificationErrorsQueue")));
     assert!(bench.rows(errors).is_empty());
     assert!(bench.transmission()[0].status.contains("received an error message"));
-    let mut all = bench.core.state().endpoints.iter();
+    let mut all = bench.core.state().endpoints.after(None);
     let of_broker = all.find(|endpoint| endpoint.is_system);
     assert_eq!(of_broker.map(|endpoint| endpoint.state().code()), Some("ER"));
 }

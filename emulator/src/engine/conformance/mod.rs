@@ -205,7 +205,7 @@ impl Bench {
     }
 
     fn endpoints(&self) -> Vec<Endpoint> {
-        let all = self.core.state().endpoints.iter().filter(|endpoint| !endpoint.is_system);
+        let all = self.core.state().endpoints.after(None).filter(|endpoint| !endpoint.is_system);
         all.map(|endpoint| Endpoint::clone(endpoint)).collect()
     }
 

@@ -15,7 +15,7 @@ use crate::error::SqlError;
 
 /// An option of the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum BrokerOption {
+pub(crate) enum BrokerOption {
     /// ENABLE_BROKER
     Enable,
     /// DISABLE_BROKER
@@ -32,7 +32,7 @@ impl Tx<'_> {
     /// ALTER DATABASE ... SET of a broker option. All options but HONOR_BROKER_PRIORITY need exclusive access to the
     /// database, unless it already has the requested setting. Errors: 226 inside a transaction, 5011, 5070, 9772.
     /// Blocks until other sessions have left the database, unless `termination` says otherwise.
-    pub fn alter_database_broker(
+    pub(crate) fn alter_database_broker(
         &mut self,
         name: &str,
         option: BrokerOption,

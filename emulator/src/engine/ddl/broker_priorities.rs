@@ -15,7 +15,7 @@ use crate::error::SqlError;
 
 /// A criterion of a broker priority.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Criterion {
+pub(crate) enum Criterion {
     /// ANY
     Any,
     /// A name.
@@ -24,7 +24,7 @@ pub enum Criterion {
 
 /// The SET clause of CREATE and ALTER BROKER PRIORITY. `None` keeps the current value or uses the default.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct PriorityOptions {
+pub(crate) struct PriorityOptions {
     /// CONTRACT_NAME
     pub contract: Option<Criterion>,
     /// LOCAL_SERVICE_NAME
@@ -38,7 +38,7 @@ pub struct PriorityOptions {
 impl Tx<'_> {
     /// CREATE BROKER PRIORITY. Errors: 262, 15151, 33302 for a level outside 1 to 10, 33303 when the name or
     /// the criteria are taken.
-    pub fn create_broker_priority(&mut self, name: &str, options: &PriorityOptions) -> Op<()> {
+    pub(crate) fn create_broker_priority(&mut self, name: &str, options: &PriorityOptions) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         self.require(Permission::Alter, Securable::Database(database))?;
@@ -61,7 +61,7 @@ impl Tx<'_> {
     }
 
     /// ALTER BROKER PRIORITY. Errors: 15151, 33302, 33303.
-    pub fn alter_broker_priority(&mut self, name: &str, options: &PriorityOptions) -> Op<()> {
+    pub(crate) fn alter_broker_priority(&mut self, name: &str, options: &PriorityOptions) -> Op<()> {
         self.require_writable()?;
         let old = self.own_priority(name, "alter")?;
         let priority = self.changed_priority(&old, options)?;
@@ -70,7 +70,7 @@ impl Tx<'_> {
     }
 
     /// DROP BROKER PRIORITY. Errors: 15151.
-    pub fn drop_broker_priority(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_broker_priority(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let old = self.own_priority(name, "drop")?;
         self.drop_definition::<BrokerPriority>(old.id);

@@ -23,7 +23,7 @@ use crate::error::SqlError;
 
 /// What happens to other sessions when a statement needs exclusive access to a database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Termination {
+pub(crate) enum Termination {
     /// The statement waits until they have left.
     #[default]
     Wait,
@@ -35,7 +35,7 @@ pub enum Termination {
 
 /// An option that ALTER DATABASE ... SET changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DatabaseOption {
+pub(crate) enum DatabaseOption {
     /// `SINGLE_USER`, `MULTI_USER`, `RESTRICTED_USER`
     Access(UserAccess),
     /// `TRUSTWORTHY`
@@ -51,7 +51,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 226 inside a transaction; 1801 when the name is taken; 262 without permission to create databases.
-    pub fn create_database(&mut self, name: &str) -> Op<DatabaseId> {
+    pub(crate) fn create_database(&mut self, name: &str) -> Op<DatabaseId> {
         self.require_no_transaction("CREATE DATABASE")?;
         self.require_database_creation()?;
         if self.state().database_by_name(name).is_some() {
@@ -87,7 +87,7 @@ impl Tx<'_> {
     /// # Errors
     /// 226 inside a transaction; 3701 when there is none or CONTROL on it is missing; 3708 for a system
     /// database; 3702 when a session is in it.
-    pub fn drop_database(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_database(&mut self, name: &str) -> Op<()> {
         self.require_no_transaction("DROP DATABASE")?;
         let refused = || errors::cannot_drop("database", name);
         let database = Arc::clone(&self.state().database_by_name(name).ok_or_else(refused)?.def);
@@ -112,7 +112,7 @@ impl Tx<'_> {
     /// # Errors
     /// 226 inside a transaction; 5011 when the database does not exist or permission is missing; 1801 when the new name
     /// is taken; 5058 for system databases.
-    pub fn rename_database(&mut self, name: &str, new_name: &str) -> Op<()> {
+    pub(crate) fn rename_database(&mut self, name: &str, new_name: &str) -> Op<()> {
         self.require_no_transaction("ALTER DATABASE")?;
         let database = self.alterable_database(name)?;
         if database.is_system() {
@@ -135,7 +135,7 @@ impl Tx<'_> {
     /// options of master and tempdb; 5070 with NO_WAIT while other sessions are in it. CHANGE_TRACKING can raise 5088,
     /// 5089, 5090 and 22115. SINGLE_USER, RESTRICTED_USER and READ_COMMITTED_SNAPSHOT block until other sessions have
     /// left.
-    pub fn alter_database(
+    pub(crate) fn alter_database(
         &mut self,
         name: &str,
         option: &DatabaseOption,
@@ -168,7 +168,7 @@ impl Tx<'_> {
     /// # Errors
     /// 5011 when there is no such database or permission is missing; 15151 for an unknown login; 15110 when the login
     /// has a user there.
-    pub fn set_database_owner(&mut self, name: &str, login: &str) -> Op<()> {
+    pub(crate) fn set_database_owner(&mut self, name: &str, login: &str) -> Op<()> {
         let database = self.alterable_database(name)?;
         let missing = || errors::not_found_or_denied("find", "principal", login);
         let owner = self.state().logins.find(&FoldedName::new(login)).ok_or_else(missing)?.id;

@@ -10,7 +10,7 @@ use crate::engine::state::ids::{ObjectId, TableKey};
 
 impl Tx<'_> {
     /// Adds a foreign key to a table, and records it in the referenced table.
-    pub fn add_foreign_key(&mut self, table: TableKey, key: ForeignKeyDef) {
+    pub(crate) fn add_foreign_key(&mut self, table: TableKey, key: ForeignKeyDef) {
         let parent = TableKey::new(table.database, key.table);
         self.change_definition(table, |def| def.foreign_keys.push(key));
         self.change_definition(parent, |def| {
@@ -21,7 +21,7 @@ impl Tx<'_> {
     }
 
     /// Changes the constraints in a table's definition, leaving its rows unchanged.
-    pub fn change_definition(&mut self, table: TableKey, change: impl FnOnce(&mut TableDef)) {
+    pub(crate) fn change_definition(&mut self, table: TableKey, change: impl FnOnce(&mut TableDef)) {
         let Some(old) = self.state().object(table) else { return };
         let mut object = Object::clone(old);
         if let ObjectKind::Table(def) = &mut object.kind {
@@ -31,7 +31,7 @@ impl Tx<'_> {
     }
 
     /// The foreign keys that refer to a table, each with its own table.
-    pub fn references_to(&self, table: TableKey) -> Vec<(TableKey, ForeignKeyDef)> {
+    pub(crate) fn references_to(&self, table: TableKey) -> Vec<(TableKey, ForeignKeyDef)> {
         let tables = self.table_def(table).map_or(&[][..], |def| def.referenced_by.as_slice());
         let keys_of = |child: &ObjectId| {
             let child = TableKey::new(table.database, *child);

@@ -20,7 +20,7 @@ pub(in crate::engine) const FIRST_USER_ID: i32 = 65536;
 
 /// Who may send messages of a type on a contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SentBy {
+pub(crate) enum SentBy {
     /// SENT BY INITIATOR
     Initiator,
     /// SENT BY TARGET
@@ -31,7 +31,12 @@ pub enum SentBy {
 
 impl Tx<'_> {
     /// CREATE MESSAGE TYPE. Errors: 262, 2714 (U-37), 15151.
-    pub fn create_message_type(&mut self, name: &str, owner: Option<&str>, validation: Validation) -> Op<()> {
+    pub(crate) fn create_message_type(
+        &mut self,
+        name: &str,
+        owner: Option<&str>,
+        validation: Validation,
+    ) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         self.require(Permission::CreateMessageType, Securable::Database(database))?;
@@ -46,7 +51,7 @@ impl Tx<'_> {
     }
 
     /// ALTER MESSAGE TYPE. Messages already in a queue keep the definition they arrived with. Errors: 9663, 15151.
-    pub fn alter_message_type(&mut self, name: &str, validation: Validation) -> Op<()> {
+    pub(crate) fn alter_message_type(&mut self, name: &str, validation: Validation) -> Op<()> {
         self.require_writable()?;
         let collection = self.collection_of(&validation)?;
         let old = self.own_message_type(name, "alter")?;
@@ -55,7 +60,7 @@ impl Tx<'_> {
     }
 
     /// DROP MESSAGE TYPE. Errors: 3716 while a contract uses it, 9663, 15151.
-    pub fn drop_message_type(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_message_type(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let old = self.own_message_type(name, "drop")?;
         let database = self.database();
@@ -70,7 +75,12 @@ impl Tx<'_> {
     }
 
     /// CREATE CONTRACT. Errors: 262, 2714 (U-37), 8403, 8492, 15151.
-    pub fn create_contract(&mut self, name: &str, owner: Option<&str>, types: &[(&str, SentBy)]) -> Op<()> {
+    pub(crate) fn create_contract(
+        &mut self,
+        name: &str,
+        owner: Option<&str>,
+        types: &[(&str, SentBy)],
+    ) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         self.require(Permission::CreateContract, Securable::Database(database))?;
@@ -89,7 +99,7 @@ impl Tx<'_> {
 
     /// DROP CONTRACT: conversations on it end in error (-8487). Errors: 3716 while a service or priority
     /// refers to it, 9663, 15151.
-    pub fn drop_contract(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_contract(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         let found = self.state().contract(database, name).cloned();

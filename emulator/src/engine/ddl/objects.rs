@@ -25,7 +25,7 @@ const TEMPORARY_NAME_LENGTH: usize = 116;
 
 /// Name of a schema object as written.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct ObjectName {
+pub(crate) struct ObjectName {
     /// Database; `None` is the current one.
     pub database: Option<String>,
     /// Schema; `None` is the user's default schema, then `dbo`.
@@ -36,7 +36,7 @@ pub struct ObjectName {
 
 impl ObjectName {
     /// A name without database and schema.
-    pub fn plain(name: &str) -> ObjectName {
+    pub(crate) fn plain(name: &str) -> ObjectName {
         ObjectName { name: name.to_string(), ..ObjectName::default() }
     }
 
@@ -75,7 +75,10 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 911 for an unknown database; 916 for a database that the principal cannot access.
-    pub fn find_object(&self, name: &ObjectName) -> Result<Option<(ObjectKey, Arc<Object>)>, SqlError> {
+    pub(crate) fn find_object(
+        &self,
+        name: &ObjectName,
+    ) -> Result<Option<(ObjectKey, Arc<Object>)>, SqlError> {
         let database = self.database_of(name)?;
         let catalogs = self.database_state(database);
         let schemas = self.schemas_to_search(database, name);
@@ -91,7 +94,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 208 when there is none; 5313 for a synonym whose object does not exist; 911, 916.
-    pub fn resolve_object(&self, name: &ObjectName) -> Result<(ObjectKey, Arc<Object>), SqlError> {
+    pub(crate) fn resolve_object(&self, name: &ObjectName) -> Result<(ObjectKey, Arc<Object>), SqlError> {
         self.find_meant(name)?.ok_or_else(|| errors::invalid_object(&name.to_string()))
     }
 
@@ -174,7 +177,7 @@ impl Tx<'_> {
     /// # Errors
     /// 2714 when the name is taken and `or_alter` is off, 2010 when the other object is of another kind; 262,
     /// 2760, 3930.
-    pub fn create_module(
+    pub(crate) fn create_module(
         &mut self,
         name: &ObjectName,
         module: ModuleDef,
@@ -192,7 +195,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 208 when there is none; 2010 when it is of another kind; 229 without ALTER on it; 3930.
-    pub fn alter_module(&mut self, name: &ObjectName, module: ModuleDef) -> Op<ObjectKey> {
+    pub(crate) fn alter_module(&mut self, name: &ObjectName, module: ModuleDef) -> Op<ObjectKey> {
         self.require_writable()?;
         let (key, object) = self.resolve_object(name)?;
         match &object.kind {
@@ -208,7 +211,7 @@ impl Tx<'_> {
     }
 
     /// The owner of an object.
-    pub fn owner(&self, key: ObjectKey) -> Option<PrincipalId> {
+    pub(crate) fn owner(&self, key: ObjectKey) -> Option<PrincipalId> {
         permission_rule::owner_of(self.state(), Securable::Object(key.database, key.object))
     }
 
@@ -217,7 +220,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 3701 when there is no module of that kind or permission is missing; 3930.
-    pub fn drop_module(
+    pub(crate) fn drop_module(
         &mut self,
         name: &ObjectName,
         kind: &str,

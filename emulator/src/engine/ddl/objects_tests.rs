@@ -43,7 +43,7 @@ fn names_are_searched_in_the_default_schema_and_then_in_dbo() {
     let one = session(&mut core);
     done(&mut core, one, |tx| tx.create_schema("s", None));
     done(&mut core, one, |tx| tx.create_login("ann", Secret::new("p"), None));
-    done(&mut core, one, |tx| tx.create_user("ann", &UserFor::SameName, Some("s")));
+    done(&mut core, one, |tx| tx.create_user("ann", &UserFor::Login("ann".into()), Some("s")));
     let in_dbo = done(&mut core, one, |tx| tx.create_table(&name("T"), TableDef::default()));
     let ann = core.verify_login("ann", "p").unwrap();
     let two = open(&mut core, ann, "db").unwrap();

@@ -20,7 +20,7 @@ impl Tx<'_> {
     /// # Errors
     /// 15151 when the owner is unknown or a required permission is missing; 9663 for the broker's own objects; 40510
     /// for other classes; 3930.
-    pub fn set_owner(&mut self, securable: Securable, name: &str, owner: Option<&str>) -> Op<()> {
+    pub(crate) fn set_owner(&mut self, securable: Securable, name: &str, owner: Option<&str>) -> Op<()> {
         self.require_writable()?;
         self.require_for_ddl(
             &[Permission::TakeOwnership, Permission::Control],

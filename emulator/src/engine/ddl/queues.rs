@@ -28,7 +28,7 @@ const MOST_READERS: u16 = 32_767;
 
 /// EXECUTE AS of an ACTIVATION clause.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ExecuteAs {
+pub(crate) enum ExecuteAs {
     /// SELF: the user who runs the statement.
     Caller,
     /// A named user; IMPERSONATE on it is needed.
@@ -39,7 +39,7 @@ pub enum ExecuteAs {
 
 /// An ACTIVATION clause.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ActivationClause {
+pub(crate) enum ActivationClause {
     /// ACTIVATION (DROP)
     Drop,
     /// The options to set; `None` keeps the current value.
@@ -57,7 +57,7 @@ pub enum ActivationClause {
 
 /// Options of CREATE and ALTER QUEUE. `None` keeps the current value or uses the default.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct QueueOptions {
+pub(crate) struct QueueOptions {
     /// STATUS
     pub status: Option<bool>,
     /// RETENTION
@@ -82,7 +82,7 @@ pub(crate) enum MessageSelection {
 impl Tx<'_> {
     /// CREATE QUEUE. Returns the notice 9648 when activation has no readers (U-05). Errors: 262, 2714, 2760,
     /// 2812, 8402, 9613, 9620, 9653, 9742, 911, 916.
-    pub fn create_queue(&mut self, name: &ObjectName, options: &QueueOptions) -> Op<Option<SqlError>> {
+    pub(crate) fn create_queue(&mut self, name: &ObjectName, options: &QueueOptions) -> Op<Option<SqlError>> {
         self.require_writable()?;
         if name.name.starts_with('#') {
             return Err(error_numbers::clause_value("the queue name", "a queue cannot be temporary").into());
@@ -96,7 +96,7 @@ impl Tx<'_> {
 
     /// ALTER QUEUE. Returns the notice 9648. Errors: 9663, 9717, 15151, and the same activation errors as CREATE. Waits
     /// until no open transaction has received from the queue.
-    pub fn alter_queue(&mut self, name: &ObjectName, options: &QueueOptions) -> Op<Option<SqlError>> {
+    pub(crate) fn alter_queue(&mut self, name: &ObjectName, options: &QueueOptions) -> Op<Option<SqlError>> {
         self.require_writable()?;
         let (queue, object, old) = self.own_queue(name)?;
         self.lock_object(queue, LockMode::X, LockDuration::Transaction)?;
@@ -115,12 +115,12 @@ impl Tx<'_> {
 
     /// ALTER QUEUE ... REBUILD, REORGANIZE or MOVE TO: there is nothing to do for the emulator's storage, but
     /// the queue has to exist. Errors: 15151.
-    pub fn maintain_queue(&mut self, name: &ObjectName) -> Op<()> {
+    pub(crate) fn maintain_queue(&mut self, name: &ObjectName) -> Op<()> {
         self.own_queue(name).map(|_| ())
     }
 
     /// DROP QUEUE with its event notifications. Errors: 3716 while a service uses it, 15151.
-    pub fn drop_queue(&mut self, name: &ObjectName) -> Op<()> {
+    pub(crate) fn drop_queue(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let refused = |_| errors::not_found_or_denied("drop", "queue", &name.to_string());
         let queue =
@@ -137,7 +137,7 @@ impl Tx<'_> {
     }
 
     /// The queue of that name. Errors: 208, 911, 916.
-    pub fn resolve_queue(&self, name: &ObjectName) -> Op<QueueKey> {
+    pub(crate) fn resolve_queue(&self, name: &ObjectName) -> Op<QueueKey> {
         match self.find_object(name)? {
             Some((queue, object)) if matches!(object.kind, ObjectKind::Queue(_)) => Ok(queue),
             _ => Err(errors::invalid_object(&name.to_string()).into()),
@@ -147,26 +147,10 @@ impl Tx<'_> {
     /// The rows of a queue for SELECT, oldest first, in any status. Errors: 229 (U-11: it needs SELECT, RECEIVE or
     /// CONTROL on the queue; the manual's page on GRANT lists SELECT for queues). Depending on the hint, waits for
     /// transactions that have sent to the queue or received from it.
-    pub fn queue_rows(&mut self, queue: QueueKey, hint: ReadHint) -> Op<Vec<QueuedMessage>> {
+    pub(crate) fn queue_rows(&mut self, queue: QueueKey, hint: ReadHint) -> Op<Vec<QueuedMessage>> {
         self.read_queue(queue, hint, |tx| {
             let messages = tx.state().queues.get(&queue).into_iter().flat_map(QueueState::messages);
             messages.filter_map(|message| tx.state().queue_row(message)).collect()
-        })
-    }
-
-    /// The first rows in the order SELECT lists them (M060), without reading the others. `order` defines how SQL Server
-    /// sorts identifiers.
-    pub fn first_queue_rows(
-        &mut self,
-        queue: QueueKey,
-        hint: ReadHint,
-        limit: usize,
-        order: fn(&Uuid) -> [u8; 16],
-    ) -> Op<Vec<QueuedMessage>> {
-        self.read_queue(queue, hint, |tx| {
-            let Some(rows) = tx.state().queues.get(&queue) else { return Vec::new() };
-            let first = rows.first(limit, |message| tx.listed_place(message, order)).into_iter();
-            first.filter_map(|message| tx.state().queue_row(message)).collect()
         })
     }
 

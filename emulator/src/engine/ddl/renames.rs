@@ -19,7 +19,7 @@ impl Tx<'_> {
     /// # Errors
     /// 15151 when schema or object are missing or may not be changed; 15347 for a trigger, which follows its
     /// table; 15349 for a shipped object; 15530 when the schema has the name already; 3930.
-    pub fn transfer_object(&mut self, schema: &str, name: &ObjectName) -> Op<()> {
+    pub(crate) fn transfer_object(&mut self, schema: &str, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
 
@@ -67,7 +67,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15001 for a shipped object; 15225 without ALTER on it; 15335 when the name is taken; 3930.
-    pub fn rename_object(&mut self, key: ObjectKey, new_name: &str) -> Op<()> {
+    pub(crate) fn rename_object(&mut self, key: ObjectKey, new_name: &str) -> Op<()> {
         self.require_writable()?;
         let Some(object) = self.state().object(key).cloned() else { return Ok(()) };
         if object.is_system {
@@ -87,7 +87,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15225, as for an object that is missing.
-    pub fn require_rename(&self, key: ObjectKey) -> Result<(), SqlError> {
+    pub(crate) fn require_rename(&self, key: ObjectKey) -> Result<(), SqlError> {
         if self.has_permission(Permission::Alter, Securable::Object(key.database, key.object)) {
             return Ok(());
         }

@@ -16,7 +16,7 @@ const LONGEST_CLAUSE: usize = 256;
 
 /// Clauses of CREATE and ALTER ROUTE. `None` means that the clause was omitted, so ALTER keeps the current value.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct RouteOptions {
+pub(crate) struct RouteOptions {
     /// SERVICE_NAME
     pub service_name: Option<String>,
     /// BROKER_INSTANCE
@@ -31,7 +31,7 @@ pub struct RouteOptions {
 
 impl Tx<'_> {
     /// CREATE ROUTE. Errors: 262, 2714 (U-37), 9659 to 9662, 9743 to 9747, 15151.
-    pub fn create_route(&mut self, name: &str, owner: Option<&str>, options: &RouteOptions) -> Op<()> {
+    pub(crate) fn create_route(&mut self, name: &str, owner: Option<&str>, options: &RouteOptions) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         self.require(Permission::CreateRoute, Securable::Database(database))?;
@@ -57,7 +57,7 @@ impl Tx<'_> {
     }
 
     /// ALTER ROUTE. Errors: as for CREATE ROUTE, 15151.
-    pub fn alter_route(&mut self, name: &str, options: &RouteOptions) -> Op<()> {
+    pub(crate) fn alter_route(&mut self, name: &str, options: &RouteOptions) -> Op<()> {
         self.require_writable()?;
         let old = self.own_route(name, "alter")?;
         let route = changed(&old, options, self.now())?;
@@ -66,7 +66,7 @@ impl Tx<'_> {
     }
 
     /// DROP ROUTE. Errors: 15151.
-    pub fn drop_route(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_route(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let old = self.own_route(name, "drop")?;
         self.drop_permissions_on(Securable::Route(self.database(), old.id));
@@ -75,7 +75,7 @@ impl Tx<'_> {
     }
 
     /// CREATE REMOTE SERVICE BINDING. Errors: 262, 2714 (U-37), 9619, 15151, 28083.
-    pub fn create_remote_service_binding(
+    pub(crate) fn create_remote_service_binding(
         &mut self,
         name: &str,
         owner: Option<&str>,
@@ -108,7 +108,7 @@ impl Tx<'_> {
     }
 
     /// ALTER REMOTE SERVICE BINDING; `None` keeps the current value. Errors: 15151, 28083.
-    pub fn alter_remote_service_binding(
+    pub(crate) fn alter_remote_service_binding(
         &mut self,
         name: &str,
         user: Option<&str>,
@@ -126,7 +126,7 @@ impl Tx<'_> {
     }
 
     /// DROP REMOTE SERVICE BINDING. Errors: 15151.
-    pub fn drop_remote_service_binding(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_remote_service_binding(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let old = self.own_binding(name, "drop")?;
         self.drop_permissions_on(Securable::Binding(self.database(), old.id));

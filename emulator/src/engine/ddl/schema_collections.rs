@@ -15,7 +15,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 6348 when the name is taken; any error in the schemas; 262, 2760, 3930.
-    pub fn create_schema_collection(&mut self, name: &ObjectName, text: &str) -> Op<()> {
+    pub(crate) fn create_schema_collection(&mut self, name: &ObjectName, text: &str) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         let schema = self.schema_for_new(database, name)?;
@@ -36,7 +36,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 6347 when the collection does not exist or permission is missing; any error in the schemas; 3930.
-    pub fn add_to_schema_collection(&mut self, name: &ObjectName, text: &str) -> Op<()> {
+    pub(crate) fn add_to_schema_collection(&mut self, name: &ObjectName, text: &str) -> Op<()> {
         self.require_writable()?;
         let missing =
             || SqlError::new(6347, format!("there is no collection '{name}', or no right to alter it"));
@@ -51,7 +51,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151 when the collection does not exist or permission is missing; 6328 while it is in use; 3930.
-    pub fn drop_schema_collection(&mut self, name: &ObjectName) -> Op<()> {
+    pub(crate) fn drop_schema_collection(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         let found = self.find_schema_collection(database, name);
@@ -71,7 +71,7 @@ impl Tx<'_> {
     }
 
     /// The collection of that name.
-    pub fn find_schema_collection(
+    pub(crate) fn find_schema_collection(
         &self,
         database: DatabaseId,
         name: &ObjectName,

@@ -12,7 +12,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 2714 when the name is taken; 15151 for an unknown owner; 262 without CREATE SCHEMA; 3930.
-    pub fn create_schema(&mut self, name: &str, authorization: Option<&str>) -> Op<()> {
+    pub(crate) fn create_schema(&mut self, name: &str, authorization: Option<&str>) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         self.require(Permission::CreateSchema, Securable::Database(database))?;
@@ -30,7 +30,7 @@ impl Tx<'_> {
     /// # Errors
     /// 15151 when there is none, it is built in, or CONTROL on it is missing; 3729 when something is in it;
     /// 3930.
-    pub fn drop_schema(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_schema(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         let refused = || errors::not_found_or_denied("drop", "schema", name);
@@ -60,7 +60,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151 when the schema or the owner is unknown, or permission is missing; 3930.
-    pub fn set_schema_owner(&mut self, name: &str, owner: &str) -> Op<()> {
+    pub(crate) fn set_schema_owner(&mut self, name: &str, owner: &str) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         let schemas = &self.database_state(database).schemas;
@@ -82,7 +82,7 @@ impl Tx<'_> {
 
 impl Schema {
     /// Whether every database has it.
-    pub fn is_built_in(&self) -> bool {
+    pub(crate) fn is_built_in(&self) -> bool {
         self.id.0 < 5 || self.id.0 >= 16384
     }
 }

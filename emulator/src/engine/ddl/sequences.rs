@@ -19,7 +19,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 2714 when the name is taken; 2760 for an unknown schema; 262, 3930.
-    pub fn create_sequence(&mut self, name: &ObjectName, def: SequenceDef) -> Op<()> {
+    pub(crate) fn create_sequence(&mut self, name: &ObjectName, def: SequenceDef) -> Op<()> {
         let key = self.create_object(name, Permission::CreateTable, ObjectKind::Sequence(def))?;
         self.put_table(key, Some(TableData::new(&TableDef::default())));
         Ok(())
@@ -29,7 +29,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 208 when there is none, 11726 when the object is something else.
-    pub fn resolve_sequence(&self, name: &ObjectName) -> Result<(ObjectKey, SequenceDef), SqlError> {
+    pub(crate) fn resolve_sequence(&self, name: &ObjectName) -> Result<(ObjectKey, SequenceDef), SqlError> {
         let (key, object) = self.resolve_object(name)?;
         match object.kind {
             ObjectKind::Sequence(def) => Ok((key, def)),
@@ -41,7 +41,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 229 without ALTER; 3930.
-    pub fn alter_sequence(&mut self, key: ObjectKey, def: SequenceDef, restart: bool) -> Op<()> {
+    pub(crate) fn alter_sequence(&mut self, key: ObjectKey, def: SequenceDef, restart: bool) -> Op<()> {
         self.require_writable()?;
         self.require(Permission::Alter, Securable::Object(key.database, key.object))?;
         self.lock_object(key, LockMode::X, LockDuration::Transaction)?;
@@ -56,7 +56,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 3701 when the sequence does not exist or permission is missing; 3930.
-    pub fn drop_sequence(&mut self, name: &ObjectName) -> Op<()> {
+    pub(crate) fn drop_sequence(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let key = self.droppable(name, "sequence object", |kind| matches!(kind, ObjectKind::Sequence(_)))?;
         self.lock_object(key, LockMode::X, LockDuration::Transaction)?;
@@ -66,7 +66,7 @@ impl Tx<'_> {
     }
 
     /// The value given out last; `None` before the first.
-    pub fn last_of_sequence(&self, key: ObjectKey) -> Option<i64> {
+    pub(crate) fn last_of_sequence(&self, key: ObjectKey) -> Option<i64> {
         self.state().tables.get(&key)?.last_identity()
     }
 
@@ -74,7 +74,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 229 without UPDATE; 11728 at the end of a sequence that does not cycle.
-    pub fn next_of_sequence(&mut self, key: ObjectKey) -> Result<i64, SqlError> {
+    pub(crate) fn next_of_sequence(&mut self, key: ObjectKey) -> Result<i64, SqlError> {
         match self.range_of_sequence(key, 1)? {
             Some(range) => Ok(range.first),
             None => Err(errors::sequence_exhausted(self.state().object(key).map_or("", |it| &*it.name))),

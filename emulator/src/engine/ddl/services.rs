@@ -20,7 +20,7 @@ use crate::error::SqlError;
 
 /// A change of the contracts of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ContractChange {
+pub(crate) enum ContractChange {
     /// ADD CONTRACT
     Add(String),
     /// DROP CONTRACT
@@ -29,7 +29,7 @@ pub enum ContractChange {
 
 impl Tx<'_> {
     /// CREATE SERVICE. Errors: 262, 2714 (U-37), 8404, 15151, 911, 916.
-    pub fn create_service(
+    pub(crate) fn create_service(
         &mut self,
         name: &str,
         owner: Option<&str>,
@@ -61,7 +61,7 @@ impl Tx<'_> {
     /// ALTER SERVICE: changes the queue or the contracts. The service's messages move to the new queue; peers of
     /// dialogs on a dropped contract get -8469 (U-07, U-08). Errors: 8404, 8493, 9663, 15151, 911, 916. Waits until no
     /// session is receiving from the queues.
-    pub fn alter_service(
+    pub(crate) fn alter_service(
         &mut self,
         name: &str,
         queue: Option<&ObjectName>,
@@ -95,7 +95,7 @@ impl Tx<'_> {
 
     /// DROP SERVICE: removes its messages and conversations, and their peers get -8470. Errors: 3716 while a broker
     /// priority names it, 9663, 15151. Waits until no session is using the queue or one of the conversations.
-    pub fn drop_service(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_service(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let old = self.own_service(name, "drop")?;
         let database = self.database();

@@ -14,7 +14,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 2714 when the name is taken; 2760 for an unknown schema; 262, 3930.
-    pub fn create_synonym(&mut self, name: &ObjectName, base: ObjectName) -> Op<()> {
+    pub(crate) fn create_synonym(&mut self, name: &ObjectName, base: ObjectName) -> Op<()> {
         let ObjectName { database, schema, name: own } = base;
         let def = SynonymDef { database, schema, name: own };
         self.create_object(name, Permission::CreateTable, ObjectKind::Synonym(def)).map(drop)
@@ -24,7 +24,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 3701 when the synonym does not exist or permission is missing; 3930.
-    pub fn drop_synonym(&mut self, name: &ObjectName) -> Op<()> {
+    pub(crate) fn drop_synonym(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let key = self.droppable(name, "synonym", |kind| matches!(kind, ObjectKind::Synonym(_)))?;
         self.remove_object(key);
@@ -35,7 +35,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 5313 for a synonym whose object does not exist; 911, 916.
-    pub fn find_meant(&self, name: &ObjectName) -> Result<Option<(ObjectKey, Arc<Object>)>, SqlError> {
+    pub(crate) fn find_meant(&self, name: &ObjectName) -> Result<Option<(ObjectKey, Arc<Object>)>, SqlError> {
         let found = self.find_object(name)?;
         let Some(ObjectKind::Synonym(base)) = found.as_ref().map(|(_, object)| &object.kind) else {
             return Ok(found);

@@ -19,7 +19,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 2714 when the name is taken; 2760 for an unknown schema; 262 without CREATE TABLE; 3930.
-    pub fn create_table(&mut self, name: &ObjectName, mut def: TableDef) -> Op<TableKey> {
+    pub(crate) fn create_table(&mut self, name: &ObjectName, mut def: TableDef) -> Op<TableKey> {
         def.number_columns();
         let data = TableData::new(&def);
         let key = self.create_object(name, Permission::CreateTable, ObjectKind::Table(def))?;
@@ -31,7 +31,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 208 when the object does not exist or is not a table; 911, 916.
-    pub fn resolve_table(&self, name: &ObjectName) -> Result<(TableKey, Arc<Object>), SqlError> {
+    pub(crate) fn resolve_table(&self, name: &ObjectName) -> Result<(TableKey, Arc<Object>), SqlError> {
         let (key, object) = self.resolve_object(name)?;
         match object.kind {
             ObjectKind::Table(_) => Ok((key, object)),
@@ -43,7 +43,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 4701 when the object does not exist; 4708 when it is not a table; 911, 916.
-    pub fn table_to_truncate(&self, name: &ObjectName) -> Result<TableKey, SqlError> {
+    pub(crate) fn table_to_truncate(&self, name: &ObjectName) -> Result<TableKey, SqlError> {
         let title = name.to_string();
         let (key, object) = self.find_object(name)?.ok_or_else(|| errors::cannot_truncate_missing(&title))?;
         match &object.kind {
@@ -56,7 +56,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 4902 when the object does not exist; 4909 when it is not a table; 911, 916.
-    pub fn table_to_alter(&self, name: &ObjectName) -> Result<(TableKey, Arc<Object>), SqlError> {
+    pub(crate) fn table_to_alter(&self, name: &ObjectName) -> Result<(TableKey, Arc<Object>), SqlError> {
         let title = name.to_string();
         let (key, object) = self.find_object(name)?.ok_or_else(|| errors::cannot_alter_missing(&title))?;
         match &object.kind {
@@ -66,7 +66,7 @@ impl Tx<'_> {
     }
 
     /// The definition of a table that exists.
-    pub fn table_def(&self, table: TableKey) -> Option<&TableDef> {
+    pub(crate) fn table_def(&self, table: TableKey) -> Option<&TableDef> {
         match &self.state().object(table)?.kind {
             ObjectKind::Table(def) => Some(def),
             _ => None,
@@ -77,7 +77,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 229 without ALTER; 2627 or 2601 when the new definition causes duplicate keys; any error from `convert`; 3930.
-    pub fn alter_table(
+    pub(crate) fn alter_table(
         &mut self,
         table: TableKey,
         mut def: TableDef,
@@ -111,7 +111,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 3701 when there is no such table or permission is missing; 3726 when other tables refer to it; 3930.
-    pub fn drop_table(&mut self, name: &ObjectName) -> Op<()> {
+    pub(crate) fn drop_table(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let key = self.droppable(name, "table", |kind| matches!(kind, ObjectKind::Table(_)))?;
         if let Some(constraint) = self.foreign_reference_to(key) {
@@ -137,7 +137,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 229 without ALTER; 3930.
-    pub fn truncate_table(&mut self, table: TableKey) -> Op<()> {
+    pub(crate) fn truncate_table(&mut self, table: TableKey) -> Op<()> {
         self.require_writable()?;
         self.require_on_table(Permission::Alter, table)?;
         if let Some(constraint) = self.foreign_reference_to(table) {
@@ -152,7 +152,7 @@ impl Tx<'_> {
     }
 
     /// The next value for `rowversion` columns of the table's database. It is consumed even if the statement is undone.
-    pub fn next_row_version(&mut self, database: DatabaseId) -> u64 {
+    pub(crate) fn next_row_version(&mut self, database: DatabaseId) -> u64 {
         let Some(database) = self.core.state.databases.get_mut(&database) else { return 0 };
         database.row_version += 1;
         database.row_version
@@ -186,7 +186,7 @@ impl Tx<'_> {
 
     /// The next value of a table's identity column; `None` if it has none. A value is used up even when the
     /// statement is undone, unless it is beyond the column's type.
-    pub fn next_identity(&mut self, table: TableKey) -> Option<i64> {
+    pub(crate) fn next_identity(&mut self, table: TableKey) -> Option<i64> {
         let def = self.table_def(table)?;
         let (place, (seed, increment)) = def.identity()?;
         let ty = def.columns[place].column.ty;
@@ -199,7 +199,7 @@ impl Tx<'_> {
     }
 
     /// Records a value written into the identity column under IDENTITY_INSERT. Later values continue from the greatest.
-    pub fn note_identity(&mut self, table: TableKey, value: i64) {
+    pub(crate) fn note_identity(&mut self, table: TableKey, value: i64) {
         let Some((_, (_, increment))) = self.table_def(table).and_then(TableDef::identity) else { return };
         let Some(data) = self.core.state.tables.get_mut(&table) else { return };
         let further =
@@ -213,7 +213,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 229
-    pub fn require_on_table(&self, permission: Permission, table: TableKey) -> Result<(), SqlError> {
+    pub(crate) fn require_on_table(&self, permission: Permission, table: TableKey) -> Result<(), SqlError> {
         if table.database == TEMPDB && self.is_own_temporary(table) {
             return Ok(());
         }

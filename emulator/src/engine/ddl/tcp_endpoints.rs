@@ -15,7 +15,7 @@ const MASTER: DatabaseId = DatabaseId(1);
 
 /// Options of CREATE and ALTER ENDPOINT. `None` means that the option was omitted, so ALTER keeps the current value.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct TcpEndpointOptions {
+pub(crate) struct TcpEndpointOptions {
     /// STATE
     pub state: Option<u8>,
     /// LISTENER_PORT
@@ -35,7 +35,7 @@ pub struct TcpEndpointOptions {
 impl Tx<'_> {
     /// CREATE ENDPOINT. `blank` has the defaults. Errors: 226 in a transaction, 297, 7862 for a second one,
     /// 15151, 15530 for a taken name, 28055 for a certificate that cannot be used.
-    pub fn create_tcp_endpoint(
+    pub(crate) fn create_tcp_endpoint(
         &mut self,
         name: &str,
         owner: Option<&str>,
@@ -69,7 +69,7 @@ impl Tx<'_> {
     }
 
     /// ALTER ENDPOINT. Errors: 226, 7863 when nothing is given, 15151, 28055.
-    pub fn alter_tcp_endpoint(&mut self, name: &str, options: &TcpEndpointOptions) -> Op<()> {
+    pub(crate) fn alter_tcp_endpoint(&mut self, name: &str, options: &TcpEndpointOptions) -> Op<()> {
         self.require_no_transaction("ALTER ENDPOINT")?;
         let old = self.own_endpoint(name, "alter")?;
         if *options == TcpEndpointOptions::default() {
@@ -81,7 +81,7 @@ impl Tx<'_> {
     }
 
     /// DROP ENDPOINT. Errors: 226, 15151.
-    pub fn drop_tcp_endpoint(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_tcp_endpoint(&mut self, name: &str) -> Op<()> {
         self.require_no_transaction("DROP ENDPOINT")?;
         let old = self.own_endpoint(name, "drop")?;
         self.drop_permissions_on(Securable::Endpoint(old.id));

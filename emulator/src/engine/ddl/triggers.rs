@@ -15,7 +15,7 @@ use crate::error::SqlError;
 
 /// How a trigger is defined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Definition {
+pub(crate) enum Definition {
     /// CREATE
     New,
     /// ALTER
@@ -31,7 +31,7 @@ impl Tx<'_> {
     /// 8197 if the target is not a table, 2103 for a schema other than the table's, 2714 for a taken name, 208 for
     /// ALTER of a trigger that does not exist, 2110 when it belongs to another table, 2111 for a second INSTEAD OF
     /// trigger of one action; 229 without ALTER on the table, 3930.
-    pub fn define_trigger(
+    pub(crate) fn define_trigger(
         &mut self,
         name: &ObjectName,
         table: &ObjectName,
@@ -77,7 +77,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 3701 when the trigger does not exist or the permission on its table is missing; 3930.
-    pub fn drop_trigger(&mut self, name: &ObjectName) -> Op<()> {
+    pub(crate) fn drop_trigger(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let refused = || errors::cannot_drop("trigger", &name.to_string());
         let (key, trigger) = self.find_trigger(name)?.ok_or_else(refused)?;
@@ -96,7 +96,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 229 without ALTER on the table; the error from `missing`; 3930.
-    pub fn switch_triggers(
+    pub(crate) fn switch_triggers(
         &mut self,
         table: TableKey,
         names: Option<&[ObjectName]>,
@@ -132,7 +132,12 @@ impl Tx<'_> {
     /// # Errors
     /// 15165 for an unknown trigger, 15125 when the action does not fire it, 15133 for an INSTEAD OF trigger, 15130
     /// when the position is taken; 229, 3930.
-    pub fn place_trigger(&mut self, name: &ObjectName, place: TriggerPlace, action: RowAction) -> Op<()> {
+    pub(crate) fn place_trigger(
+        &mut self,
+        name: &ObjectName,
+        place: TriggerPlace,
+        action: RowAction,
+    ) -> Op<()> {
         self.require_writable()?;
         let title = name.to_string();
         let found = self.find_trigger(name)?.ok_or_else(|| errors::no_such_trigger(&title))?;

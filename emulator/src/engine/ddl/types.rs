@@ -16,7 +16,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 219 when the name is taken; 262, 2760, 3930.
-    pub fn create_type(&mut self, name: &ObjectName, mut kind: UserTypeKind) -> Op<()> {
+    pub(crate) fn create_type(&mut self, name: &ObjectName, mut kind: UserTypeKind) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         let schema = self.schema_for_new(database, name)?;
@@ -38,7 +38,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 218 when the type does not exist or permission is missing; 3732 while it is in use; 3930.
-    pub fn drop_type(&mut self, name: &ObjectName) -> Op<()> {
+    pub(crate) fn drop_type(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         let found = self.find_type(database, name);
@@ -55,7 +55,7 @@ impl Tx<'_> {
     }
 
     /// The alias or table type of that name.
-    pub fn find_type(&self, database: DatabaseId, name: &ObjectName) -> Option<Arc<UserType>> {
+    pub(crate) fn find_type(&self, database: DatabaseId, name: &ObjectName) -> Option<Arc<UserType>> {
         self.find_in_schema(database, name)
     }
 

@@ -14,7 +14,13 @@ impl Core {
     /// Fails the conversation at this endpoint with a broker error, as if the peer's broker had sent it (spec 4.5).
     /// `number` is the number in `sys.messages`; the Error message carries it negated. Returns whether the endpoint
     /// exists.
-    pub fn fail_conversation(&mut self, handle: Uuid, number: u32, text: &str, now: Timestamp) -> bool {
+    pub(crate) fn fail_conversation(
+        &mut self,
+        handle: Uuid,
+        number: u32,
+        text: &str,
+        now: Timestamp,
+    ) -> bool {
         let Some(database) = self.state().endpoints.get(handle).map(|endpoint| endpoint.database) else {
             return false;
         };

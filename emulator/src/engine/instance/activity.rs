@@ -8,11 +8,11 @@ use crate::value::Timestamp;
 
 /// What a session is doing: shared by the session and the engine.
 #[derive(Debug, Default)]
-pub struct Activity(Mutex<Option<Request>>);
+pub(crate) struct Activity(Mutex<Option<Request>>);
 
 /// A request that is running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Request {
+pub(crate) struct Request {
     /// When it came in.
     pub started: Timestamp,
     /// The running statement.
@@ -23,31 +23,31 @@ pub struct Request {
 
 impl Activity {
     /// Records the start of a request.
-    pub fn begin(&self, now: Timestamp) {
+    pub(crate) fn begin(&self, now: Timestamp) {
         *self.request() = Some(Request { started: now, command: "", waiting_since: None });
     }
 
     /// Records the statement that the request is now running.
-    pub fn run(&self, command: &'static str) {
+    pub(crate) fn run(&self, command: &'static str) {
         if let Some(request) = self.request().as_mut() {
             request.command = command;
         }
     }
 
     /// Records that the request started waiting, or resumed if `since` is `None`.
-    pub fn wait(&self, since: Option<Timestamp>) {
+    pub(crate) fn wait(&self, since: Option<Timestamp>) {
         if let Some(request) = self.request().as_mut() {
             request.waiting_since = since;
         }
     }
 
     /// Records the end of the request.
-    pub fn end(&self) {
+    pub(crate) fn end(&self) {
         *self.request() = None;
     }
 
     /// The running request.
-    pub fn current(&self) -> Option<Request> {
+    pub(crate) fn current(&self) -> Option<Request> {
         *self.request()
     }
 

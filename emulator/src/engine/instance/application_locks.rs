@@ -13,7 +13,7 @@ use crate::engine::state::ids::{SessionId, TxnId};
 
 /// The owner of an application lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LockOwner {
+pub(crate) enum LockOwner {
     /// The transaction. The lock is released when the transaction ends.
     Transaction,
     /// The session. The lock is held until the session closes, is reset or releases it.
@@ -27,7 +27,7 @@ impl Tx<'_> {
     /// # Errors
     /// 1205, 1222 as for any lock; 40510 if a session requests a stronger mode than it holds while others also hold the
     /// lock.
-    pub fn lock_application(&mut self, name: &str, mode: LockMode, owner: LockOwner) -> Op<()> {
+    pub(crate) fn lock_application(&mut self, name: &str, mode: LockMode, owner: LockOwner) -> Op<()> {
         let resource = self.application(name);
         let transaction = self.transaction();
         if owner == LockOwner::Transaction {
@@ -49,28 +49,28 @@ impl Tx<'_> {
     }
 
     /// Releases one request for an application lock. Returns `false` if the lock is not held.
-    pub fn unlock_application(&mut self, name: &str, owner: LockOwner) -> bool {
+    pub(crate) fn unlock_application(&mut self, name: &str, owner: LockOwner) -> bool {
         let resource = self.application(name);
         let own = self.owner_of(owner);
         self.core.locks.give_up(own, &resource)
     }
 
     /// The mode in which an application lock is held.
-    pub fn application_lock(&mut self, name: &str, owner: LockOwner) -> Option<LockMode> {
+    pub(crate) fn application_lock(&mut self, name: &str, owner: LockOwner) -> Option<LockMode> {
         let resource = self.application(name);
         let own = self.owner_of(owner);
         self.core.locks.held(own, &resource)
     }
 
     /// Whether an application lock could be granted immediately.
-    pub fn can_lock_application(&mut self, name: &str, mode: LockMode, owner: LockOwner) -> bool {
+    pub(crate) fn can_lock_application(&mut self, name: &str, mode: LockMode, owner: LockOwner) -> bool {
         let resource = self.application(name);
         let own = self.owner_of(owner);
         self.core.locks.could_acquire(own, &resource, mode)
     }
 
     /// Whether an explicit transaction is open. Only an explicit transaction can own an application lock.
-    pub fn is_in_transaction(&self) -> bool {
+    pub(crate) fn is_in_transaction(&self) -> bool {
         self.transaction.explicit
     }
 

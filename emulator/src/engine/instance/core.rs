@@ -54,7 +54,7 @@ impl Default for CoreOptions {
 
 /// A lock as `sys.dm_tran_locks` shows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LockInfo {
+pub(crate) struct LockInfo {
     /// The session that holds or requests it.
     pub session: SessionId,
     /// What is locked.
@@ -66,7 +66,7 @@ pub struct LockInfo {
 }
 
 /// The whole instance.
-pub struct Core {
+pub(crate) struct Core {
     pub(in crate::engine) options: CoreOptions,
     pub(crate) size_limit: SizeLimit,
     pub(crate) conditions: Conditions,
@@ -96,7 +96,7 @@ pub struct Core {
 
 impl Core {
     /// An instance with the databases master, tempdb, model and msdb and the login sa.
-    pub fn new(options: CoreOptions, ids: Box<dyn IdSource + Send>, now: Timestamp) -> Core {
+    pub(crate) fn new(options: CoreOptions, ids: Box<dyn IdSource + Send>, now: Timestamp) -> Core {
         let mut core = Core {
             options,
             size_limit: SizeLimit::DEFAULT,
@@ -123,7 +123,7 @@ impl Core {
 
     /// Returns the sessions whose wait may be over. The caller must notify them after calling any method of this type.
     /// Each then retries its operation.
-    pub fn take_wakes(&mut self) -> Vec<SessionId> {
+    pub(crate) fn take_wakes(&mut self) -> Vec<SessionId> {
         self.collect_wakes();
         if self.wakes.is_empty() {
             return Vec::new();
@@ -132,23 +132,13 @@ impl Core {
     }
 
     /// Read access to the instance's stored state.
-    pub fn state(&self) -> &State {
+    pub(crate) fn state(&self) -> &State {
         &self.state
     }
 
     /// The settings.
-    pub fn options(&self) -> &CoreOptions {
+    pub(crate) fn options(&self) -> &CoreOptions {
         &self.options
-    }
-
-    /// Every lock held or waited for, in order of the transactions.
-    pub fn locks(&self) -> Vec<LockInfo> {
-        let all = self.locks.list().into_iter();
-        all.filter_map(|(owner, resource, mode, granted)| {
-            let session = self.session_of(owner)?;
-            Some(LockInfo { session, resource, mode, granted })
-        })
-        .collect()
     }
 
     /// Fails with 976 if the fault plan has made the database unreadable.

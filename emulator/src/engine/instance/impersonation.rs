@@ -16,7 +16,7 @@ impl Core {
     ///
     /// # Errors
     /// 15406 when it does not exist, is disabled, or IMPERSONATE is missing.
-    pub fn execute_as_login(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
+    pub(crate) fn execute_as_login(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
         let refused = || errors::cannot_impersonate("server", name);
         let login: Arc<Login> = self
@@ -39,7 +39,7 @@ impl Core {
     ///
     /// # Errors
     /// 15517 when it does not exist, is a role, is `dbo` without an owner, or IMPERSONATE is missing.
-    pub fn execute_as_user(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
+    pub(crate) fn execute_as_user(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
         let own = self.principal(call.session);
         let refused = || errors::cannot_impersonate("database", name);
@@ -82,7 +82,7 @@ impl Core {
 
     /// Impersonates a user without checking IMPERSONATE. This is for modules and activation with EXECUTE AS, where the
     /// permission was checked at creation.
-    pub fn push_context(&mut self, session: SessionId, principal: Principal) {
+    pub(crate) fn push_context(&mut self, session: SessionId, principal: Principal) {
         self.session_mut(session).contexts.push(Principal { confined: true, ..principal });
     }
 
@@ -101,7 +101,7 @@ impl Core {
     }
 
     /// How deep the impersonation is: 0 when the session acts as itself.
-    pub fn context_depth(&self, session: SessionId) -> usize {
+    pub(crate) fn context_depth(&self, session: SessionId) -> usize {
         self.sessions.get(&session).map_or(0, |session| session.contexts.len() - 1)
     }
 
@@ -109,7 +109,7 @@ impl Core {
     ///
     /// # Errors
     /// 15199 when the session has moved to another database since.
-    pub fn revert(&mut self, call: &Call) -> Result<(), SqlError> {
+    pub(crate) fn revert(&mut self, call: &Call) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
         let session = self.session_mut(call.session);
         let [.., outer, inner] = session.contexts.as_slice() else { return Ok(()) };

@@ -20,7 +20,7 @@ use crate::value::Timestamp;
 
 /// A running request as views show it.
 #[derive(Debug, Clone)]
-pub struct RequestRow {
+pub(crate) struct RequestRow {
     /// The session that runs it.
     pub session: SessionId,
     /// That session.
@@ -41,7 +41,7 @@ pub struct RequestRow {
 
 /// What a request waits for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WaitRow {
+pub(crate) struct WaitRow {
     /// The type of the wait, as `sys.dm_os_wait_stats` has it.
     pub kind: String,
     /// The name of the resource waited for, if it has one.
@@ -107,7 +107,7 @@ impl Tx<'_> {
     }
 
     /// The queue monitors of all databases.
-    pub fn monitors(&self) -> Vec<MonitorRow> {
+    pub(crate) fn monitors(&self) -> Vec<MonitorRow> {
         self.core.monitors()
     }
 
@@ -117,17 +117,17 @@ impl Tx<'_> {
     }
 
     /// The activated procedures that are running.
-    pub fn activated_tasks(&self) -> Vec<TaskRow> {
+    pub(crate) fn activated_tasks(&self) -> Vec<TaskRow> {
         self.core.activated_tasks()
     }
 
     /// The open sessions, each with its count of open transactions.
-    pub fn sessions(&self) -> impl Iterator<Item = (SessionId, &SessionInfo, i32)> {
+    pub(crate) fn sessions(&self) -> impl Iterator<Item = (SessionId, &SessionInfo, i32)> {
         self.core.sessions.iter().map(|(id, session)| (*id, &session.info, session.trancount))
     }
 
     /// Every lock held or waited for.
-    pub fn locks(&self) -> Vec<LockInfo> {
+    pub(crate) fn locks(&self) -> Vec<LockInfo> {
         // The calling transaction is not in the map of open transactions while it runs.
         let session_of = |owner| match owner == self.transaction() {
             true => Some(self.call().session),
@@ -141,17 +141,17 @@ impl Tx<'_> {
     }
 
     /// `@@SERVERNAME`
-    pub fn server_name(&self) -> &str {
+    pub(crate) fn server_name(&self) -> &str {
         &self.core.options().server_name
     }
 
     /// The request that a session is running.
-    pub fn request_of(&self, session: SessionId) -> Option<Request> {
+    pub(crate) fn request_of(&self, session: SessionId) -> Option<Request> {
         self.core.sessions.get(&session)?.activity.current()
     }
 
     /// The requests that are running, in order of their sessions.
-    pub fn requests(&self) -> Vec<RequestRow> {
+    pub(crate) fn requests(&self) -> Vec<RequestRow> {
         let locks = self.core.locks.list();
         let running = self.core.sessions.iter();
         running.filter_map(|(id, session)| self.request_row(*id, session, &locks)).collect()
@@ -188,19 +188,19 @@ impl Tx<'_> {
     }
 
     /// Wait statistics since the instance started.
-    pub fn wait_counts(&self) -> Vec<(String, WaitCount)> {
+    pub(crate) fn wait_counts(&self) -> Vec<(String, WaitCount)> {
         self.core.wait_statistics.all().map(|(kind, count)| (kind.to_owned(), count)).collect()
     }
 
     /// Whether the acting principal is a member of db_owner in that database.
-    pub fn is_db_owner(&self, database: DatabaseId) -> bool {
+    pub(crate) fn is_db_owner(&self, database: DatabaseId) -> bool {
         principals::is_member(self.state(), self.principal(), database, User::DB_OWNER)
     }
 }
 
 impl Core {
     /// Adds `took` to the statistics for the session's current wait type.
-    pub fn count_wait(&mut self, session: SessionId, took: Duration) {
+    pub(crate) fn count_wait(&mut self, session: SessionId, took: Duration) {
         let Some(session) = self.sessions.get(&session) else { return };
         if let Some(wait) = &session.wait {
             let kind = wait_row(&wait.on, session, &self.locks.list()).kind;

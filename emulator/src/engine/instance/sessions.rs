@@ -27,7 +27,7 @@ const FIRST_SPID: i16 = 51;
 
 /// The login details of a new session.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LoginInfo {
+pub(crate) struct LoginInfo {
     /// The login, verified before.
     pub login: LoginId,
     /// Database asked for; `None` means the login's default.
@@ -40,7 +40,7 @@ pub struct LoginInfo {
 
 /// A session as views and functions show it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SessionInfo {
+pub(crate) struct SessionInfo {
     /// `@@SPID`
     pub spid: i16,
     /// The login it was opened with (`ORIGINAL_LOGIN()`).
@@ -123,7 +123,7 @@ impl Core {
     ///
     /// # Errors
     /// 4060 when the database does not exist or cannot be entered by this login.
-    pub fn open_session(&mut self, login: &LoginInfo, now: Timestamp) -> Result<SessionId, SqlError> {
+    pub(crate) fn open_session(&mut self, login: &LoginInfo, now: Timestamp) -> Result<SessionId, SqlError> {
         let Some(known) = self.state.logins.get(login.login).cloned() else {
             return Err(errors::login_failed(""));
         };
@@ -173,14 +173,14 @@ impl Core {
     ///
     /// # Errors
     /// 18456 for any failure.
-    pub fn verify_login(&self, user: &str, password: &str) -> Result<LoginId, SqlError> {
+    pub(crate) fn verify_login(&self, user: &str, password: &str) -> Result<LoginId, SqlError> {
         let login = self.state.logins.find(&crate::engine::state::ids::FoldedName::new(user));
         let login = login.filter(|login| login.password.matches(password) && !login.disabled);
         login.map(|login| login.id).ok_or_else(|| errors::login_failed(user))
     }
 
     /// Ends a session. Its open transaction is rolled back, which counts for poison message handling (U-35).
-    pub fn close_session(&mut self, session: SessionId, now: Timestamp) {
+    pub(crate) fn close_session(&mut self, session: SessionId, now: Timestamp) {
         self.abandon_transaction(&Call { session, now });
         self.release_session_locks(session);
         self.drop_temporary_tables(session, now);
@@ -196,7 +196,7 @@ impl Core {
     /// # Errors
     /// 596 when it was killed or impersonates a user; 18456 when its login was disabled or dropped, or has another
     /// password; 4060 when its database cannot be entered any more.
-    pub fn reset_session(
+    pub(crate) fn reset_session(
         &mut self,
         call: &Call,
         home: DatabaseId,
@@ -237,32 +237,32 @@ impl Core {
     }
 
     /// A session that is open.
-    pub fn session(&self, id: SessionId) -> &SessionInfo {
+    pub(crate) fn session(&self, id: SessionId) -> &SessionInfo {
         &self.sessions.get(&id).expect("the owner of a session closes it last").info
     }
 
     /// The record in which an open session tracks its activity.
-    pub fn activity(&self, id: SessionId) -> Arc<Activity> {
+    pub(crate) fn activity(&self, id: SessionId) -> Arc<Activity> {
         Arc::clone(&self.sessions.get(&id).expect("the owner of a session closes it last").activity)
     }
 
     /// All open sessions in order of their opening.
-    pub fn sessions(&self) -> impl Iterator<Item = (SessionId, &SessionInfo)> {
+    pub(crate) fn sessions(&self) -> impl Iterator<Item = (SessionId, &SessionInfo)> {
         self.sessions.iter().map(|(id, session)| (*id, &session.info))
     }
 
     /// Whether the session was killed: its connection is to be closed.
-    pub fn is_killed(&self, session: SessionId) -> bool {
+    pub(crate) fn is_killed(&self, session: SessionId) -> bool {
         self.sessions.get(&session).is_some_and(|session| session.pending_abort == Some(PendingAbort::Killed))
     }
 
     /// The session's current security context.
-    pub fn principal(&self, session: SessionId) -> Principal {
+    pub(crate) fn principal(&self, session: SessionId) -> Principal {
         self.sessions.get(&session).expect("the owner of a session closes it last").principal()
     }
 
     /// `SET LOCK_TIMEOUT`; `None` waits without limit.
-    pub fn set_lock_timeout(&mut self, session: SessionId, timeout: Option<Duration>) {
+    pub(crate) fn set_lock_timeout(&mut self, session: SessionId, timeout: Option<Duration>) {
         self.session_mut(session).info.lock_timeout = timeout;
     }
 
@@ -272,7 +272,7 @@ impl Core {
     }
 
     /// `SET TRANSACTION ISOLATION LEVEL`
-    pub fn set_isolation(&mut self, session: SessionId, isolation: IsolationLevel) {
+    pub(crate) fn set_isolation(&mut self, session: SessionId, isolation: IsolationLevel) {
         self.session_mut(session).info.isolation = isolation;
     }
 
@@ -281,7 +281,7 @@ impl Core {
     /// # Errors
     /// 911 when it does not exist; 916 when the principal has no user there; 924 when it is in single-user mode and in
     /// use.
-    pub fn use_database(&mut self, call: &Call, name: &str) -> Result<Arc<str>, SqlError> {
+    pub(crate) fn use_database(&mut self, call: &Call, name: &str) -> Result<Arc<str>, SqlError> {
         self.raise_pending_abort(call)?;
         let found = self.state.database_by_name(name).ok_or_else(|| errors::no_database(name))?;
         let database = found.def.id;
@@ -303,7 +303,7 @@ impl Core {
     ///
     /// # Errors
     /// 6104 for the caller's own session; 6106 when there is no such session; 15247 unless the caller is a sysadmin.
-    pub fn kill(&mut self, call: &Call, spid: i16) -> Result<(), SqlError> {
+    pub(crate) fn kill(&mut self, call: &Call, spid: i16) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
         if !principals::is_sysadmin(&self.state, &self.principal(call.session)) {
             return Err(errors::action_denied());

@@ -15,7 +15,7 @@ const DB: DatabaseId = DatabaseId(5);
 fn with_ann(core: &mut Core) -> LoginId {
     let one = session(core);
     done(core, one, |tx| tx.create_login("ann", Secret::new("Pass"), None));
-    done(core, one, |tx| tx.create_user("ann", &UserFor::SameName, None));
+    done(core, one, |tx| tx.create_user("ann", &UserFor::Login("ann".into()), None));
     core.close_session(one, START);
     core.verify_login("ANN", "Pass").unwrap()
 }

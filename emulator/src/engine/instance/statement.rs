@@ -16,7 +16,7 @@ use crate::value::Timestamp;
 
 /// The calling session and the time of the call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Call {
+pub(crate) struct Call {
     /// The session; its security context is what permissions are checked for.
     pub session: SessionId,
     /// The time of the call.
@@ -25,7 +25,7 @@ pub struct Call {
 
 /// Why an operation inside a statement did not finish.
 #[derive(Debug)]
-pub enum Interrupt {
+pub(crate) enum Interrupt {
     /// It failed.
     Error(SqlError),
     /// It has to wait.
@@ -39,11 +39,11 @@ impl From<SqlError> for Interrupt {
 }
 
 /// What operations inside a statement return.
-pub type Op<T> = Result<T, Interrupt>;
+pub(crate) type Op<T> = Result<T, Interrupt>;
 
 /// Outcome of a statement that did not fail.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step<T> {
+pub(crate) enum Step<T> {
     /// It completed.
     Done(T),
     /// It was undone and must be run again when the wait is over.
@@ -52,7 +52,7 @@ pub enum Step<T> {
 
 /// What a session waits for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wait {
+pub(crate) struct Wait {
     /// The resource or condition waited for.
     pub on: WaitOn,
     /// End of the wait by LOCK_TIMEOUT (1222); `None` waits without limit.
@@ -61,7 +61,7 @@ pub struct Wait {
 
 /// The things a session waits for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum WaitOn {
+pub(crate) enum WaitOn {
     /// A lock. The request is in the queue of that resource.
     Lock(Resource),
     /// A message in the queue.
@@ -82,7 +82,7 @@ impl Core {
     /// Any error from `f`; 3930 when it has written in a doomed transaction; 1205 when the transaction was chosen as
     /// deadlock victim, here or since the last call; 596 when the session was killed. After 1205 and 596 the
     /// transaction is rolled back.
-    pub fn statement<T>(
+    pub(crate) fn statement<T>(
         &mut self,
         call: &Call,
         f: impl FnOnce(&mut Tx<'_>) -> Op<T>,
@@ -126,7 +126,7 @@ impl Core {
 
     /// Reads the catalog as the session sees it. `f` must not lock or change anything, because it does not run in a
     /// real transaction.
-    pub fn look<T>(&mut self, call: &Call, f: impl FnOnce(&mut Tx<'_>) -> T) -> T {
+    pub(crate) fn look<T>(&mut self, call: &Call, f: impl FnOnce(&mut Tx<'_>) -> T) -> T {
         let nothing = Transaction::new(TxnId(0), call.session, false);
         let mut tx = Tx::new(self, *call, nothing, None);
         // A killed session can outlive its database. It sees master until a statement fails with 596.
@@ -177,7 +177,7 @@ impl Core {
 
     /// Cancels the session's wait because its deadline has passed or its request was cancelled. Anything granted to it
     /// in the meantime goes to the next waiter.
-    pub fn cancel_wait(&mut self, session: SessionId) {
+    pub(crate) fn cancel_wait(&mut self, session: SessionId) {
         let Some(entry) = self.sessions.get_mut(&session) else { return };
         entry.wait = None;
         if let Some(id) = entry.transaction {

@@ -68,7 +68,7 @@ impl Core {
     ///
     /// # Errors
     /// 1205 or 596 if the session was aborted while it was not running.
-    pub fn begin(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
+    pub(crate) fn begin(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
         self.raise_pending_abort(call)?;
         self.cancel_wait(call.session);
         let descriptor = if self.trancount(call.session) == 0 {
@@ -89,7 +89,7 @@ impl Core {
     /// # Errors
     /// 3902 without a transaction; 3930 when it is doomed; 1205 or 596 if the session was aborted while it was not
     /// running.
-    pub fn commit(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
+    pub(crate) fn commit(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
         self.raise_pending_abort(call)?;
         self.cancel_wait(call.session);
         let Some(id) = self.explicit_transaction(call.session) else { return Err(errors::no_commit()) };
@@ -113,7 +113,7 @@ impl Core {
     /// # Errors
     /// 3903 without a transaction; 1205 or 596 if the session was aborted while it was not running, which has already
     /// ended the transaction.
-    pub fn rollback(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
+    pub(crate) fn rollback(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
         self.raise_pending_abort(call)?;
         self.cancel_wait(call.session);
         let Some(id) = self.explicit_transaction(call.session) else { return Err(errors::no_rollback()) };
@@ -128,7 +128,7 @@ impl Core {
     ///
     /// # Errors
     /// 628 without a transaction; 3930 when it is doomed.
-    pub fn save(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
+    pub(crate) fn save(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
         let locks = self.locks.mark();
         let Some(transaction) = self.open_transaction(call.session) else { return Err(errors::no_save()) };
@@ -149,7 +149,7 @@ impl Core {
     ///
     /// # Errors
     /// 3903 without a transaction; 3931 when it is doomed; 6401 when there is no savepoint of that name.
-    pub fn rollback_to(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
+    pub(crate) fn rollback_to(&mut self, call: &Call, name: &str) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
         let Some(id) = self.explicit_transaction(call.session) else { return Err(errors::no_rollback()) };
         let Some(transaction) = self.transactions.get_mut(&id) else { return Err(errors::no_rollback()) };
@@ -178,31 +178,32 @@ impl Core {
     }
 
     /// Whether a savepoint of that name is set in the session's transaction.
-    pub fn has_savepoint(&self, session: SessionId, name: &str) -> bool {
+    #[cfg(test)]
+    pub(crate) fn has_savepoint(&self, session: SessionId, name: &str) -> bool {
         let wanted = significant(name);
         let transaction = self.explicit_transaction(session).and_then(|id| self.transactions.get(&id));
         transaction.is_some_and(|it| it.savepoints.iter().any(|savepoint| savepoint.name == wanted))
     }
 
     /// `@@TRANCOUNT`
-    pub fn trancount(&self, session: SessionId) -> i32 {
+    pub(crate) fn trancount(&self, session: SessionId) -> i32 {
         self.sessions.get(&session).map_or(0, |session| session.trancount)
     }
 
     /// `XACT_STATE()`: 1 with an open transaction, -1 with a doomed one, 0 without one.
-    pub fn xact_state(&self, session: SessionId) -> i8 {
+    pub(crate) fn xact_state(&self, session: SessionId) -> i8 {
         let transaction = self.explicit_transaction(session).and_then(|id| self.transactions.get(&id));
         transaction.map_or(0, |transaction| if transaction.doomed { -1 } else { 1 })
     }
 
     /// Descriptor of the session's explicit transaction.
-    pub fn descriptor(&self, session: SessionId) -> Option<u64> {
+    pub(crate) fn descriptor(&self, session: SessionId) -> Option<u64> {
         self.explicit_transaction(session).map(|id| id.0)
     }
 
     /// Dooms the session's transaction, so that it allows only reads and a rollback. Does nothing without a
     /// transaction.
-    pub fn doom(&mut self, session: SessionId) {
+    pub(crate) fn doom(&mut self, session: SessionId) {
         if let Some(transaction) = self.open_transaction(session) {
             transaction.doomed = true;
         }

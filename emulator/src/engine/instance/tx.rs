@@ -34,7 +34,7 @@ use crate::engine::state::{DatabaseState, Row, State, TableData, UndoableEntity}
 
 /// The security context of an operation in one database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Principal {
+pub(crate) struct Principal {
     /// The login; `None` for a user without login that is impersonated.
     pub login: Option<LoginId>,
     /// The database the user belongs to, which is the current one.
@@ -47,7 +47,7 @@ pub struct Principal {
 }
 
 /// The running operation. It ends when the function that received it returns.
-pub struct Tx<'a> {
+pub(crate) struct Tx<'a> {
     pub(in crate::engine) core: &'a mut Core,
     pub(in crate::engine) transaction: Transaction,
     call: Call,
@@ -103,7 +103,7 @@ impl<'a> Tx<'a> {
 
     /// Sets the module whose own text the operation belongs to. The operation may use the objects of that module's
     /// owner (ownership chaining).
-    pub fn run_in_module(&mut self, module: Option<ObjectKey>) {
+    pub(crate) fn run_in_module(&mut self, module: Option<ObjectKey>) {
         self.module = module;
     }
 
@@ -134,12 +134,12 @@ impl<'a> Tx<'a> {
     }
 
     /// The module whose own text is running.
-    pub fn module(&self) -> Option<ObjectKey> {
+    pub(crate) fn module(&self) -> Option<ObjectKey> {
         self.module
     }
 
     /// The time of the call.
-    pub fn now(&self) -> Timestamp {
+    pub(crate) fn now(&self) -> Timestamp {
         self.call.now
     }
 
@@ -149,27 +149,27 @@ impl<'a> Tx<'a> {
     }
 
     /// The calling session and the time of the call.
-    pub fn call(&self) -> Call {
+    pub(crate) fn call(&self) -> Call {
         self.call
     }
 
     /// The security context of the operation.
-    pub fn principal(&self) -> &Principal {
+    pub(crate) fn principal(&self) -> &Principal {
         &self.principal
     }
 
     /// The current database.
-    pub fn database(&self) -> DatabaseId {
+    pub(crate) fn database(&self) -> DatabaseId {
         self.principal.database
     }
 
     /// A new uuid.
-    pub fn new_uuid(&mut self) -> Uuid {
+    pub(crate) fn new_uuid(&mut self) -> Uuid {
         self.core.ids.uuid()
     }
 
     /// Read access to the instance's stored state.
-    pub fn state(&self) -> &State {
+    pub(crate) fn state(&self) -> &State {
         &self.core.state
     }
 
@@ -179,7 +179,7 @@ impl<'a> Tx<'a> {
     }
 
     /// The transaction's id.
-    pub fn transaction(&self) -> TxnId {
+    pub(crate) fn transaction(&self) -> TxnId {
         self.transaction.id
     }
 
@@ -193,7 +193,7 @@ impl<'a> Tx<'a> {
     /// # Errors
     /// 1205 when waiting would close a cycle and this transaction is the cheapest to roll back; 1222 when it
     /// would have to wait and LOCK_TIMEOUT is 0.
-    pub fn lock(&mut self, resource: Resource, mode: LockMode, duration: LockDuration) -> Op<()> {
+    pub(crate) fn lock(&mut self, resource: Resource, mode: LockMode, duration: LockDuration) -> Op<()> {
         match self.core.locks.acquire(self.transaction.id, &resource, mode, duration) {
             Acquired::Granted => return Ok(()),
             Acquired::Queued => self.resolve_deadlocks()?,
@@ -203,7 +203,7 @@ impl<'a> Tx<'a> {
     }
 
     /// Takes a lock if that is possible without waiting.
-    pub fn try_lock(&mut self, resource: Resource, mode: LockMode, duration: LockDuration) -> bool {
+    pub(crate) fn try_lock(&mut self, resource: Resource, mode: LockMode, duration: LockDuration) -> bool {
         self.core.locks.try_acquire(self.transaction.id, &resource, mode, duration)
     }
 
@@ -211,7 +211,12 @@ impl<'a> Tx<'a> {
     ///
     /// # Errors
     /// As [`Tx::lock`].
-    pub fn lock_object(&mut self, object: ObjectKey, mode: LockMode, duration: LockDuration) -> Op<()> {
+    pub(crate) fn lock_object(
+        &mut self,
+        object: ObjectKey,
+        mode: LockMode,
+        duration: LockDuration,
+    ) -> Op<()> {
         self.lock(Resource::Object(object), mode, duration)
     }
 

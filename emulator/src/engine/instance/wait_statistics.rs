@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// The waits of one type.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct WaitCount {
+pub(crate) struct WaitCount {
     /// The number of waits.
     pub waits: i64,
     /// The total wait time.

@@ -23,7 +23,7 @@ const MOST_FILES: usize = 1000;
 /// The source of a certificate's private key and its future protection. Passwords are in plain text and are not
 /// printed.
 #[derive(Clone, Copy)]
-pub enum KeySource<'a> {
+pub(crate) enum KeySource<'a> {
     /// There is none.
     None,
     /// It was made together with the certificate.
@@ -33,7 +33,7 @@ pub enum KeySource<'a> {
 }
 
 /// CREATE CERTIFICATE.
-pub struct NewCertificate<'a> {
+pub(crate) struct NewCertificate<'a> {
     /// Its name.
     pub name: &'a str,
     /// AUTHORIZATION
@@ -50,7 +50,7 @@ pub struct NewCertificate<'a> {
 
 /// ALTER CERTIFICATE. It holds passwords in plain text, so it is not printed.
 #[derive(Clone, Copy)]
-pub enum CertificateChange<'a> {
+pub(crate) enum CertificateChange<'a> {
     /// ACTIVE FOR BEGIN_DIALOG
     Active(bool),
     /// REMOVE PRIVATE KEY
@@ -87,7 +87,7 @@ impl Tx<'_> {
     /// CREATE CERTIFICATE. Errors: 262, 15151, 15208 and 15465 about a key's file, 15232 when the name is
     /// taken or the certificate is here already, 15353 for an owner that cannot own one, 15474, 15581, 33062,
     /// 33064.
-    pub fn create_certificate(&mut self, new: NewCertificate<'_>) -> Op<()> {
+    pub(crate) fn create_certificate(&mut self, new: NewCertificate<'_>) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         self.require(Permission::CreateCertificate, Securable::Database(database))?;
@@ -118,7 +118,7 @@ impl Tx<'_> {
 
     /// ALTER CERTIFICATE. Errors: 15151, 15208, 15332 when there is a private key already, 15465, 15474, 15563
     /// when there is none, 15581, 33062, 33064.
-    pub fn alter_certificate(&mut self, name: &str, change: CertificateChange<'_>) -> Op<()> {
+    pub(crate) fn alter_certificate(&mut self, name: &str, change: CertificateChange<'_>) -> Op<()> {
         self.require_writable()?;
         let old = self.own_certificate(name, Permission::Alter, "alter")?;
         let mut changed = Certificate::clone(&old);
@@ -142,7 +142,7 @@ impl Tx<'_> {
     }
 
     /// DROP CERTIFICATE. Errors: 15151.
-    pub fn drop_certificate(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_certificate(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let old = self.own_certificate(name, Permission::Control, "drop")?;
         self.drop_permissions_on(Securable::Certificate(self.database(), old.id));
@@ -153,7 +153,7 @@ impl Tx<'_> {
     /// BACKUP CERTIFICATE TO FILE. `key` holds the file for the private key, the password to encrypt it with, and the
     /// password that currently protects the key. Errors: 15151, 15240 for a name that is taken or too many files, 15246
     /// without a private key, 15465, 15581, 33062, 33064.
-    pub fn back_up_certificate(
+    pub(crate) fn back_up_certificate(
         &mut self,
         name: &str,
         file: &str,
@@ -192,7 +192,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15208
-    pub fn certificate_in_file(&self, file: &str) -> Result<X509, SqlError> {
+    pub(crate) fn certificate_in_file(&self, file: &str) -> Result<X509, SqlError> {
         match self.core.certificate_files.get(file) {
             Some(CertificateFile::Certificate(found)) => Ok(found.clone()),
             _ => Err(certificate_errors::no_file(file)),

@@ -6,7 +6,7 @@ use crate::engine::state::ids::{FoldedName, LoginId};
 
 impl Login {
     /// Whether it was created FROM EXTERNAL PROVIDER.
-    pub fn is_external(&self) -> bool {
+    pub(crate) fn is_external(&self) -> bool {
         self.password.is_external()
     }
 }

@@ -9,7 +9,7 @@ use crate::error::SqlError;
 
 /// Which of the three statements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum GrantAction {
+pub(crate) enum GrantAction {
     /// GRANT
     Grant,
     /// GRANT ... WITH GRANT OPTION
@@ -27,7 +27,7 @@ impl Tx<'_> {
     /// # Errors
     /// 15151 for an unknown grantee or when the acting principal may not grant the permission; 3930. The caller checks
     /// whether the permission exists for that kind of securable.
-    pub fn change_permissions(
+    pub(crate) fn change_permissions(
         &mut self,
         action: GrantAction,
         permissions: &[Permission],

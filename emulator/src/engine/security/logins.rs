@@ -13,7 +13,7 @@ use crate::error::SqlError;
 
 /// The changes of ALTER LOGIN; `None` keeps the current value.
 #[derive(Debug, Clone, Default)]
-pub struct LoginChange {
+pub(crate) struct LoginChange {
     /// PASSWORD
     pub password: Option<Secret>,
     /// DEFAULT_DATABASE
@@ -29,7 +29,12 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15025 when the name is taken; 15247 without ALTER ANY LOGIN; 3930.
-    pub fn create_login(&mut self, name: &str, password: Secret, default_database: Option<&str>) -> Op<()> {
+    pub(crate) fn create_login(
+        &mut self,
+        name: &str,
+        password: Secret,
+        default_database: Option<&str>,
+    ) -> Op<()> {
         self.require_writable()?;
         self.require_login_admin()?;
         if self.state().logins.find(&FoldedName::new(name)).is_some() || ServerRole::by_name(name).is_some() {
@@ -58,7 +63,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151 when the login does not exist or permission is missing; 15025 when the new name is taken; 3930.
-    pub fn alter_login(&mut self, name: &str, change: LoginChange) -> Op<()> {
+    pub(crate) fn alter_login(&mut self, name: &str, change: LoginChange) -> Op<()> {
         self.require_writable()?;
         let missing = || errors::not_found_or_denied("alter", "login", name);
         let old = self.state().logins.find(&FoldedName::new(name)).cloned().ok_or_else(missing)?;
@@ -96,7 +101,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151; 15150 for sa; 15174 when it owns a database; 3930.
-    pub fn drop_login(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_login(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let missing = || errors::not_found_or_denied("drop", "login", name);
         let login = self.state().logins.find(&FoldedName::new(name)).cloned().ok_or_else(missing)?;
@@ -117,7 +122,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151 when the role or the member is unknown; 15247 unless the caller is a sysadmin; 15150 for sa; 3930.
-    pub fn alter_server_role(&mut self, role: &str, member: &str, add: bool) -> Op<()> {
+    pub(crate) fn alter_server_role(&mut self, role: &str, member: &str, add: bool) -> Op<()> {
         self.require_writable()?;
         let known = ServerRole::by_name(role)
             .ok_or_else(|| errors::not_found_or_denied("alter", "server role", role))?;

@@ -26,7 +26,7 @@ const PASSWORD_KINDS: usize = 3;
 
 /// ALTER MASTER KEY. It holds passwords in plain text, so it is not printed.
 #[derive(Clone, Copy)]
-pub enum MasterKeyChange<'a> {
+pub(crate) enum MasterKeyChange<'a> {
     /// REGENERATE WITH ENCRYPTION BY PASSWORD; with FORCE also when the old key cannot be used.
     Regenerate(&'a str, bool),
     /// ADD ENCRYPTION BY PASSWORD
@@ -65,7 +65,7 @@ impl State {
 impl Tx<'_> {
     /// CREATE MASTER KEY ENCRYPTION BY PASSWORD; the service master key protects it too. Errors: 15247,
     /// 15578, 33062, 33064.
-    pub fn create_master_key(&mut self, password: &str) -> Op<()> {
+    pub(crate) fn create_master_key(&mut self, password: &str) -> Op<()> {
         self.require_writable()?;
         if !self.may_use_master_key() {
             return Err(errors::action_denied().into());
@@ -80,7 +80,7 @@ impl Tx<'_> {
     }
 
     /// DROP MASTER KEY. Errors: 15151.
-    pub fn drop_master_key(&mut self) -> Op<()> {
+    pub(crate) fn drop_master_key(&mut self) -> Op<()> {
         self.require_writable()?;
         self.own_master_key("drop")?;
         self.drop_definition::<MasterKey>(MasterKey::ID);
@@ -88,7 +88,7 @@ impl Tx<'_> {
     }
 
     /// ALTER MASTER KEY. Errors: 15151, 33062, 33064, 15581 when the key is not open, 15558, 15579.
-    pub fn alter_master_key(&mut self, change: MasterKeyChange<'_>) -> Op<()> {
+    pub(crate) fn alter_master_key(&mut self, change: MasterKeyChange<'_>) -> Op<()> {
         self.require_writable()?;
         let old = self.own_master_key("alter")?;
         if let MasterKeyChange::Regenerate(password, _) | MasterKeyChange::AddPassword(password) = change {
@@ -121,7 +121,7 @@ impl Tx<'_> {
     }
 
     /// OPEN MASTER KEY: the session may use the key until it closes it or ends. Errors: 15151, 15313.
-    pub fn open_master_key(&mut self, password: &str) -> Op<()> {
+    pub(crate) fn open_master_key(&mut self, password: &str) -> Op<()> {
         let key = self.own_master_key("find")?;
         if !key.opens_with(password) {
             return Err(master_key_errors::wrong_decryptor().into());
@@ -133,7 +133,7 @@ impl Tx<'_> {
     }
 
     /// CLOSE MASTER KEY. Errors: 15151, 15315 when the session has not opened it.
-    pub fn close_master_key(&mut self) -> Op<()> {
+    pub(crate) fn close_master_key(&mut self) -> Op<()> {
         let key = self.state().master_key(self.database()).cloned();
         let key = key.ok_or_else(|| master_key_errors::missing("find"))?;
         let session = self.core.sessions.get_mut(&self.call().session);
@@ -145,7 +145,7 @@ impl Tx<'_> {
 
     /// BACKUP MASTER KEY TO FILE. Errors: 15151, 33062, 33064, 15581, 15240 for a name that is taken or one
     /// backup too many.
-    pub fn back_up_master_key(&mut self, file: &str, password: &str) -> Op<()> {
+    pub(crate) fn back_up_master_key(&mut self, file: &str, password: &str) -> Op<()> {
         let key = self.own_master_key("find")?;
         check_policy(password)?;
         self.require_open(&key)?;
@@ -160,7 +160,7 @@ impl Tx<'_> {
     /// RESTORE MASTER KEY FROM FILE. A database that had no key gets one that the service master key does not
     /// protect. Errors: 15247, 15317, 15466 for a wrong password, 33062, 33064, 15329 when the present key
     /// cannot be used.
-    pub fn restore_master_key(
+    pub(crate) fn restore_master_key(
         &mut self,
         file: &str,
         decryption: &str,

@@ -56,7 +56,7 @@ pub(in crate::engine) fn has_permission(
 
 /// Whether the principal may see that the securable exists: it owns it or has some permission that covers it.
 /// DENY VIEW DEFINITION hides it despite such a permission.
-pub fn can_see(state: &State, principal: &Principal, securable: Securable) -> bool {
+pub(crate) fn can_see(state: &State, principal: &Principal, securable: Securable) -> bool {
     const TELLING: [Permission; 11] = [
         Permission::Alter,
         Permission::Receive,

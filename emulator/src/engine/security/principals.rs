@@ -15,14 +15,14 @@ use crate::error::SqlError;
 
 impl Login {
     /// `sa`
-    pub const SA: LoginId = LoginId(1);
+    pub(crate) const SA: LoginId = LoginId(1);
     /// `public` at the server
-    pub const PUBLIC: LoginId = LoginId(2);
+    pub(crate) const PUBLIC: LoginId = LoginId(2);
 }
 
 impl Tx<'_> {
     /// The principal for the database user that a module with EXECUTE AS runs as.
-    pub fn impersonated(&self, database: DatabaseId, user: PrincipalId) -> Principal {
+    pub(crate) fn impersonated(&self, database: DatabaseId, user: PrincipalId) -> Principal {
         impersonated(self.state(), database, user)
     }
 
@@ -30,7 +30,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 229 for objects and services, 262 for databases, 297 for the server, 15247 otherwise.
-    pub fn require(&self, permission: Permission, securable: Securable) -> Result<(), SqlError> {
+    pub(crate) fn require(&self, permission: Permission, securable: Securable) -> Result<(), SqlError> {
         if self.has_permission(permission, securable) || self.is_chained(permission, securable) {
             return Ok(());
         }
@@ -68,7 +68,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151
-    pub fn require_for_ddl(
+    pub(crate) fn require_for_ddl(
         &self,
         any_of: &[Permission],
         securable: Securable,
@@ -83,12 +83,12 @@ impl Tx<'_> {
     }
 
     /// Whether the acting principal has the permission.
-    pub fn has_permission(&self, permission: Permission, securable: Securable) -> bool {
+    pub(crate) fn has_permission(&self, permission: Permission, securable: Securable) -> bool {
         permission_rule::has_permission(self.state(), self.principal(), permission, securable)
     }
 
     /// Whether the acting principal is that user or a member of that role, directly or through others.
-    pub fn is_member(&self, user_or_role: PrincipalId) -> bool {
+    pub(crate) fn is_member(&self, user_or_role: PrincipalId) -> bool {
         let principal = self.principal();
         is_member(self.state(), principal, principal.database, user_or_role)
     }
@@ -97,7 +97,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151
-    pub fn resolve_principal(&self, name: &str) -> Result<PrincipalId, SqlError> {
+    pub(crate) fn resolve_principal(&self, name: &str) -> Result<PrincipalId, SqlError> {
         let users = &self.database_state(self.database()).users;
         let found = users.find(&FoldedName::new(name));
         found.map(|user| user.id).ok_or_else(|| errors::not_found_or_denied("find", "user", name))
@@ -108,7 +108,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151
-    pub fn new_owner(&self, authorization: Option<&str>) -> Result<PrincipalId, SqlError> {
+    pub(crate) fn new_owner(&self, authorization: Option<&str>) -> Result<PrincipalId, SqlError> {
         let Some(name) = authorization else { return Ok(self.principal().user) };
         let owner = self.resolve_principal(name)?;
         let allowed = self.is_member(owner)

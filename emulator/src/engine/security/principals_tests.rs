@@ -17,7 +17,7 @@ const WHOLE: Securable = Securable::Database(DB);
 fn scene(core: &mut Core) -> (SessionId, SessionId, Securable) {
     let admin = session(core);
     done(core, admin, |tx| tx.create_login("ann", Secret::new("p"), None));
-    done(core, admin, |tx| tx.create_user("ann", &UserFor::SameName, None));
+    done(core, admin, |tx| tx.create_user("ann", &UserFor::Login("ann".into()), None));
     let ObjectKey { database, object } =
         done(core, admin, |tx| tx.create_table(&ObjectName::plain("t"), TableDef::default()));
     let login = core.verify_login("ann", "p").unwrap();

@@ -19,7 +19,7 @@ use crate::engine::state::ids::FoldedName;
 use crate::error::SqlError;
 
 /// CREATE SYMMETRIC KEY.
-pub struct NewSymmetricKey<'a> {
+pub(crate) struct NewSymmetricKey<'a> {
     /// Its name.
     pub name: &'a str,
     /// AUTHORIZATION
@@ -36,7 +36,7 @@ pub struct NewSymmetricKey<'a> {
 
 /// A means of encrypting or decrypting a symmetric key. Passwords are in plain text.
 #[derive(Clone, Copy)]
-pub enum Protector<'a> {
+pub(crate) enum Protector<'a> {
     /// PASSWORD
     Password(&'a str),
     /// CERTIFICATE, and the password of its private key.
@@ -48,7 +48,7 @@ pub enum Protector<'a> {
 impl Tx<'_> {
     /// CREATE SYMMETRIC KEY. Errors: 15151 for a missing protector, 15247, 15282 for a name or guid that is taken,
     /// 15315 when the key that encrypts it is not open, 33062, 33064.
-    pub fn create_symmetric_key(&mut self, new: &NewSymmetricKey<'_>) -> Op<()> {
+    pub(crate) fn create_symmetric_key(&mut self, new: &NewSymmetricKey<'_>) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         if !self.has_permission(Permission::Control, Securable::Database(database)) {
@@ -78,7 +78,7 @@ impl Tx<'_> {
     }
 
     /// DROP SYMMETRIC KEY. Errors: 15151.
-    pub fn drop_symmetric_key(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_symmetric_key(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let key = self.own_symmetric_key(name, "drop")?;
         self.drop_definition::<SymmetricKey>(key.id);
@@ -86,7 +86,7 @@ impl Tx<'_> {
     }
 
     /// OPEN SYMMETRIC KEY, for this session. Errors: 15151, 15313 if `by` does not open the key, 15315, 15581.
-    pub fn open_symmetric_key(&mut self, name: &str, by: Protector<'_>) -> Op<()> {
+    pub(crate) fn open_symmetric_key(&mut self, name: &str, by: Protector<'_>) -> Op<()> {
         let key = self.own_symmetric_key(name, "find")?;
         let opens = match (by, self.protection_known(by)?) {
             (Protector::Password(password), _) => key.protections.iter().any(|it| match it {
@@ -112,7 +112,7 @@ impl Tx<'_> {
     }
 
     /// CLOSE SYMMETRIC KEY, or CLOSE ALL SYMMETRIC KEYS without a name. Errors: 15151, 15315.
-    pub fn close_symmetric_key(&mut self, name: Option<&str>) -> Op<()> {
+    pub(crate) fn close_symmetric_key(&mut self, name: Option<&str>) -> Op<()> {
         let Some(name) = name else {
             let all: Vec<Uuid> = self.open_symmetric_keys().iter().map(|key| key.guid).collect();
             if let Some(session) = self.core.sessions.get_mut(&self.call().session) {
@@ -129,7 +129,7 @@ impl Tx<'_> {
     }
 
     /// The keys of the current database that the session has open.
-    pub fn open_symmetric_keys(&self) -> Vec<Arc<SymmetricKey>> {
+    pub(crate) fn open_symmetric_keys(&self) -> Vec<Arc<SymmetricKey>> {
         let all = self.database_state(self.database()).symmetric_keys.iter();
         let is_open = |guid: &Uuid| self.session().is_some_and(|session| session.open_keys.contains(guid));
         all.filter(|key| is_open(&key.guid)).cloned().collect()

@@ -15,9 +15,7 @@ use crate::error::SqlError;
 
 /// FOR LOGIN clause of CREATE USER.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum UserFor {
-    /// The login of the user's own name, when the clause is left out.
-    SameName,
+pub(crate) enum UserFor {
     /// FOR LOGIN
     Login(String),
     /// WITHOUT LOGIN
@@ -32,13 +30,17 @@ impl Tx<'_> {
     /// # Errors
     /// 15023 when the name is taken; 15063 when the login has a user here; 15151 for an unknown login; 15247;
     /// 3930.
-    pub fn create_user(&mut self, name: &str, login: &UserFor, default_schema: Option<&str>) -> Op<()> {
+    pub(crate) fn create_user(
+        &mut self,
+        name: &str,
+        login: &UserFor,
+        default_schema: Option<&str>,
+    ) -> Op<()> {
         self.require_writable()?;
         self.require_user_admin(Permission::AlterAnyUser)?;
         self.check_new_principal(name)?;
 
         let kind = match login {
-            UserFor::SameName => UserKind::Login(self.login_for_user(name)?),
             UserFor::Login(login) => UserKind::Login(self.login_for_user(login)?),
             UserFor::NoLogin => UserKind::WithoutLogin,
             UserFor::Password(password) => UserKind::Login(self.add_contained_login(name, password)?),
@@ -59,7 +61,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151; 15023 when the new name is taken; 15150 for built-in users; 3930.
-    pub fn alter_user(
+    pub(crate) fn alter_user(
         &mut self,
         name: &str,
         new_name: Option<&str>,
@@ -107,7 +109,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151; 15150 for built-in users; 15138 when it owns something; 15136 when a module runs as it; 3930.
-    pub fn drop_user(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_user(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let user = self.changeable_principal(name, "drop", "user", Permission::AlterAnyUser)?;
         if user.kind == UserKind::Role {
@@ -120,7 +122,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15023 when the name is taken; 15151 for an unknown owner; 15247; 3930.
-    pub fn create_role(&mut self, name: &str, authorization: Option<&str>) -> Op<()> {
+    pub(crate) fn create_role(&mut self, name: &str, authorization: Option<&str>) -> Op<()> {
         self.require_writable()?;
         self.require_user_admin(Permission::CreateRole)?;
         self.check_new_principal(name)?;
@@ -133,7 +135,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151; 15150 for fixed roles; 15144 when it has members; 15138 when it owns something; 3930.
-    pub fn drop_role(&mut self, name: &str) -> Op<()> {
+    pub(crate) fn drop_role(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let role = self.changeable_principal(name, "drop", "role", Permission::AlterAnyRole)?;
         if role.kind != UserKind::Role {
@@ -149,7 +151,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15151 when the role or the member is unknown, or permission is missing; 15150 for dbo and public; 3930.
-    pub fn alter_role(&mut self, role: &str, member: &str, add: bool) -> Op<()> {
+    pub(crate) fn alter_role(&mut self, role: &str, member: &str, add: bool) -> Op<()> {
         self.require_writable()?;
         let missing = || errors::not_found_or_denied("alter", "role", role);
         let users = &self.database_state(self.database()).users;

@@ -21,7 +21,10 @@ fn a_login_has_one_user_per_database() {
     let again = UserFor::Login("ann".to_string());
     assert_eq!(fails(&mut core, one, |tx| tx.create_user("second", &again, None)), 15063);
     assert_eq!(fails(&mut core, one, |tx| tx.create_user("First", &UserFor::NoLogin, None)), 15023);
-    assert_eq!(fails(&mut core, one, |tx| tx.create_user("ghost", &UserFor::SameName, None)), 15151);
+    assert_eq!(
+        fails(&mut core, one, |tx| tx.create_user("ghost", &UserFor::Login("ghost".into()), None)),
+        15151
+    );
     done(&mut core, one, |tx| tx.create_user("free", &UserFor::NoLogin, None));
     assert_eq!(user(&core, "free").map(|user| user.kind), Some(UserKind::WithoutLogin));
 }
@@ -56,7 +59,7 @@ fn others_than_administrators_change_their_own_password_only() {
     let one = session(&mut core);
     for login in ["ann", "bob"] {
         done(&mut core, one, |tx| tx.create_login(login, Secret::new("p"), None));
-        done(&mut core, one, |tx| tx.create_user(login, &UserFor::SameName, None));
+        done(&mut core, one, |tx| tx.create_user(login, &UserFor::Login(login.into()), None));
     }
     let ann = core.verify_login("ann", "p").unwrap();
     let two = open(&mut core, ann, "db").unwrap();

@@ -10,7 +10,7 @@ use crate::error::SqlError;
 
 impl Login {
     /// Whether this is the login of a Windows account.
-    pub fn is_windows(&self) -> bool {
+    pub(crate) fn is_windows(&self) -> bool {
         self.password.is_windows()
     }
 }
@@ -20,7 +20,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 15407 when the name is not `DOMAIN\user`; otherwise as [`create_login`](Tx::create_login).
-    pub fn create_windows_login(&mut self, name: &str, default_database: Option<&str>) -> Op<()> {
+    pub(crate) fn create_windows_login(&mut self, name: &str, default_database: Option<&str>) -> Op<()> {
         match name.split_once('\\') {
             Some((domain, user)) if !domain.is_empty() && !user.is_empty() => {}
             _ => return Err(errors::no_windows_name(name).into()),
@@ -35,7 +35,7 @@ impl Core {
     ///
     /// # Errors
     /// 18456 when there is no such login, or it is disabled.
-    pub fn login_of_account(&self, principal: &str) -> Result<LoginId, SqlError> {
+    pub(crate) fn login_of_account(&self, principal: &str) -> Result<LoginId, SqlError> {
         let (user, realm) = principal.rsplit_once('@').unwrap_or((principal, ""));
         let domain = realm.split('.').next().unwrap_or_default();
         let [short, long] = [domain, realm].map(|domain| format!("{domain}\\{user}"));

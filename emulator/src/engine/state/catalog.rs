@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::ids::NumericId;
 
 /// An entry that a [`Catalog`] stores.
-pub trait Entity {
+pub(crate) trait Entity {
     /// Its identifier.
     type Id: NumericId;
     /// Its name in the form used for comparison, together with the scope in which the name is unique.
@@ -34,7 +34,7 @@ pub trait Entity {
 
 /// Entries by id and by name, both in order.
 #[derive(Debug, Clone)]
-pub struct Catalog<T: Entity> {
+pub(crate) struct Catalog<T: Entity> {
     entries: BTreeMap<T::Id, Arc<T>>,
     names: BTreeMap<T::Name, T::Id>,
     next: i32,
@@ -54,12 +54,12 @@ impl<T: Entity> Default for Catalog<T> {
 
 impl<T: Entity> Catalog<T> {
     /// The entry of that id.
-    pub fn get(&self, id: T::Id) -> Option<&Arc<T>> {
+    pub(crate) fn get(&self, id: T::Id) -> Option<&Arc<T>> {
         self.entries.get(&id)
     }
 
     /// The entry of that name, given in comparison form.
-    pub fn find<Q: Ord + ?Sized>(&self, name: &Q) -> Option<&Arc<T>>
+    pub(crate) fn find<Q: Ord + ?Sized>(&self, name: &Q) -> Option<&Arc<T>>
     where
         T::Name: Borrow<Q>,
     {
@@ -67,7 +67,7 @@ impl<T: Entity> Catalog<T> {
     }
 
     /// All entries in order of their ids.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Arc<T>> {
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &Arc<T>> {
         self.entries.values()
     }
 
@@ -83,7 +83,7 @@ impl<T: Entity> Catalog<T> {
     }
 
     /// Whether there is no entry.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 

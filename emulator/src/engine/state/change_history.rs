@@ -41,7 +41,7 @@ pub(in crate::engine) struct RowChange {
 
 /// All that has happened to a row since a version, as one change.
 #[derive(Debug, Clone, PartialEq)]
-pub struct NetChange {
+pub(crate) struct NetChange {
     /// The row's primary key.
     pub key: Arc<[Value]>,
     /// The version in which it changed last.

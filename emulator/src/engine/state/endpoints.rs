@@ -12,7 +12,7 @@ use crate::value::{Timestamp, uuid_order};
 
 /// All endpoints of the instance.
 #[derive(Debug, Clone, Default)]
-pub struct Endpoints {
+pub(crate) struct Endpoints {
     /// In the order in which SQL Server sorts the handles.
     by_handle: BTreeMap<u128, Arc<Endpoint>>,
     by_conversation: BTreeMap<(Uuid, bool), Uuid>,
@@ -23,18 +23,13 @@ pub struct Endpoints {
 
 impl Endpoints {
     /// The endpoint of that handle.
-    pub fn get(&self, handle: Uuid) -> Option<&Arc<Endpoint>> {
+    pub(crate) fn get(&self, handle: Uuid) -> Option<&Arc<Endpoint>> {
         self.by_handle.get(&sort_key(handle))
     }
 
     /// One side of a conversation.
-    pub fn side(&self, conversation: Uuid, is_initiator: bool) -> Option<&Arc<Endpoint>> {
+    pub(crate) fn side(&self, conversation: Uuid, is_initiator: bool) -> Option<&Arc<Endpoint>> {
         self.get(*self.by_conversation.get(&(conversation, is_initiator))?)
-    }
-
-    /// All endpoints in order of their handles.
-    pub fn iter(&self) -> impl Iterator<Item = &Arc<Endpoint>> {
-        self.by_handle.values()
     }
 
     /// The endpoints whose handles sort after this one, in order.
@@ -44,13 +39,13 @@ impl Endpoints {
     }
 
     /// The members of a conversation group.
-    pub fn of_group(&self, group: Uuid) -> impl Iterator<Item = &Arc<Endpoint>> {
+    pub(crate) fn of_group(&self, group: Uuid) -> impl Iterator<Item = &Arc<Endpoint>> {
         let members = self.by_group.range((group, Uuid::nil())..=(group, Uuid::max()));
         members.filter_map(|(_, handle)| self.get(*handle))
     }
 
     /// The endpoints of a service.
-    pub fn of_service(
+    pub(crate) fn of_service(
         &self,
         database: DatabaseId,
         service: ServiceId,
@@ -60,19 +55,19 @@ impl Endpoints {
     }
 
     /// The endpoints of a database.
-    pub fn of_database(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Endpoint>> {
+    pub(crate) fn of_database(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Endpoint>> {
         let range =
             (database, ServiceId(i32::MIN), Uuid::nil())..=(database, ServiceId(i32::MAX), Uuid::max());
         self.by_service.range(range).filter_map(|(.., handle)| self.get(*handle))
     }
 
     /// Handles whose deadline (timer, lifetime, purge) is `now` or before, earliest first.
-    pub fn due(&self, now: Timestamp) -> impl Iterator<Item = Uuid> {
+    pub(crate) fn due(&self, now: Timestamp) -> impl Iterator<Item = Uuid> {
         self.deadlines.range(..=(now, Uuid::max())).map(|(_, handle)| *handle)
     }
 
     /// The earliest deadline.
-    pub fn next_deadline(&self) -> Option<Timestamp> {
+    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
         self.deadlines.first().map(|(at, _)| *at)
     }
 

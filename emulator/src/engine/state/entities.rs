@@ -17,7 +17,7 @@ use super::undo::Undo;
 use super::{Catalog, DatabaseState, Entity};
 
 /// An entity kept in a catalog of a database.
-pub trait DatabaseEntity: Entity + Sized {
+pub(crate) trait DatabaseEntity: Entity + Sized {
     /// Its catalog.
     fn catalog(database: &DatabaseState) -> &Catalog<Self>;
 }

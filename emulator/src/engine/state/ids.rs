@@ -14,7 +14,7 @@ pub trait IdSource {
 }
 
 /// A catalog identifier that is an integer.
-pub trait NumericId: Copy + Ord + std::fmt::Debug {
+pub(crate) trait NumericId: Copy + Ord + std::fmt::Debug {
     /// The identifier of that number.
     fn from_number(number: i32) -> Self;
 
@@ -26,6 +26,7 @@ macro_rules! numeric_id {
     ($($(#[$meta:meta])* $name:ident;)*) => {$(
         $(#[$meta])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+        #[allow(unreachable_pub, reason = "only `LoginId` is exported")]
         pub struct $name(pub i32);
 
         impl NumericId for $name {
@@ -77,24 +78,24 @@ numeric_id! {
 
 /// A session of this instance. Never used again after it closed, unlike its `@@SPID`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct SessionId(pub u64);
+pub(crate) struct SessionId(pub u64);
 
 impl SessionId {
     /// The engine itself: timers, lifetimes, queue monitors.
-    pub const SYSTEM: SessionId = SessionId(0);
+    pub(crate) const SYSTEM: SessionId = SessionId(0);
 }
 
 /// A transaction; for explicit ones also the descriptor that clients see.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct TxnId(pub u64);
+pub(crate) struct TxnId(pub u64);
 
 /// A row of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct RowId(pub u64);
+pub(crate) struct RowId(pub u64);
 
 /// An object id with its database, which identifies a queue or table across the instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct ObjectKey {
+pub(crate) struct ObjectKey {
     /// Its database.
     pub database: DatabaseId,
     /// Its id there.
@@ -102,14 +103,14 @@ pub struct ObjectKey {
 }
 
 /// A queue of the instance.
-pub type QueueKey = ObjectKey;
+pub(crate) type QueueKey = ObjectKey;
 
 /// A table of the instance.
-pub type TableKey = ObjectKey;
+pub(crate) type TableKey = ObjectKey;
 
 impl ObjectKey {
     /// The object `object` of `database`.
-    pub const fn new(database: DatabaseId, object: ObjectId) -> ObjectKey {
+    pub(crate) const fn new(database: DatabaseId, object: ObjectId) -> ObjectKey {
         ObjectKey { database, object }
     }
 }
@@ -119,7 +120,7 @@ impl ObjectKey {
 /// A case-sensitive catalog marks its own keys as exact. Every name that is looked up there is then compared with
 /// its case.
 #[derive(Debug, Clone)]
-pub struct FoldedName {
+pub(crate) struct FoldedName {
     folded: Box<str>,
     /// One bit for each character that was in upper case. Names have at most 128 characters.
     upper: u128,
@@ -128,7 +129,7 @@ pub struct FoldedName {
 
 impl FoldedName {
     /// The comparison form of `name`.
-    pub fn new(name: &str) -> FoldedName {
+    pub(crate) fn new(name: &str) -> FoldedName {
         let name = name.trim_end_matches(' ');
         let upper =
             name.chars().fold(0, |bits: u128, it| bits.rotate_left(1) ^ u128::from(it.is_uppercase()));
@@ -192,7 +193,7 @@ impl NameKey for std::sync::Arc<str> {
 }
 
 /// Whether two names are the same by the default collation.
-pub fn same_name(left: &str, right: &str) -> bool {
+pub(crate) fn same_name(left: &str, right: &str) -> bool {
     left.eq_ignore_ascii_case(right) || FoldedName::new(left) == FoldedName::new(right)
 }
 

@@ -23,13 +23,13 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-pub use catalog::{Catalog, Entity};
-pub use endpoints::Endpoints;
-pub use entities::DatabaseEntity;
+pub(crate) use catalog::{Catalog, Entity};
+pub(crate) use endpoints::Endpoints;
+pub(crate) use entities::DatabaseEntity;
 pub(in crate::engine) use entities::UndoableEntity;
-pub use table::{Row, TableData};
+pub(crate) use table::{Row, TableData};
 pub(in crate::engine) use table::{Superseded, same_row_key};
-pub use transmission::Transmission;
+pub(crate) use transmission::Transmission;
 
 use change_history::ChangeHistory;
 use definitions::{
@@ -44,7 +44,7 @@ use undo::put_in_map;
 
 /// The whole instance.
 #[derive(Debug, Clone, Default)]
-pub struct State {
+pub(crate) struct State {
     /// Databases by id.
     pub databases: BTreeMap<DatabaseId, DatabaseState>,
     database_names: BTreeMap<FoldedName, DatabaseId>,
@@ -73,7 +73,7 @@ pub struct State {
 
 /// One database and its catalogs.
 #[derive(Debug, Clone)]
-pub struct DatabaseState {
+pub(crate) struct DatabaseState {
     /// Its row of `sys.databases`.
     pub def: Arc<Database>,
     /// Schemas.
@@ -179,17 +179,17 @@ fn monitored_queue(entry: &dyn Any) -> Option<ObjectId> {
 
 impl State {
     /// The database of that id.
-    pub fn database(&self, id: DatabaseId) -> Option<&DatabaseState> {
+    pub(crate) fn database(&self, id: DatabaseId) -> Option<&DatabaseState> {
         self.databases.get(&id)
     }
 
     /// The database of that name.
-    pub fn database_by_name(&self, name: &str) -> Option<&DatabaseState> {
+    pub(crate) fn database_by_name(&self, name: &str) -> Option<&DatabaseState> {
         self.databases.get(self.database_names.get(&FoldedName::new(name))?)
     }
 
     /// Counts every change of a database or catalog entry, undone ones included.
-    pub fn catalog_version(&self) -> u64 {
+    pub(crate) fn catalog_version(&self) -> u64 {
         self.catalog_version
     }
 
@@ -212,12 +212,12 @@ impl State {
     }
 
     /// The object of that key.
-    pub fn object(&self, key: QueueKey) -> Option<&Arc<Object>> {
+    pub(crate) fn object(&self, key: QueueKey) -> Option<&Arc<Object>> {
         self.databases.get(&key.database)?.objects.get(key.object)
     }
 
     /// The entry of `T` with that id in a database.
-    pub fn entry<T: DatabaseEntity>(&self, database: DatabaseId, id: T::Id) -> Option<&Arc<T>> {
+    pub(crate) fn entry<T: DatabaseEntity>(&self, database: DatabaseId, id: T::Id) -> Option<&Arc<T>> {
         T::catalog(self.databases.get(&database)?).get(id)
     }
 

@@ -15,7 +15,7 @@ use super::receive_order::{Rank, ReadyIndex};
 
 /// Storage of one queue.
 #[derive(Debug, Clone, Default)]
-pub struct QueueState {
+pub(crate) struct QueueState {
     messages: BTreeMap<i64, Arc<StoredMessage>>,
     by_conversation: BTreeSet<(Uuid, i64)>,
     ready: ReadyIndex,
@@ -127,13 +127,8 @@ impl QueueState {
     }
 
     /// How many rows there are.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.messages.len()
-    }
-
-    /// Whether there is no row at all.
-    pub fn is_empty(&self) -> bool {
-        self.messages.is_empty()
     }
 
     fn take_out(&mut self, order: i64) -> Option<Arc<StoredMessage>> {

@@ -10,7 +10,7 @@ use crate::value::{Decimal, NamedCollation, Text, Value, trimmed};
 
 /// A row.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Row {
+pub(crate) struct Row {
     /// Values in the order of the table's columns.
     pub values: Arc<[Value]>,
     /// The open transaction that deleted it: until that commits, the row is a ghost that others wait for.
@@ -22,7 +22,7 @@ pub struct Row {
 
 /// The last committed version of a row.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Superseded {
+pub(crate) struct Superseded {
     /// The transaction that overwrote it.
     pub by: TxnId,
     /// Its values; `None`: there was no row.
@@ -31,7 +31,7 @@ pub struct Superseded {
 
 impl Row {
     /// A row that is not deleted and has no earlier version.
-    pub fn new(values: Arc<[Value]>) -> Row {
+    pub(crate) fn new(values: Arc<[Value]>) -> Row {
         Row { values, deleted_by: None, superseded: None }
     }
 
@@ -69,7 +69,7 @@ pub(in crate::engine) fn same_row_key(left: &[Value], right: &[Value]) -> bool {
 
 /// Rows by id, which is the order of insertion.
 #[derive(Debug, Clone, Default)]
-pub struct TableData {
+pub(crate) struct TableData {
     rows: BTreeMap<RowId, Arc<Row>>,
     /// Unique keys with their index; a key may have ghosts beside its one live row.
     indexes: Vec<(KeyDef, HashMap<RowKey, Vec<RowId>>)>,
@@ -94,7 +94,7 @@ pub(crate) struct Writes {
 
 impl TableData {
     /// An empty table of that shape.
-    pub fn new(def: &TableDef) -> TableData {
+    pub(crate) fn new(def: &TableDef) -> TableData {
         let indexes = def.keys.iter().filter(|key| key.unique).map(|key| (key.clone(), HashMap::new()));
         let ordered = def.keys.iter().filter(|key| key.is_ordered());
         let ordered = ordered.map(|key| (key.clone(), BTreeSet::new())).collect();
@@ -104,12 +104,12 @@ impl TableData {
     }
 
     /// The row of that id, ghost or not.
-    pub fn get(&self, id: RowId) -> Option<&Arc<Row>> {
+    pub(crate) fn get(&self, id: RowId) -> Option<&Arc<Row>> {
         self.rows.get(&id)
     }
 
     /// All rows in order of insertion, ghosts among them.
-    pub fn iter(&self) -> impl Iterator<Item = (RowId, &Arc<Row>)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (RowId, &Arc<Row>)> {
         self.rows.iter().map(|(id, row)| (*id, row))
     }
 
@@ -143,17 +143,15 @@ impl TableData {
     }
 
     /// How many rows there are, ghosts among them.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.rows.len()
     }
 
-    /// Whether there is no row, not even a ghost.
-    pub fn is_empty(&self) -> bool {
-        self.rows.is_empty()
-    }
-
     /// The unique keys, each with the rows (ghosts among them) that have the key of `values`.
-    pub fn same_keys<'a>(&'a self, values: &'a [Value]) -> impl Iterator<Item = (&'a KeyDef, &'a [RowId])> {
+    pub(crate) fn same_keys<'a>(
+        &'a self,
+        values: &'a [Value],
+    ) -> impl Iterator<Item = (&'a KeyDef, &'a [RowId])> {
         self.indexes.iter().map(move |(key, index)| {
             let rows = RowKey::of(key, values).and_then(|key| index.get(&key));
             (key, rows.map_or(&[][..], Vec::as_slice))
@@ -162,7 +160,7 @@ impl TableData {
 
     /// The rows (ghosts among them) whose columns of the unique key `name` have these values; `None` without
     /// such a key.
-    pub fn find(&self, name: &str, values: &[Value]) -> Option<&[RowId]> {
+    pub(crate) fn find(&self, name: &str, values: &[Value]) -> Option<&[RowId]> {
         let (_, index) = self.indexes.iter().find(|(key, _)| &*key.name == name)?;
         Some(index.get(&RowKey::of_values(values.iter())).map_or(&[][..], Vec::as_slice))
     }
@@ -254,7 +252,7 @@ impl TableData {
     }
 
     /// The last identity value generated; `None` before the first.
-    pub fn last_identity(&self) -> Option<i64> {
+    pub(crate) fn last_identity(&self) -> Option<i64> {
         self.last_identity
     }
 

@@ -10,7 +10,7 @@ use super::ids::QueueKey;
 
 /// The transmission queues of all databases, in order of arrival.
 #[derive(Debug, Clone, Default)]
-pub struct Transmission {
+pub(crate) struct Transmission {
     rows: BTreeMap<i64, Arc<TransmissionRow>>,
     by_handle: BTreeSet<(Uuid, i64)>,
     by_queue: BTreeSet<(QueueKey, i64)>,
@@ -19,22 +19,22 @@ pub struct Transmission {
 
 impl Transmission {
     /// The row of that order.
-    pub fn get(&self, order: i64) -> Option<&Arc<TransmissionRow>> {
+    pub(crate) fn get(&self, order: i64) -> Option<&Arc<TransmissionRow>> {
         self.rows.get(&order)
     }
 
     /// All rows in order of arrival.
-    pub fn iter(&self) -> impl Iterator<Item = &Arc<TransmissionRow>> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Arc<TransmissionRow>> {
         self.rows.values()
     }
 
     /// Whether no message is waiting.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
 
     /// The rows sent on a handle, oldest first.
-    pub fn of_handle(&self, handle: Uuid) -> impl Iterator<Item = &Arc<TransmissionRow>> {
+    pub(crate) fn of_handle(&self, handle: Uuid) -> impl Iterator<Item = &Arc<TransmissionRow>> {
         let range = self.by_handle.range((handle, i64::MIN)..=(handle, i64::MAX));
         range.filter_map(|(_, order)| self.rows.get(order))
     }
@@ -50,7 +50,8 @@ impl Transmission {
     }
 
     /// The rows that are waiting for a queue to be enabled, oldest first.
-    pub fn waiting_for(&self, queue: QueueKey) -> impl Iterator<Item = &Arc<TransmissionRow>> {
+    #[cfg(test)]
+    pub(crate) fn waiting_for(&self, queue: QueueKey) -> impl Iterator<Item = &Arc<TransmissionRow>> {
         let range = self.by_queue.range((queue, i64::MIN)..=(queue, i64::MAX));
         range.filter_map(|(_, order)| self.rows.get(order))
     }

@@ -26,7 +26,7 @@ const MOST_KEYS: usize = 1_000_000;
 
 /// ALTER DATABASE .. SET CHANGE_TRACKING.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ChangeTrackingOption {
+pub(crate) enum ChangeTrackingOption {
     /// `= ON [(..)]`
     On(RetentionChange),
     /// `= OFF`
@@ -37,7 +37,7 @@ pub enum ChangeTrackingOption {
 
 /// The retention options that a statement names. The others keep their values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct RetentionChange {
+pub(crate) struct RetentionChange {
     /// CHANGE_RETENTION.
     pub retention: Option<(u32, RetentionUnit)>,
     /// AUTO_CLEANUP.
@@ -53,7 +53,7 @@ impl RetentionChange {
 
 /// A tracked table (`sys.change_tracking_tables`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct TrackedTable {
+pub(crate) struct TrackedTable {
     /// The table.
     pub table: TableKey,
     /// TRACK_COLUMNS_UPDATED.
@@ -66,20 +66,20 @@ pub struct TrackedTable {
 
 impl TrackedTable {
     /// The oldest version since which all changes are known.
-    pub fn min_valid_version(&self) -> i64 {
+    pub(crate) fn min_valid_version(&self) -> i64 {
         self.cleanup_version.map_or(self.begin_version, |version| version.max(self.begin_version))
     }
 }
 
 impl State {
     /// The tables of a database that are tracked.
-    pub fn tracked_tables(&self, database: DatabaseId) -> impl Iterator<Item = TrackedTable> {
+    pub(crate) fn tracked_tables(&self, database: DatabaseId) -> impl Iterator<Item = TrackedTable> {
         let of_database = self.changes.keys().filter(move |table| table.database == database);
         of_database.filter_map(|table| self.tracked_table(*table))
     }
 
     /// How a table is tracked, if it is.
-    pub fn tracked_table(&self, table: TableKey) -> Option<TrackedTable> {
+    pub(crate) fn tracked_table(&self, table: TableKey) -> Option<TrackedTable> {
         let history = self.changes.get(&table)?;
         Some(TrackedTable {
             table,
@@ -90,7 +90,7 @@ impl State {
     }
 
     /// Whether changes of the table are tracked.
-    pub fn is_tracked(&self, table: TableKey) -> bool {
+    pub(crate) fn is_tracked(&self, table: TableKey) -> bool {
         self.changes.contains_key(&table)
     }
 }
@@ -128,7 +128,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 1718 when the database is not tracked; 4996 when the table is; 4997 without a primary key; 3930.
-    pub fn enable_change_tracking(&mut self, table: TableKey, columns: bool) -> Op<()> {
+    pub(crate) fn enable_change_tracking(&mut self, table: TableKey, columns: bool) -> Op<()> {
         self.require_writable()?;
         self.lock_object(table, LockMode::X, LockDuration::Transaction)?;
 
@@ -155,7 +155,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 4998 when the table is not tracked; 3930.
-    pub fn disable_change_tracking(&mut self, table: TableKey) -> Op<()> {
+    pub(crate) fn disable_change_tracking(&mut self, table: TableKey) -> Op<()> {
         self.require_writable()?;
         self.lock_object(table, LockMode::X, LockDuration::Transaction)?;
         if !self.state().is_tracked(table) {
@@ -167,19 +167,19 @@ impl Tx<'_> {
 
     /// The version of the last transaction that changed a tracked table of the current database; `None` where
     /// nothing is tracked.
-    pub fn change_version(&self) -> Option<i64> {
+    pub(crate) fn change_version(&self) -> Option<i64> {
         let database = self.database_state(self.database());
         database.def.change_tracking.map(|_| database.change_version)
     }
 
     /// Sets the WITH CHANGE_TRACKING_CONTEXT value of the running statement.
-    pub fn set_change_context(&mut self, context: Option<Bytes>) {
+    pub(crate) fn set_change_context(&mut self, context: Option<Bytes>) {
         self.change_context = context;
     }
 
     /// The net changes of a table since a version, or all that are known. Only committed changes are returned, at any
     /// isolation level.
-    pub fn tracked_changes(&self, table: TableKey, version: Option<i64>) -> Vec<NetChange> {
+    pub(crate) fn tracked_changes(&self, table: TableKey, version: Option<i64>) -> Vec<NetChange> {
         let (Some(history), Some(def)) = (self.state().changes.get(&table), self.table_def(table)) else {
             return Vec::new();
         };
@@ -193,7 +193,7 @@ impl Tx<'_> {
     }
 
     /// Version and context of the last change of a row.
-    pub fn last_change(&self, table: TableKey, key: &[Value]) -> Option<(i64, Option<Bytes>)> {
+    pub(crate) fn last_change(&self, table: TableKey, key: &[Value]) -> Option<(i64, Option<Bytes>)> {
         self.state().changes.get(&table)?.last_of(key)
     }
 

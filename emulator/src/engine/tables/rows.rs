@@ -18,7 +18,7 @@ use crate::value::Value;
 
 /// What a reader does about rows that others have locked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum ReadHint {
+pub(crate) enum ReadHint {
     /// Waits for them (READ COMMITTED).
     #[default]
     Wait,
@@ -32,7 +32,7 @@ pub enum ReadHint {
 
 /// How rows are read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct ReadOptions {
+pub(crate) struct ReadOptions {
     /// What to do about locked rows.
     pub hint: ReadHint,
     /// The lock held on selected rows until the transaction ends: S for REPEATABLE READ, U for UPDLOCK and rows about
@@ -46,7 +46,7 @@ pub struct ReadOptions {
 
 /// Which rows are examined.
 #[derive(Debug, Clone, Copy)]
-pub enum Access<'a> {
+pub(crate) enum Access<'a> {
     /// All of them, in order of insertion.
     Scan,
     /// The rows with a given key: the index's name, and the values of its first columns in the declared types. Unless
@@ -58,7 +58,7 @@ pub enum Access<'a> {
 
 /// A row read.
 #[derive(Debug, Clone, PartialEq)]
-pub struct RowRead {
+pub(crate) struct RowRead {
     /// Its id, by which it is updated and deleted.
     pub id: RowId,
     /// Its values.
@@ -67,7 +67,7 @@ pub struct RowRead {
 
 /// The outcome of an insert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Inserted {
+pub(crate) enum Inserted {
     /// The row was inserted.
     Row(RowId),
     /// A key with IGNORE_DUP_KEY has that value; nothing was inserted.
@@ -90,13 +90,14 @@ impl From<RowFailure> for Interrupt {
 }
 
 impl Tx<'_> {
-    /// What the session's isolation level means for reading in the current database, before hints.
-    pub fn read_options(&self) -> ReadOptions {
+    /// Like `read_options_in`, for the current database.
+    #[cfg(test)]
+    pub(crate) fn read_options(&self) -> ReadOptions {
         self.read_options_in(self.database())
     }
 
-    /// Like `read_options`, for reading in another database.
-    pub fn read_options_in(&self, database: DatabaseId) -> ReadOptions {
+    /// What the session's isolation level means for reading in a database, before hints.
+    pub(crate) fn read_options_in(&self, database: DatabaseId) -> ReadOptions {
         let plain = ReadOptions::default();
         match self.isolation() {
             IsolationLevel::ReadUncommitted => ReadOptions { hint: ReadHint::NoLock, ..plain },
@@ -110,14 +111,14 @@ impl Tx<'_> {
     }
 
     /// How READ COMMITTED reads in a database: by waiting for other transactions, or from the last committed versions.
-    pub fn read_committed(&self, database: DatabaseId) -> ReadOptions {
+    pub(crate) fn read_committed(&self, database: DatabaseId) -> ReadOptions {
         let reads_versions = self.state().database(database).is_some_and(|it| it.def.reads_versions());
         let hint = if reads_versions { ReadHint::Version } else { ReadHint::Wait };
         ReadOptions { hint, ..ReadOptions::default() }
     }
 
     /// The session's isolation level.
-    pub fn isolation(&self) -> IsolationLevel {
+    pub(crate) fn isolation(&self) -> IsolationLevel {
         self.session().map(|session| session.info.isolation).unwrap_or_default()
     }
 
@@ -125,7 +126,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// Any error from `keep`. Depending on the options, blocks on rows and tables that others have locked.
-    pub fn rows(
+    pub(crate) fn rows(
         &mut self,
         table: TableKey,
         access: Access<'_>,
@@ -149,7 +150,12 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// None of its own; blocks on a table that others have locked.
-    pub fn row_ids(&mut self, table: TableKey, access: Access<'_>, options: ReadOptions) -> Op<Vec<RowId>> {
+    pub(crate) fn row_ids(
+        &mut self,
+        table: TableKey,
+        access: Access<'_>,
+        options: ReadOptions,
+    ) -> Op<Vec<RowId>> {
         self.lock_for_reading(table, options)?;
         // An index finds rows by their current values. If another transaction may be changing them, scan all rows for
         // versions.
@@ -211,7 +217,12 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// None of its own; blocks on a row that others have locked, as the options say.
-    pub fn read_row(&mut self, table: TableKey, id: RowId, options: ReadOptions) -> Op<Option<RowRead>> {
+    pub(crate) fn read_row(
+        &mut self,
+        table: TableKey,
+        id: RowId,
+        options: ReadOptions,
+    ) -> Op<Option<RowRead>> {
         let row = self.readable_row(table, id, options)?;
         Ok(row.map(|row| RowRead { id, values: Arc::clone(&row.values) }))
     }
@@ -221,7 +232,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 2627, 2601 for a duplicate key; 3930.
-    pub fn insert_row(&mut self, table: TableKey, values: Vec<Value>) -> Op<Inserted> {
+    pub(crate) fn insert_row(&mut self, table: TableKey, values: Vec<Value>) -> Op<Inserted> {
         self.require_writable()?;
         self.lock_object(table, LockMode::IX, LockDuration::Transaction)?;
         if let Some(key) = self.taken_key(table, |_| false, &values)? {
@@ -239,18 +250,21 @@ impl Tx<'_> {
         Ok(Inserted::Row(id))
     }
 
-    /// Updates rows all at once: keys must be unique after all changes are made. Rows that no longer exist are ignored.
-    /// Returns the number of rows changed.
+    /// Like `try_update_rows`, for all columns.
     ///
     /// # Errors
     /// 2627, 2601 for a duplicate key; 3930.
-    pub fn update_rows(&mut self, table: TableKey, changes: Vec<(RowId, Vec<Value>)>) -> Op<usize> {
+    #[cfg(test)]
+    pub(crate) fn update_rows(&mut self, table: TableKey, changes: Vec<(RowId, Vec<Value>)>) -> Op<usize> {
         let all: Vec<usize> = (0..self.table_def(table).map_or(0, |def| def.columns.len())).collect();
         Ok(self.try_update_rows(table, changes, &all)??)
     }
 
-    /// Like `update_rows`, for an UPDATE that names the columns at the positions in `named`. A failure identifies the
-    /// first change whose key duplicates that of an earlier change or an unchanged row.
+    /// Updates rows all at once: keys must be unique after all changes are made. Rows that no longer exist are ignored.
+    /// Returns the number of rows changed.
+    ///
+    /// The UPDATE names the columns at the positions in `named`. A failure identifies the first change whose key
+    /// duplicates that of an earlier change or an unchanged row.
     ///
     /// # Errors
     /// 3930; a failure is 2627 or 2601.
@@ -289,7 +303,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 3930
-    pub fn delete_row(&mut self, table: TableKey, id: RowId) -> Op<bool> {
+    pub(crate) fn delete_row(&mut self, table: TableKey, id: RowId) -> Op<bool> {
         self.require_writable()?;
         self.lock_object(table, LockMode::IX, LockDuration::Transaction)?;
         let Some(row) = self.lock_live_row(table, id)? else { return Ok(false) };
@@ -390,7 +404,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 1205, 1222; blocks on a row that others have locked, unless READPAST skips it.
-    pub fn keep_locked(&mut self, table: TableKey, id: RowId, options: ReadOptions) -> Op<bool> {
+    pub(crate) fn keep_locked(&mut self, table: TableKey, id: RowId, options: ReadOptions) -> Op<bool> {
         let Some(mode) = options.lock else { return Ok(true) };
         let resource = Resource::Row(table, id);
         if options.hint == ReadHint::ReadPast {

@@ -163,7 +163,7 @@ fn identity_values_go_on_after_a_roll_back_and_start_anew_after_truncate() {
     assert_eq!(done(&mut core, one, |tx| Ok(tx.next_identity(table))), Some(105));
     done(&mut core, one, |tx| tx.truncate_table(table));
     assert_eq!(done(&mut core, one, |tx| Ok(tx.next_identity(table))), Some(10));
-    assert!(core.state().tables[&table].is_empty());
+    assert_eq!(core.state().tables[&table].len(), 0);
 }
 
 #[test]

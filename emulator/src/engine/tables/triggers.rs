@@ -10,14 +10,14 @@ use crate::engine::state::ids::{DatabaseId, ObjectId, ObjectKey, TableKey};
 
 impl Tx<'_> {
     /// Whether any enabled trigger of the table is for the action.
-    pub fn has_triggers(&self, table: TableKey, action: RowAction) -> bool {
+    pub(crate) fn has_triggers(&self, table: TableKey, action: RowAction) -> bool {
         self.enabled_for(table, action).next().is_some()
     }
 
     /// The triggers that an action fires: its INSTEAD OF trigger, or else its AFTER triggers in order. `running` is the
     /// innermost running trigger. It does not fire itself, unless it is an AFTER trigger in a database that is set to
     /// RECURSIVE_TRIGGERS.
-    pub fn fired_triggers(
+    pub(crate) fn fired_triggers(
         &self,
         table: TableKey,
         action: RowAction,
@@ -49,7 +49,7 @@ impl Tx<'_> {
 
     /// Keeps a statement's transaction open for the triggers it has fired, by treating it as explicit. Returns whether
     /// it was the statement's own autocommit transaction.
-    pub fn keep_open(&mut self) -> bool {
+    pub(crate) fn keep_open(&mut self) -> bool {
         if self.transaction.explicit {
             return false;
         }
@@ -60,7 +60,7 @@ impl Tx<'_> {
     }
 
     /// A trigger that exists.
-    pub fn trigger(&self, key: ObjectKey) -> Option<&TriggerDef> {
+    pub(crate) fn trigger(&self, key: ObjectKey) -> Option<&TriggerDef> {
         trigger_of(self.state().object(key)?)
     }
 
@@ -72,7 +72,7 @@ impl Tx<'_> {
     }
 
     /// The triggers of a table, in order of creation.
-    pub fn triggers_of(&self, table: TableKey) -> impl Iterator<Item = (ObjectKey, &TriggerDef)> {
+    pub(crate) fn triggers_of(&self, table: TableKey) -> impl Iterator<Item = (ObjectKey, &TriggerDef)> {
         let keys =
             self.trigger_ids(table).into_iter().map(move |trigger| ObjectKey::new(table.database, trigger));
         keys.filter_map(|key| Some((key, self.trigger(key)?)))
@@ -105,7 +105,7 @@ impl Tx<'_> {
 
 /// The triggers that an action on a table fires.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct FiredTriggers {
+pub(crate) struct FiredTriggers {
     /// Whether it runs instead of the action.
     pub instead_of: bool,
     /// The triggers, in their order.

@@ -1,6 +1,8 @@
 //! The proleptic Gregorian calendar in days since 0001-01-01, and the clock of a day in 100 ns units.
 //!
-//! Pure arithmetic.
+//! Pure. The crate `time` counts the days.
+
+use time::{Date, Month};
 
 /// Days from 0001-01-01 to 9999-12-31, the last day any SQL type can hold.
 pub(crate) const LAST_DAY: i32 = 3_652_058;
@@ -21,17 +23,16 @@ pub(crate) struct Civil {
 impl Civil {
     /// The day with that number; 0 is 0001-01-01.
     pub(crate) fn from_days(days: i32) -> Civil {
-        let date = time::Date::from_julian_day(days.saturating_add(JULIAN_DAY_OF_YEAR_1));
-        let (year, month, day) = date.unwrap_or(time::Date::MAX).to_calendar_date();
+        let (year, month, day) = date(days).to_calendar_date();
         Civil { year, month: u8::from(month).into(), day: day.into() }
     }
 
     /// Returns the day number, if the date exists and is in the years 1 to 9999.
     pub(crate) fn days(self) -> Option<i32> {
-        let exists = (1..=9999).contains(&self.year)
-            && (1..=12).contains(&self.month)
-            && (1..=days_in_month(self.year, self.month)).contains(&self.day);
-        exists.then(|| self.count())
+        let day = u8::try_from(self.day).ok()?;
+        let date = Date::from_calendar_date(self.year, self.named_month()?, day).ok()?;
+        let days = date.to_julian_day() - JULIAN_DAY_OF_YEAR_1;
+        (0..=LAST_DAY).contains(&days).then_some(days)
     }
 
     /// Moved by months; a day past the month's end becomes its last day.
@@ -39,33 +40,27 @@ impl Civil {
         let total = i64::from(self.year) * 12 + i64::from(self.month) - 1 + months;
         let year = i32::try_from(total.div_euclid(12)).ok().filter(|year| (1..=9999).contains(year))?;
         let month = total.rem_euclid(12) as i32 + 1;
-        Some(Civil { year, month, day: self.day.min(days_in_month(year, month)) })
+        let last = Civil { year, month, day: 1 }.end_of_month()?;
+        Some(Civil { day: self.day.min(last.day), ..last })
     }
 
-    /// 1 for the first of January.
-    pub(crate) fn day_of_year(self) -> i32 {
-        self.count() - Civil { month: 1, day: 1, ..self }.count() + 1
+    /// The last day of the same month.
+    pub(crate) fn end_of_month(self) -> Option<Civil> {
+        Some(Civil { day: self.named_month()?.length(self.year).into(), ..self })
     }
 
-    fn count(self) -> i32 {
-        let year = if self.month <= 2 { self.year - 1 } else { self.year };
-        let era = year.div_euclid(400);
-        let year_of_era = year.rem_euclid(400);
-        let shifted_month = (self.month + 9) % 12;
-        let day_of_year = (153 * shifted_month + 2) / 5 + self.day - 1;
-        let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-        era * 146_097 + day_of_era - 306
+    fn named_month(self) -> Option<Month> {
+        Month::try_from(u8::try_from(self.month).ok()?).ok()
     }
 }
 
-/// 28 to 31.
-pub(crate) fn days_in_month(year: i32, month: i32) -> i32 {
-    match month {
-        4 | 6 | 9 | 11 => 30,
-        2 if is_leap(year) => 29,
-        2 => 28,
-        _ => 31,
-    }
+fn date(days: i32) -> Date {
+    Date::from_julian_day(days.saturating_add(JULIAN_DAY_OF_YEAR_1)).unwrap_or(Date::MAX)
+}
+
+/// 1 for the first of January.
+pub(crate) fn day_of_year(days: i32) -> i32 {
+    date(days).ordinal().into()
 }
 
 /// 0 for Sunday to 6 for Saturday.
@@ -75,12 +70,7 @@ pub(crate) fn weekday(days: i32) -> i32 {
 
 /// The number of the ISO 8601 week.
 pub(crate) fn iso_week(days: i32) -> i32 {
-    let thursday = days - (weekday(days) + 6) % 7 + 3;
-    (Civil::from_days(thursday).day_of_year() - 1) / 7 + 1
-}
-
-fn is_leap(year: i32) -> bool {
-    year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
+    date(days).iso_week().into()
 }
 
 /// A time of day as hour, minute, second and fraction.

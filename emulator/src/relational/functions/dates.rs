@@ -5,7 +5,7 @@
 use super::{Call, DatePart, Function, Parameter, bigint, datetime, int, of_session, pure};
 use crate::engine::Op;
 use crate::error::SqlError;
-use crate::relational::convert::calendar::{Civil, Clock, days_in_month, iso_week, weekday};
+use crate::relational::convert::calendar::{Civil, Clock, day_of_year, iso_week, weekday};
 use crate::relational::convert::{Moment, convert, moment_of, month_name, weekday_name};
 use crate::relational::environment::Context;
 use crate::relational::errors;
@@ -225,9 +225,9 @@ fn part_of(part: DatePart, moment: Moment, date_first: i32) -> i32 {
         DatePart::Year => civil.year,
         DatePart::Quarter => (civil.month + 2) / 3,
         DatePart::Month => civil.month,
-        DatePart::DayOfYear => civil.day_of_year(),
+        DatePart::DayOfYear => day_of_year(moment.days),
         DatePart::Day => civil.day,
-        DatePart::Week => week_of_year(moment.days, civil, date_first),
+        DatePart::Week => week_of_year(moment.days, date_first),
         DatePart::Weekday => (weekday(moment.days) - date_first).rem_euclid(7) + 1,
         DatePart::Hour => clock.hour as i32,
         DatePart::Minute => clock.minute as i32,
@@ -241,8 +241,8 @@ fn part_of(part: DatePart, moment: Moment, date_first: i32) -> i32 {
 }
 
 /// The week that holds the first of January is week 1.
-fn week_of_year(days: i32, civil: Civil, date_first: i32) -> i32 {
-    let first = days - civil.day_of_year() + 1;
+fn week_of_year(days: i32, date_first: i32) -> i32 {
+    let first = days - day_of_year(days) + 1;
     let start_of_week = |day: i32| day - (weekday(day) - date_first).rem_euclid(7);
     (start_of_week(days) - start_of_week(first)) / 7 + 1
 }
@@ -253,7 +253,7 @@ fn end_of_month(call: &Call<'_>) -> Result<Value, SqlError> {
         return Ok(Value::Null);
     }
     let month = civil(call, 0).plus_months(i64::from(call.int(1)));
-    let last = month.and_then(|month| Civil { day: days_in_month(month.year, month.month), ..month }.days());
+    let last = month.and_then(Civil::end_of_month).and_then(Civil::days);
     last.map(|days| Value::Date(Date(days))).ok_or_else(|| errors::date_overflow("date"))
 }
 

@@ -9,6 +9,7 @@ use super::super::raw::{
 };
 use crate::client::engine::EndFirst;
 use std::fmt::Write;
+use toml_writer::{ToTomlValue, TomlStringBuilder};
 
 /// Returns the TOML text that is equivalent to `raw`.
 pub(super) fn write(raw: &RawConfig, report: &mut Report) -> String {
@@ -274,26 +275,11 @@ fn inline(keys: Keys) -> String {
     format!("{{ {} }}", keys.join(", "))
 }
 
-/// A TOML string: a literal one if the text has backslashes to escape, and otherwise a basic one.
+/// A TOML string on one line, which can also be a key. It is a literal string if that avoids escapes.
 pub(crate) fn quoted(text: &str) -> String {
-    if text.contains('\\') && !text.contains(|c: char| c == '\'' || c.is_control()) {
-        return format!("'{text}'");
-    }
-    let mut quoted = String::from('"');
-    for c in text.chars() {
-        match c {
-            '"' | '\\' => quoted.extend(['\\', c]),
-            '\n' => quoted.push_str("\\n"),
-            '\r' => quoted.push_str("\\r"),
-            '\t' => quoted.push_str("\\t"),
-            c if c.is_control() => {
-                write!(quoted, "\\u{:04X}", u32::from(c)).expect("writing to a string does not fail");
-            }
-            c => quoted.push(c),
-        }
-    }
-    quoted.push('"');
-    quoted
+    let string = TomlStringBuilder::new(text);
+    let unescaped = string.as_basic_pretty().or_else(|| string.as_literal());
+    unescaped.unwrap_or_else(|| string.as_basic()).to_toml_value()
 }
 
 fn without_control(text: &str) -> String {

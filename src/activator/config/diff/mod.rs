@@ -4,7 +4,6 @@
 //! the daemon runs. A removed service keeps its position and is disabled, and new ones are appended.
 
 use super::model::{Application, Config, NotificationService, QueueAddress};
-use super::secret::reference_starts;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -200,26 +199,6 @@ pub(crate) fn plan(old: &Config, mut new: Config) -> Plan {
     applications(old, &new, &mut changes);
     settings(old, &mut new, &mut changes);
     Plan { config: new, changes }
-}
-
-/// Returns an error for each variable of `env` that would gain the text of a reference that cannot be resolved. A secret
-/// file that is missing for a moment must not replace handlers that work.
-pub(crate) fn lost_secrets(old: &Config, new: &Config) -> Vec<String> {
-    let unresolved = |value: &str| reference_starts(value).count();
-    let mut errors = Vec::new();
-    for app in &new.applications {
-        for (name, after) in app.environment.iter().filter(|(_, value)| unresolved(value) > 0) {
-            let running = old.applications.iter().filter(|it| it.name == app.name);
-            let mut variables = running.flat_map(|it| it.environment.iter());
-            if variables.any(|(other, before)| other == name && unresolved(before) < unresolved(after)) {
-                errors.push(format!(
-                    "application '{}': env.{name} no longer has a value, because its reference cannot be resolved",
-                    app.name
-                ));
-            }
-        }
-    }
-    errors
 }
 
 /// Returns the services of `new`, each at the position that it has in `old`.

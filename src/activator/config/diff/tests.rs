@@ -1,7 +1,7 @@
 //! How a changed configuration is reported, and which positions its notification services get.
 
 use super::super::{Config, parse};
-use super::{Change, lost_secrets, plan};
+use super::{Change, plan};
 use crate::activator::config::testing::Nothing;
 use std::path::Path;
 
@@ -125,20 +125,4 @@ fn settings_that_need_a_restart_stay_and_are_told() {
         .map(|key| Change::NeedsRestart { key })
         .into();
     assert_eq!((plan.changes, plan.config), (keys, config(&text)));
-}
-
-#[test]
-fn a_secret_is_lost_if_its_variable_gains_a_reference_that_cannot_be_resolved() {
-    let with = |value: &str| {
-        config(&format!("{}{}", service("n", "x", ""), app("a", "q", &format!("env = {{ A = '{value}' }}"))))
-    };
-    for (before, after, errors) in [
-        ("secret", "${file:gone}", 1),
-        ("secret:${env:UNSET}", "${file:gone}:${env:UNSET}", 1),
-        ("old:${env:UNSET}", "new:${env:UNSET}", 0),
-        ("${file:gone}", "secret", 0),
-        ("secret", "x${y}", 0),
-    ] {
-        assert_eq!(lost_secrets(&with(before), &with(after)).len(), errors, "{before} to {after}");
-    }
 }

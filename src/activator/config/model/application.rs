@@ -3,6 +3,7 @@
 //! Plain values; starts nothing.
 
 use super::super::argument::{ArgumentTemplate, MacroValues};
+use super::super::secret::ConnectionString;
 use super::hang::Hang;
 use super::process::{Account, BackoffSettings, Kind, Limits, Rate, Scale};
 use super::reenable::Reenable;
@@ -66,9 +67,9 @@ pub struct Application {
     pub rate: Option<Rate>,
     /// The resource limits for each process.
     pub limits: Limits,
-    /// Variables added to the handler's environment. None of them begins with `SSBROKER_`.
+    /// Variables added to the handler's environment. Only `SSBROKER_CONNECTION` may begin with `SSBROKER_`.
     pub environment: Environment,
-    /// Whether the handler is given the connection string as `SSBROKER_CONNECTION`. Default false.
+    /// Whether the handler is given the activator's connection string as `SSBROKER_CONNECTION`. Default false.
     pub pass_connection: bool,
     /// Whether, and how often, its queue is re-enabled after the server has disabled it; `None` (the default)
     /// is never.
@@ -105,6 +106,11 @@ impl Application {
             pass_connection: false,
             reenable: None,
         }
+    }
+
+    /// The connection string that `env` gives the handler.
+    pub(crate) fn own_connection(&self) -> Option<ConnectionString> {
+        self.environment.0.get(Environment::CONNECTION).map(ConnectionString::new)
     }
 
     /// Whether the handler was written for Microsoft's External Activator, which sends no signal to a handler and
@@ -168,6 +174,9 @@ impl fmt::Display for QueueAddress {
 pub struct Environment(BTreeMap<String, String>);
 
 impl Environment {
+    /// The variable from which a handler reads its connection string.
+    pub(crate) const CONNECTION: &str = "SSBROKER_CONNECTION";
+
     /// The variables by name.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))

@@ -38,7 +38,7 @@ pub struct FeedSettings {
     /// A handler is replaced after it has read this many messages, which limits the effect of a leak. Default `None`:
     /// never.
     pub restart_after: Option<u32>,
-    /// The encoding of all bodies. Default `None`: it is detected for each body.
+    /// The encoding of all bodies. Default `None`: each body is read as UTF-8 or UTF-16.
     pub encoding: Option<BodyEncoding>,
     /// The endpoint that gets the messages in place of a process, for `kind = "http"`. The other settings then
     /// come from `[app.http]`, which has other defaults and lacks `system`, `file_above`, `idle` and `restart_after`.
@@ -78,13 +78,13 @@ pub enum BodyEncoding {
 }
 
 impl BodyEncoding {
-    /// The encodings that users can name.
-    pub(crate) const CHOICES: [Self; 4] = [
-        Self::Text(Charset::Utf16),
-        Self::Text(Charset::Utf8),
-        Self::Text(Charset::Windows1252),
-        Self::Bytes,
-    ];
+    /// Accepts the name of a text encoding, or `bytes`.
+    pub(crate) fn parse(name: &str) -> Result<Self, String> {
+        if name == Self::Bytes.name() {
+            return Ok(Self::Bytes);
+        }
+        name.parse().map(Self::Text).map_err(|unknown| format!("{unknown}, or bytes for binary data"))
+    }
 
     pub(crate) const fn name(self) -> &'static str {
         match self {

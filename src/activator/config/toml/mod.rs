@@ -2,7 +2,6 @@
 //!
 //! Every key is read by name and type. An unknown key is reported together with the most similar valid key.
 
-mod comments;
 mod process;
 pub(crate) mod quoting;
 mod table;
@@ -15,11 +14,11 @@ use super::raw::{
     joined,
 };
 use crate::activator::text::LineIndex;
-use comments::has_comments;
 use quoting::{Misread, USE_SINGLE_QUOTES};
 use std::net::SocketAddr;
 use table::Table;
 use toml::de::DeTable;
+use toml_parser::lexer::TokenKind;
 
 /// In a longer file only the first syntax error is reported, because the parser keeps every error in memory.
 const LONGEST_RECOVERED: usize = 64 << 10;
@@ -49,7 +48,8 @@ pub(crate) fn read(text: &str, report: &mut Report) -> Option<RawConfig> {
     }
 
     let mut root = Table::root(document.get_ref(), &lines);
-    Some(RawConfig { has_comments: has_comments(text), ..config(&mut root, report) })
+    let has_comments = toml_parser::Source::new(text).lex().any(|token| token.kind() == TokenKind::Comment);
+    Some(RawConfig { has_comments, ..config(&mut root, report) })
 }
 
 /// Reads `state.dir` from a text that is not valid TOML.

@@ -85,7 +85,6 @@ fn http(table: &mut Table<'_>, report: &mut Report) -> Located<RawHttp> {
 /// The keys that `[app.feed]` and `[app.http]` share.
 fn delivery(table: &mut Table<'_>, report: &mut Report) -> RawFeed {
     let dead_letters = [("table", DeadLetter::Table), ("end", DeadLetter::EndConversation)];
-    let encodings = BodyEncoding::CHOICES.map(|choice| (choice.name(), choice));
     RawFeed {
         batch: table.number(report, "batch", 1, 1000),
         attempts: table.number(report, "attempts", 1, 1000),
@@ -94,7 +93,7 @@ fn delivery(table: &mut Table<'_>, report: &mut Report) -> RawFeed {
         dead_letter: table.choice(report, "dead_letter", &dead_letters),
         notify_sender: table.boolean(report, "notify_sender"),
         end: end(table, report),
-        encoding: table.choice(report, "encoding", &encodings),
+        encoding: table.parsed(report, "encoding", BodyEncoding::parse),
         ..RawFeed::default()
     }
 }

@@ -242,7 +242,7 @@ fn wrong_types_and_values_are_told_with_what_is_right() {
         ("strict_server = true", "strict_server = true needs a server in 'on' to compare with"),
         (
             "env = { SSBROKER_APP = \"x\" }",
-            "'SSBROKER_APP' cannot be set: the activator sets the variables that begin with SSBROKER_",
+            "'SSBROKER_APP' cannot be set: the activator sets the variables that begin with SSBROKER_, except SSBROKER_CONNECTION",
         ),
         ("env = { \"A=B\" = \"x\" }", "'A=B' cannot be the name of an environment variable"),
         ("args = [\"a\\u0000b\"]", "an argument cannot contain a NUL character"),

@@ -4,7 +4,7 @@ use super::super::argument::ArgumentTemplate;
 use super::super::model::{Application, QueueAddress, Reenable};
 use super::super::place;
 use super::super::raw::{Located, RawApplication, RawReenable};
-use super::super::secret::{files, find_reference, substitute_leniently};
+use super::super::secret::find_reference;
 use super::Judge;
 use crate::activator::platform::HAS_DRIVES;
 use crate::activator::text::command_line::split_command_line;
@@ -47,7 +47,7 @@ impl Judge<'_> {
         });
 
         let work_dir = raw.work_dir.and_then(|dir| self.work_dir(&dir));
-        let environment = raw.environment.into_iter().filter_map(|(n, v)| self.variable(n, v)).collect();
+        let environment = self.environment(raw.environment, raw.pass_connection.as_ref());
 
         Some(Application {
             name: name?.value,
@@ -192,32 +192,6 @@ impl Judge<'_> {
         }
         let parsed = ArgumentTemplate::parse(&written.value);
         parsed.map_err(|error| self.report.fault(written.line, error.to_string())).ok()
-    }
-
-    fn variable(&mut self, name: Located<String>, value: Located<String>) -> Option<(String, String)> {
-        let Located { value: name, line } = name;
-        let message = if name.is_empty() || name.contains(['=', '\0']) {
-            format!("'{name}' cannot be the name of an environment variable")
-        } else if name.starts_with("SSBROKER_") {
-            format!("'{name}' cannot be set: the activator sets the variables that begin with SSBROKER_")
-        } else if value.value.contains('\0') {
-            format!("the value of '{name}' cannot contain a NUL character")
-        } else {
-            let value = self.variable_value(&name, &value);
-            return Some((name, value));
-        };
-        self.report.fault(line, message);
-        None
-    }
-
-    fn variable_value(&mut self, name: &str, written: &Located<String>) -> String {
-        let (value, warnings) = substitute_leniently(&written.value, self.folder, self.resolver);
-        let doubts =
-            files(&written.value, self.folder).filter_map(|file| self.resolver.doubt_about_file(&file));
-        for warning in warnings.into_iter().chain(doubts) {
-            self.report.warn(written.line, format!("env.{name}: {warning}"));
-        }
-        value
     }
 }
 

@@ -5,6 +5,7 @@
 mod alerts;
 mod application;
 mod database;
+mod environment;
 mod feed;
 mod http;
 mod process;
@@ -14,7 +15,8 @@ pub(super) use database::UNKNOWN_DATABASE;
 use super::certificate;
 use super::fault::Report;
 use super::model::{
-    Config, HistorySettings, LogSettings, MetricsSettings, NotificationService, PairSettings, StateSettings,
+    Application, Config, Environment, HistorySettings, LogSettings, MetricsSettings, NotificationService,
+    PairSettings, StateSettings,
 };
 use super::place;
 use super::raw::{Format, Located, RawConfig, RawLog, RawNotification, RawPair};
@@ -28,6 +30,9 @@ use std::time::Duration;
 
 /// With a shorter time, a busy machine would be mistaken for a dead one. With a longer time, a pair would be pointless.
 const TAKEOVER: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(600);
+
+/// The error of a file without an application.
+pub(crate) const NO_APPLICATION: &str = "the file lacks an [[app]], so nothing could be launched";
 
 /// Validates `raw`. Relative paths are resolved against `folder`, the folder of the configuration file.
 ///
@@ -54,7 +59,10 @@ pub(super) fn validate(
         HistorySettings { table: judge.service("[history] table", &raw, raw.history_table.as_ref()) };
     let pair = judge.pair(&raw);
 
-    let connections = raw.notifications.iter().filter_map(|raw| raw.connection.as_ref());
+    let of_handlers = raw.applications.iter().flat_map(|raw| &raw.environment);
+    let of_handlers =
+        of_handlers.filter(|(name, _)| name.value == Environment::CONNECTION).map(|(_, value)| value);
+    let connections = raw.notifications.iter().filter_map(|raw| raw.connection.as_ref()).chain(of_handlers);
     let endpoints = raw.applications.iter().filter_map(|raw| raw.process.http.as_ref());
     let secrets =
         connections.chain(&raw.alerts.url).chain(endpoints.flat_map(|http| http.value.secret_values()));
@@ -69,6 +77,8 @@ pub(super) fn validate(
     }
     unique::applications(&raw.applications, judge.report);
     let applications: Vec<_> = raw.applications.into_iter().map(|raw| judge.application(raw)).collect();
+    let own_connections = applications.iter().flatten().filter_map(Application::own_connection);
+    secret_variables.extend(own_connections.flat_map(|connection| connection.login_variables()));
 
     let log = judge.log(raw.log);
     let state = judge.state(raw.state_dir);
@@ -121,7 +131,7 @@ impl Judge<'_> {
             self.report.fault(1, "the file lacks a [[notification]], so no notification could arrive");
         }
         if raw.format == Format::Toml && raw.applications.is_empty() {
-            self.report.fault(1, "the file lacks an [[app]], so nothing could be launched");
+            self.report.fault(1, NO_APPLICATION);
         }
         let is_off = |enabled: &Option<Located<bool>>| enabled.as_ref().is_some_and(|enabled| !enabled.value);
         if let [first, ..] = raw.notifications.as_slice()
@@ -182,36 +192,29 @@ impl Judge<'_> {
         }
 
         let resolved = resolve(&written.value, self.folder, self.resolver);
-        let judged =
-            resolved.map_err(|message| format!("connection string: {message}")).and_then(|connection| {
-                let warning = self.resolver.check_connection(connection.expose())?;
-                Ok((connection, warning))
-            });
+        let resolved = resolved.map_err(|message| format!("connection string: {message}"));
+        let checked = resolved.and_then(|connection| self.check_connection(written, connection));
+        let connection = checked.map_err(|message| self.report.fault(written.line, message)).ok()?;
 
-        match judged {
-            Ok((connection, warning)) => {
-                let files = files(&written.value, self.folder);
-                for doubt in files.filter_map(|file| self.resolver.doubt_about_file(&file)) {
-                    self.report.warn(written.line, doubt);
-                }
-                if let Some(warning) = warning {
-                    self.report.warn(written.line, warning);
-                }
-
-                if self.format == Format::Toml || self.is_converting {
-                    return Some(connection);
-                }
-                Some(ConnectionString::new(certificate::of_old_file(
-                    connection.expose(),
-                    written.line,
-                    self.report,
-                )))
-            }
-            Err(message) => {
-                self.report.fault(written.line, message);
-                None
-            }
+        if self.format == Format::Toml || self.is_converting {
+            return Some(connection);
         }
+        Some(ConnectionString::new(certificate::of_old_file(connection.expose(), written.line, self.report)))
+    }
+
+    /// Validates the connection string that `written` has resolved to, and reports the warnings about it and its files.
+    fn check_connection(
+        &mut self,
+        written: &Located<String>,
+        connection: ConnectionString,
+    ) -> Result<ConnectionString, String> {
+        let warning = self.resolver.check_connection(connection.expose())?;
+        let doubts =
+            files(&written.value, self.folder).filter_map(|file| self.resolver.doubt_about_file(&file));
+        for warning in doubts.chain(warning) {
+            self.report.warn(written.line, warning);
+        }
+        Ok(connection)
     }
 
     /// A value that must not be blank.

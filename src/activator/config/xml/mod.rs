@@ -15,8 +15,9 @@ use super::raw::{
 };
 use super::reading::Reading;
 use crate::activator::text::command_line::split_command_line;
-use crate::activator::text::file::{Decoded, Encoding, names_utf_8};
+use crate::activator::text::file::Decoded;
 use crate::activator::text::xml_tree::{self, Element};
+use crate::client::Charset;
 use sequence::{Slot, attributes, empty, sequence, string};
 use value::{boolean, unsigned};
 
@@ -37,7 +38,7 @@ pub(crate) fn read(source: &Decoded, reading: Reading, report: &mut Report) -> O
             return None;
         }
     };
-    check_encoding(document.declared_encoding.as_deref(), source.encoding, report);
+    check_encoding(document.declared_encoding.as_deref(), source, report);
     let asks_for_lenience = |instruction: &String| instruction.split_ascii_whitespace().eq(LENIENT);
     if document.instructions.iter().any(asks_for_lenience) {
         report.be_lenient();
@@ -55,27 +56,21 @@ pub(crate) fn read(source: &Decoded, reading: Reading, report: &mut Report) -> O
 
 /// A file whose declaration contradicts its bytes was damaged by a conversion; its other characters are
 /// suspect too.
-fn check_encoding(declared: Option<&str>, actual: Encoding, report: &mut Report) {
+fn check_encoding(declared: Option<&str>, source: &Decoded, report: &mut Report) {
     let Some(declared) = declared else { return };
-    let agrees = match actual {
-        Encoding::Utf8 => names_utf_8(declared),
-        Encoding::ConvertedToUtf8 => {
-            report.warn(
-                1,
-                format!("the file declares encoding '{declared}', but is in UTF-8; declare 'utf-8'"),
-            );
-            true
+    let agrees = match declared.parse::<Charset>() {
+        // A byte order mark overrides the declaration, as it does in Microsoft's External Activator.
+        _ if source.has_mark => true,
+        Ok(charset) if charset.is_utf16() => false,
+        _ if source.text.is_ascii() => true,
+        // Any bytes are valid in such a code page, including those of a file that an editor has converted to UTF-8.
+        Ok(charset) if charset.encoding().is_single_byte() => {
+            str::from_utf8(&charset.encoding().encode(&source.text).0).is_err()
         }
-        // The byte order mark overrides the declaration, as it does in Microsoft's External Activator.
-        Encoding::Utf16 | Encoding::Declared | Encoding::Named => true,
+        known => known.is_ok(),
     };
     if !agrees {
-        report.fault(
-            1,
-            format!(
-                "the file declares encoding '{declared}', but is not in it; save it as UTF-8 or as UTF-16"
-            ),
-        );
+        report.fault(1, format!("the file declares encoding '{declared}', but is in UTF-8; declare 'utf-8'"));
     }
 }
 

@@ -91,9 +91,14 @@ fn a_narrower_trace_flag_is_answered_with_a_warning() {
 
 #[test]
 fn a_declared_encoding_that_is_not_the_real_one_is_a_fault() {
-    let text = published("").replace("encoding=\"utf-8\"", "encoding=\"utf-16\"");
-    let message = parsed(&text).unwrap_err().to_string();
-    assert!(message.starts_with("EAService.config:1: the file declares encoding 'utf-16'"), "{message}");
+    for declared in ["utf-16", "windows-1252", "ibm850"] {
+        let text = published("<!-- größe -->").replace("utf-8", declared);
+        let expected =
+            format!("EAService.config:1: the file declares encoding '{declared}', but is in UTF-8");
+        let message = parsed(&text).unwrap_err().to_string();
+        assert!(message.starts_with(&expected), "{message}");
+        assert!(parsed(&format!("\u{feff}{text}")).is_ok(), "a byte order mark decides");
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::body::{Content, Decoding};
 use super::protocol::{Fragment, HandlerLine, Instruction};
 use crate::activator::config::LogLevel;
 use crate::client::conversation::guard::EndRule;
-use crate::client::{Body, Charset, ConversationHandle, Message, MessageTypeName, OutgoingMessage};
+use crate::client::{Body, ConversationHandle, Message, MessageTypeName, OutgoingMessage, SentAs};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -68,7 +68,7 @@ struct InFlight {
     id: u64,
     position: usize,
     conversation: ConversationHandle,
-    encoding: Charset,
+    encoding: SentAs,
     replies: Vec<OutgoingMessage>,
     end: Option<EndRule>,
     bytes: usize,
@@ -87,7 +87,7 @@ impl Exchange {
             id: self.last_id,
             position,
             conversation: message.conversation,
-            encoding: Content::of(&message.body, self.decoding).charset_of_replies(),
+            encoding: Content::of(&message.body, self.decoding).encoding_of_replies(),
             replies: Vec::new(),
             end: None,
             bytes: 0,

@@ -5,10 +5,12 @@ use super::reload_handle::{ReloadHandle, Reloaded};
 use super::socket_path;
 use crate::activator::config::{Application, Config};
 use crate::activator::inbox::EventSender;
-use crate::activator::monitoring::status::{Board, Looks, PairRole, PairStatus};
+use crate::activator::monitoring::status::{Board, FullPolls, PairRole, PairStatus};
 use crate::activator::platform::{Caller, ControlChannel};
 use crate::activator::state::history::History;
-use crate::activator::supervisor::{AnyEvent, Event};
+use crate::activator::state::state_file::is_disk_full;
+use crate::activator::supervisor::Event;
+use crate::activator::tasks::blocking::blocking;
 use crate::activator::text::nearest::nearest;
 use std::path::Path;
 use std::sync::Arc;
@@ -34,7 +36,7 @@ pub(crate) struct ControlServer {
     pub(crate) board: Board,
     pub(crate) history: History,
     pub(crate) events: EventSender,
-    pub(crate) looks: Looks,
+    pub(crate) full_polls: FullPolls,
     pub(crate) reload: ReloadHandle,
     /// The configuration that is in effect.
     pub(crate) configs: watch::Receiver<Arc<Config>>,
@@ -106,6 +108,7 @@ impl ControlServer {
     }
 
     async fn answer(&self, request: Request) -> Answer {
+        let needs_disk = !matches!(request, Request::Status | Request::History { .. } | Request::Reload);
         let outcome = match request {
             Request::Status => Ok(self.status().await),
             Request::History { app, count } => {
@@ -119,12 +122,33 @@ impl ControlServer {
             Request::Reload => self.reload().await,
             Request::Restart { app } => self.restart(app).await.map(Answer::Done),
         };
-        outcome.unwrap_or_else(Answer::Error)
+
+        let answer = outcome.unwrap_or_else(Answer::Error);
+        if needs_disk { self.name_full_disk(answer).await } else { answer }
+    }
+
+    /// A full disk fails a launch, and leaves a pause or its end unsaved. Neither outcome says why.
+    async fn name_full_disk(&self, answer: Answer) -> Answer {
+        let folder = self.board.own_address().state_dir.clone();
+        let problem = format!("the disk of the state folder {} is full", folder.display());
+        if !blocking(move || is_disk_full(&folder)).await {
+            return answer;
+        }
+
+        match answer {
+            Answer::Error(reason) => {
+                Answer::Error(format!("{reason}; {problem}, so free some space and repeat the command"))
+            }
+            Answer::Done(text) => Answer::Done(format!(
+                "{text}\n{problem}, so the activator can neither launch a process nor save a pause or its end"
+            )),
+            other => other,
+        }
     }
 
     async fn status(&self) -> Answer {
         // A server that is slow must not make the status slow.
-        let _ = tokio::time::timeout(POLL_TIMEOUT, self.looks.now()).await;
+        let _ = tokio::time::timeout(POLL_TIMEOUT, self.full_polls.now()).await;
         Answer::Status(Box::new(self.board.status()))
     }
 
@@ -200,7 +224,7 @@ impl ControlServer {
     }
 
     /// Hands an event to the loop and waits until it is acted on.
-    pub(super) async fn act(&self, event: impl Into<AnyEvent>) -> Result<(), String> {
+    pub(super) async fn act(&self, event: impl Into<Event>) -> Result<(), String> {
         self.events.act(event).await.map_err(|error| error.to_string())
     }
 

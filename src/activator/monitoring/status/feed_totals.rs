@@ -7,7 +7,7 @@ use super::failure_run::FailureRun;
 use super::quotes::{Audience, CANNOT_CONNECT};
 use super::view::BlockingMessage;
 use super::warning_table::WarningId;
-use super::warnings::Found;
+use super::warnings::NewWarning;
 use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
 use crate::activator::tasks::clock;
@@ -28,9 +28,6 @@ const BUCKETS: [f64; 14] =
 
 /// How long the warning about a dead letter lasts if no table shows whether an operator has dealt with it.
 const UNSEEN_DEAD_LETTER: Duration = Duration::from_secs(3600);
-
-/// How long the warning about an HTML page lasts. A later success does not end it, because it brings no message back.
-const WEB_PAGE_WARNING: Duration = Duration::from_secs(3600);
 
 /// The maximum number of messages that the status lists as blocking their conversations.
 const MAX_BLOCKING: usize = 10;
@@ -58,15 +55,12 @@ pub(crate) struct FeedTotals {
     pub(crate) dead_lettered: u64,
     /// When and why the latest message was dead-lettered.
     last_dead_letter: Option<(Instant, String)>,
-    /// When an HTML page last counted as a success.
-    last_web_page: Option<Instant>,
     /// Seconds from handing a message over to the handler's decision.
     pub(crate) durations: Histogram,
     /// Why each running feed that has paused did so.
     paused: BTreeMap<LaunchId, String>,
     /// The reason of a feed whose process ended during a pause. It holds until another feed succeeds.
     ended_paused: Option<String>,
-    blocked: Option<String>,
     /// The response with which the endpoint has paused the application.
     pub(super) gone: Option<String>,
     /// Why the queue cannot be read for the endpoint, for each server.
@@ -91,11 +85,9 @@ impl Default for FeedTotals {
             retried: 0,
             dead_lettered: 0,
             last_dead_letter: None,
-            last_web_page: None,
             durations: Histogram::new(BUCKETS),
             paused: BTreeMap::new(),
             ended_paused: None,
-            blocked: None,
             gone: None,
             unreadable: BTreeMap::new(),
             feed_error: None,
@@ -187,39 +179,12 @@ impl FeedTotals {
         }
     }
 
-    /// Returns the warning about HTML pages if this one begins it.
-    pub(super) fn add_web_page(&mut self, application: &Application, now: Instant) -> Option<Found> {
-        let is_new = self.web_page_warning(application, now).is_none();
-        self.last_web_page = Some(now);
-        self.web_page_warning(application, now).filter(|_| is_new)
-    }
-
-    fn web_page_warning(&self, application: &Application, now: Instant) -> Option<Found> {
-        let is_recent = now < self.last_web_page? + WEB_PAGE_WARNING;
-        let accepts_any_status = application.kind.http()?.success.is_empty();
-        (is_recent && accepts_any_status).then(|| Found {
-            id: WarningId::HtmlResponse,
-            text: format!(
-                "the endpoint of {} has answered {} with an HTML page; they count as finished, but their \
-                 handler may not have run",
-                application.name,
-                if application.kind.runs_jobs() { "jobs" } else { "messages" }
-            ),
-            cure: "check that http.url leads to the handler, let the handler answer 204, and set http.success = \
-                   [204]; if the page is the handler's own, set http.success = [200]".to_owned(),
-        })
-    }
-
     pub(super) fn set_paused(&mut self, launch: LaunchId, reason: Option<&str>) {
         self.ended_paused = None;
         match reason {
             Some(reason) => self.paused.insert(launch, printable(reason)),
             None => self.paused.remove(&launch),
         };
-    }
-
-    pub(super) fn set_blocked(&mut self, reason: Option<&str>) {
-        self.blocked = reason.map(printable);
     }
 
     /// The process of a feed has ended. That does not end an outage, so its pause is still reported.
@@ -241,11 +206,11 @@ impl FeedTotals {
         application: &Application,
         now: Instant,
         audience: Audience,
-    ) -> Option<Found> {
+    ) -> Option<NewWarning> {
         let (_, reason) = self.last_dead_letter.as_ref().filter(|(at, _)| now < *at + UNSEEN_DEAD_LETTER)?;
         let app = &application.name;
         let reason = audience.reason(reason, application.kind.http().is_some());
-        Some(Found {
+        Some(NewWarning {
             id: WarningId::DeadLetters,
             text: format!(
                 "messages of {app} have failed permanently ({} since the activator started); the latest: \
@@ -260,7 +225,7 @@ impl FeedTotals {
     }
 
     /// Only a failure to connect shows that an endpoint is down. Any other failure can also be the message's fault.
-    fn pause_warning(&self, application: &Application, reason: &str) -> Found {
+    fn pause_warning(&self, application: &Application, reason: &str) -> NewWarning {
         let app = &application.name;
         let on = &application.on;
         let is_http = application.kind.http().is_some();
@@ -273,7 +238,7 @@ impl FeedTotals {
             } else {
                 format!("the jobs of {app} fail")
             };
-            return Found {
+            return NewWarning {
                 id: WarningId::ConsumerPaused,
                 text: format!("{state}, so each handler retries at most one job a second; the last error: {reason}"),
                 cure: "check the handler and the systems it depends on; the first success restores the full speed".to_owned(),
@@ -282,7 +247,7 @@ impl FeedTotals {
 
         if is_down {
             let blocked = counted(blocked, "conversation");
-            return Found {
+            return NewWarning {
                 id: WarningId::ConsumerPaused,
                 text: format!("the endpoint of {app} is down, which blocks {blocked} so far: {reason}"),
                 cure: "check the endpoint and [app.http]; the activator keeps trying and resumes by itself"
@@ -297,7 +262,7 @@ impl FeedTotals {
                 (format!("the feed of {app} has paused because different messages fail in a row"), "handler")
             }
         };
-        Found {
+        NewWarning {
             id: WarningId::ConsumerPaused,
             text: format!("{state}; {}; the last error: {reason}", describe_pause(blocked)),
             cure: format!(
@@ -308,13 +273,13 @@ impl FeedTotals {
         }
     }
 
-    fn failure_warning(&self, application: &Application, audience: Audience) -> Option<Found> {
+    fn failure_warning(&self, application: &Application, audience: Audience) -> Option<NewWarning> {
         let run = self.failures.as_ref().filter(|run| run.needs_warning(clock::now()))?;
         let app = &application.name;
         let is_http = application.kind.http().is_some();
         let reason = audience.reason(&run.last_reason, is_http);
         let handler = if is_http { "endpoint" } else { "handler" };
-        Some(Found {
+        Some(NewWarning {
             id: WarningId::ConsumerFailing,
             text: format!(
                 "{app} has handled no message for over a minute, and {} attempts have failed; the last error: {reason}",
@@ -326,10 +291,10 @@ impl FeedTotals {
         })
     }
 
-    fn lost_transaction_warning(&self, app: &str) -> Option<Found> {
+    fn lost_transaction_warning(&self, app: &str) -> Option<NewWarning> {
         let repeated = self.engines().find_map(|engine| engine.repeated_message())?;
         let (conversation, sequence) = repeated.message;
-        Some(Found {
+        Some(NewWarning {
             id: WarningId::TransactionLost,
             text: format!(
                 "{app} has lost its connection {} times after it had passed message {sequence} of conversation \
@@ -342,8 +307,8 @@ impl FeedTotals {
         })
     }
 
-    fn denied_end_warning(&self, application: &Application) -> Option<Found> {
-        self.engines().any(|engine| engine.may_not_end()).then(|| Found {
+    fn denied_end_warning(&self, application: &Application) -> Option<NewWarning> {
+        self.engines().any(|engine| engine.may_not_end()).then(|| NewWarning {
             id: WarningId::RightEndConversation,
             text: format!(
                 "conversations of {} stay open, because the activator's login may not END CONVERSATION on {}",
@@ -358,7 +323,7 @@ impl FeedTotals {
     }
 
     /// The warnings about the feeds of `app`.
-    pub(super) fn warnings(&self, application: &Application, audience: Audience) -> Vec<Found> {
+    pub(super) fn warnings(&self, application: &Application, audience: Audience) -> Vec<NewWarning> {
         let app = &application.name;
         let is_http = application.kind.http().is_some();
         let shown = |reason: &String| audience.reason(reason, is_http).to_owned();
@@ -370,7 +335,7 @@ impl FeedTotals {
         };
         let outage = outage.as_ref().map(shown);
 
-        let held = self.retry_after().map(|end| Found {
+        let held = self.retry_after().map(|end| NewWarning {
             id: WarningId::ConsumerPaused,
             text: format!(
                 "the endpoint of {app} has asked with Retry-After for no requests until {end}, so its messages wait{}",
@@ -380,23 +345,24 @@ impl FeedTotals {
         });
         let paused = outage.map(|reason| self.pause_warning(application, &reason));
 
-        let gone = self.gone.as_ref().filter(|_| is_http).map(shown).map(|reason| Found {
+        let gone = self.gone.as_ref().filter(|_| is_http).map(shown).map(|reason| NewWarning {
             id: WarningId::EndpointGone,
             text: format!("{app} is paused because {reason}"),
             cure: format!("restore the endpoint or change http.url, then run `{}`", commands::resume(app)),
         });
 
         let feed_error = self.feed_error.as_ref().map(shown);
-        let unreadable = self.unreadable.values().next().map(shown).or(feed_error).map(|reason| Found {
+        let unreadable = self.unreadable.values().next().map(shown).or(feed_error).map(|reason| NewWarning {
             id: WarningId::CannotReceive,
             text: format!("cannot receive messages for {app}: {reason}"),
             cure: "find the cause with `ssbroker activator check --live`; the activator keeps trying"
                 .to_owned(),
         });
 
-        let blocked = self.blocked.as_ref().map(shown).map(|reason| Found {
+        let kept = self.engines().find_map(|engine| engine.kept_error()).map(|it| printable(&it.to_string()));
+        let blocked = kept.as_ref().map(shown).map(|reason| NewWarning {
             id: WarningId::ConsumerBlocked,
-            text: format!("the feed of {app} has stopped at a message that it cannot dead-letter: {reason}"),
+            text: format!("{app} cannot dead-letter a message, so its conversation waits: {reason}"),
             cure: format!(
                 "create the dead-letter table in the queue's database with {CREATE_TABLES} or \
                  sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer; the message \
@@ -405,10 +371,9 @@ impl FeedTotals {
         });
 
         let stalled = held.or(paused).or_else(|| self.failure_warning(application, audience));
-        let web_page = self.web_page_warning(application, clock::now());
         let denied_end = self.denied_end_warning(application);
         let repeated = self.lost_transaction_warning(app);
-        [stalled, blocked, gone, repeated, unreadable, web_page, denied_end].into_iter().flatten().collect()
+        [stalled, blocked, gone, repeated, unreadable, denied_end].into_iter().flatten().collect()
     }
 }
 

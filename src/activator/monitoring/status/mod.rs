@@ -1,6 +1,6 @@
 //! The status of the daemon.
 //!
-//! The event loop, the listeners and the reconcilers write to one [`board`]. The control socket, the metrics and the
+//! The event loop, the listeners and the pollers write to one [`board`]. The control socket, the metrics and the
 //! service manager read from it. Polling reads it too, to decide whether to ask for a launch.
 //! [`view`] defines the format that scripts rely on.
 
@@ -18,7 +18,7 @@ pub(crate) mod warnings;
 pub(crate) use board::{Activity, Attempt, Board, Handlers, Silence, Work};
 pub(crate) use progress::FeedProgress;
 pub(crate) use quotes::{CANNOT_CONNECT, ENDPOINT_ANSWERED};
-pub(crate) use refresh::{LookRequest, Looks};
+pub(crate) use refresh::{FullPollRequest, FullPolls};
 pub use view::{
     AppStatus, BlockingMessage, ChildStatus, LastExit, ListenerState, ListenerStatus, PairRole, PairStatus,
     QueueStatus, Status, Warning,

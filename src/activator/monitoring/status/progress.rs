@@ -1,8 +1,6 @@
 //! The progress of one feed, which the feed writes and the status reads.
 
 use super::feed_totals::FeedTotals;
-use super::warnings::Found;
-use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
 use crate::activator::tasks::clock;
 use crate::client::MessageKey;
@@ -90,13 +88,6 @@ impl FeedProgress {
         self.report(|totals, _| totals.add_request(status));
     }
 
-    /// An HTML page has counted as a success. Returns the warning about that, if it begins now.
-    pub(crate) fn answered_with_web_page(&self, application: &Application) -> Option<Found> {
-        let mut warning = None;
-        self.report(|totals, _| warning = totals.add_web_page(application, clock::now()));
-        warning
-    }
-
     /// Lets the board count the messages that this engine has deferred, and wake it, for as long as it exists.
     pub(crate) fn attach_engine(&self, engine: &Arc<Engine>) {
         self.report(|totals, _| totals.add_engine(engine));
@@ -136,12 +127,6 @@ impl FeedProgress {
     /// process ends during the pause, the warning stays until another feed of the application succeeds.
     pub(crate) fn set_paused(&self, reason: Option<String>) {
         self.report(|totals, launch| totals.set_paused(launch, reason.as_deref()));
-    }
-
-    /// The feed has stopped at a message that it cannot dead-letter. The warning stays until any feed of the
-    /// application passes `None`.
-    pub(crate) fn set_blocked(&self, reason: Option<String>) {
-        self.report(|totals, _| totals.set_blocked(reason.as_deref()));
     }
 
     /// The endpoint has answered 410 with this reason. The warning stays until a new run passes `None`.

@@ -5,51 +5,51 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-/// A request for a full poll. The reconciler responds when the poll is done.
-pub(crate) type LookRequest = oneshot::Sender<()>;
+/// A request for a full poll. The poller responds when the poll is done.
+pub(crate) type FullPollRequest = oneshot::Sender<()>;
 
-/// Asks every reconciler for a poll. Cheap to clone.
+/// Asks every poller for a poll. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Looks(Arc<Mutex<HashMap<usize, mpsc::Sender<LookRequest>>>>);
+pub(crate) struct FullPolls(Arc<Mutex<HashMap<usize, mpsc::Sender<FullPollRequest>>>>);
 
-impl Looks {
-    /// Registers the request channel of the reconciler of the notification service at position `index`.
-    pub(crate) fn add(&self, index: usize, requests: mpsc::Sender<LookRequest>) {
-        self.with(|looks| looks.insert(index, requests));
+impl FullPolls {
+    /// Registers the request channel of the poller of the notification service at position `index`.
+    pub(crate) fn add(&self, index: usize, requests: mpsc::Sender<FullPollRequest>) {
+        self.with(|pollers| pollers.insert(index, requests));
     }
 
-    /// Removes a reconciler that has stopped.
+    /// Removes a poller that has stopped.
     pub(crate) fn remove(&self, index: usize) {
-        self.with(|looks| looks.remove(&index));
+        self.with(|pollers| pollers.remove(&index));
     }
 
-    /// Removes all reconcilers.
+    /// Removes all pollers.
     pub(crate) fn clear(&self) {
         self.with(HashMap::clear);
     }
 
-    /// Asks all reconcilers to poll, and waits for them. It skips those whose request channel is full or closed.
+    /// Asks all pollers to poll, and waits for them. It skips those whose request channel is full or closed.
     pub(crate) async fn now(&self) {
-        let asked = self.with(|looks| looks.values().cloned().collect::<Vec<_>>());
+        let asked = self.with(|pollers| pollers.values().cloned().collect::<Vec<_>>());
         let mut answers = JoinSet::new();
-        for look in asked {
+        for poller in asked {
             let (request, done) = oneshot::channel();
-            if look.try_send(request).is_ok() {
+            if poller.try_send(request).is_ok() {
                 answers.spawn(done);
             }
         }
         while answers.join_next().await.is_some() {}
     }
 
-    /// Asks all reconcilers to poll, without waiting.
+    /// Asks all pollers to poll, without waiting.
     pub(crate) fn soon(&self) {
-        for look in self.with(|looks| looks.values().cloned().collect::<Vec<_>>()) {
-            // A reconciler with a pending request will poll anyway.
-            let _ = look.try_send(oneshot::channel().0);
+        for poller in self.with(|pollers| pollers.values().cloned().collect::<Vec<_>>()) {
+            // A poller with a pending request will poll anyway.
+            let _ = poller.try_send(oneshot::channel().0);
         }
     }
 
-    fn with<T>(&self, use_them: impl FnOnce(&mut HashMap<usize, mpsc::Sender<LookRequest>>) -> T) -> T {
+    fn with<T>(&self, use_them: impl FnOnce(&mut HashMap<usize, mpsc::Sender<FullPollRequest>>) -> T) -> T {
         use_them(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }

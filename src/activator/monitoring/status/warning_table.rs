@@ -98,7 +98,6 @@ warnings! {
     ConsumerPaused = "consumer-paused", Application, [Public];
     DeadLetters = "dead-letters", Nothing, [Public];
     EndpointGone = "endpoint-gone", Application, [Public];
-    HtmlResponse = "html-response", Nothing, [Public];
     TransactionLost = "transaction-lost", Nothing, [Public];
 
     // Messages that wait or have failed.

@@ -10,7 +10,7 @@ use std::time::SystemTime;
 
 /// A problem that a check has just found.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Found {
+pub(crate) struct NewWarning {
     /// As [`Warning::id`].
     pub(crate) id: WarningId,
     /// As [`Warning::text`].
@@ -19,7 +19,7 @@ pub(crate) struct Found {
     pub(crate) cure: String,
 }
 
-impl Found {
+impl NewWarning {
     /// The warning for a finding of `doctor`. A test ensures that every check which the activator runs has one.
     pub(crate) fn of_finding(finding: Finding) -> Option<Self> {
         let text = format!("{}: {}", finding.subject, finding.seen);
@@ -41,10 +41,10 @@ pub(super) struct Changes {
 impl Warnings {
     /// Replaces all warnings by those found now. A warning that was already active keeps its time, and a change of
     /// its text is not logged.
-    pub(super) fn replace(&mut self, found: Vec<Found>, now: SystemTime) -> Changes {
+    pub(super) fn replace(&mut self, found: Vec<NewWarning>, now: SystemTime) -> Changes {
         let mut changes = Changes::default();
         let mut active = Vec::new();
-        for Found { id, text, cure } in found {
+        for NewWarning { id, text, cure } in found {
             let earlier = self.0.iter().position(|warning| warning.id == id).map(|at| self.0.remove(at));
             let since = earlier.as_ref().map_or_else(|| rfc3339(now), |earlier| earlier.since.clone());
             let warning = Warning { id: id.as_str().to_owned(), since, text, cure };
@@ -64,11 +64,11 @@ impl Warnings {
 
 #[cfg(test)]
 mod tests {
-    use super::{Found, WarningId, Warnings};
+    use super::{NewWarning, WarningId, Warnings};
     use std::time::{Duration, SystemTime};
 
-    fn found(id: WarningId, text: &str) -> Found {
-        Found { id, text: text.to_owned(), cure: String::new() }
+    fn found(id: WarningId, text: &str) -> NewWarning {
+        NewWarning { id, text: text.to_owned(), cure: String::new() }
     }
 
     #[test]

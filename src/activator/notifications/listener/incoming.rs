@@ -4,7 +4,7 @@
 //! rollbacks in a row disable the queue.
 
 use crate::activator::notification::Notice;
-use crate::activator::notifications::reconcile::findings::CONTRACT;
+use crate::activator::notifications::polling::findings::CONTRACT;
 use crate::activator::supervisor::Event;
 use crate::activator::text::errors;
 use crate::client::{ConversationHandle, Message, MessageKind};

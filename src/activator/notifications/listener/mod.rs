@@ -16,7 +16,7 @@ pub(crate) use set::Listeners;
 use crate::activator::connections::{Health, Link};
 use crate::activator::inbox::{EventSender, Until};
 use crate::activator::monitoring::status::{Board, ListenerState};
-use crate::activator::notifications::reconcile::findings;
+use crate::activator::notifications::polling::findings;
 use crate::activator::notifications::reenabling::Reenabling;
 use crate::activator::text::errors;
 use crate::client::{

@@ -4,8 +4,8 @@ use super::Listener;
 use crate::activator::config::Config;
 use crate::activator::connections::{Link, Links};
 use crate::activator::inbox::EventSender;
-use crate::activator::monitoring::status::{Board, ListenerState, Looks};
-use crate::activator::notifications::reconcile::Reconcilers;
+use crate::activator::monitoring::status::{Board, FullPolls, ListenerState};
+use crate::activator::notifications::polling::Pollers;
 use crate::activator::notifications::reenabling::Reenabling;
 use crate::activator::tasks::guarded;
 use crate::client::runtime::HashMap;
@@ -27,8 +27,8 @@ pub(crate) struct Listeners {
     events: EventSender,
     board: Board,
     reenabling: Reenabling,
-    /// The reconcilers, one for each listener, which use its connection.
-    reconcilers: Reconcilers,
+    /// The pollers, one for each listener, which use its connection.
+    pollers: Pollers,
     links: Links,
 }
 
@@ -50,7 +50,7 @@ impl Listeners {
             tasks: JoinSet::new(),
             stops: HashMap::default(),
             all: CancellationToken::new(),
-            reconcilers: Reconcilers::new(config, board.clone(), reenabling.clone(), events.clone()),
+            pollers: Pollers::new(config, board.clone(), reenabling.clone(), events.clone()),
             events,
             board,
             reenabling,
@@ -63,7 +63,7 @@ impl Listeners {
         self.stop(index);
         let stop = self.all.child_token();
         self.board.listener(index, ListenerState::Connecting, None);
-        self.reconcilers.start(index, service, link.clone());
+        self.pollers.start(index, service, link.clone());
         self.links.set(service, link.clone());
         self.tasks.spawn(listen(
             index,
@@ -83,14 +83,14 @@ impl Listeners {
     pub(crate) fn stop(&mut self, index: usize) {
         if let Some(stop) = self.stops.remove(&index) {
             stop.cancel();
-            self.reconcilers.stop(index);
+            self.pollers.stop(index);
             self.board.listener(index, ListenerState::Disabled, None);
         }
     }
 
-    /// Passes a changed configuration to the reconcilers.
+    /// Passes a changed configuration to the pollers.
     pub(crate) fn configure(&self, config: Arc<Config>) {
-        self.reconcilers.configure(config);
+        self.pollers.configure(config);
     }
 
     /// The connections, for tasks other than listening.
@@ -99,19 +99,19 @@ impl Listeners {
     }
 
     /// The tasks that poll the queues.
-    pub(crate) fn reconcilers(&self) -> &Reconcilers {
-        &self.reconcilers
+    pub(crate) fn pollers(&self) -> &Pollers {
+        &self.pollers
     }
 
     /// Returns a handle that requests a poll of every queue.
-    pub(crate) fn looks(&self) -> Looks {
-        self.reconcilers.looks()
+    pub(crate) fn full_polls(&self) -> FullPolls {
+        self.pollers.full_polls()
     }
 
     /// Stops all listeners. Unread notifications stay on their queues for another activator or the next start.
     pub(crate) fn stop_all(&mut self) {
         self.all.cancel();
-        self.reconcilers.stop_all();
+        self.pollers.stop_all();
     }
 
     /// Lets the listeners commit their batches in flight. A listener that does not finish in time is dropped, and its

@@ -4,7 +4,7 @@
 //! the listener polls instead, and receives only the conversations of its own notifications.
 
 use super::{BATCH, Delivered, Listener, Turn};
-use crate::activator::notifications::reconcile::findings;
+use crate::activator::notifications::polling::findings;
 use crate::activator::tasks::clock;
 use crate::client::{self, QueueName, Receiver};
 use std::time::Duration;

@@ -187,7 +187,7 @@ impl State {
     }
 }
 
-/// Whether a row holds a report that still counts. A peer of version 0.7.0 never clears a row, so it expires.
+/// Whether a row holds a report that still counts. It expires, because its peer may never clear it.
 pub(crate) fn is_open(row: &EventRow) -> bool {
     row.stage != EventStage::Cleared && row.age <= Duration::from_millis(HOUR)
 }

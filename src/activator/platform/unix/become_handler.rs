@@ -93,6 +93,12 @@ fn settle(surroundings: &Surroundings) -> Result<File, HandoverError> {
 
 fn set_limits(surroundings: &Surroundings) -> Result<(), HandoverError> {
     if let Some(memory) = surroundings.memory {
+        // macOS rejects every limit below the size of the whole address space, with only "Invalid argument".
+        if cfg!(target_os = "macos") {
+            let reason = "macOS has no limit for the memory of a process; remove 'limits.memory'";
+            let source = io::Error::new(io::ErrorKind::Unsupported, reason);
+            return Err(HandoverError { doing: "limit the memory".to_owned(), source });
+        }
         set_limit(Resource::Data, memory, memory).map_err(refused("limit the memory"))?;
     }
     if let Some(cpu) = surroundings.cpu {

@@ -7,6 +7,8 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::Path;
 
 const PRIVATE_FILE: u32 = 0o600;
+const GROUP_FILE: u32 = 0o640;
+const OTHER_USERS: u32 = 0o007;
 const PRIVATE_FOLDER: u32 = 0o700;
 /// Other users may traverse the folder to reach their own files, but cannot list it.
 const PASSABLE_FOLDER: u32 = 0o711;
@@ -25,6 +27,20 @@ pub(crate) fn for_own_user(options: &mut OpenOptions) -> &mut OpenOptions {
 /// Removes all other users' access to an existing file.
 pub(crate) fn make_private(file: &File) -> io::Result<()> {
     file.set_permissions(Permissions::from_mode(PRIVATE_FILE))
+}
+
+/// Like [`for_own_user`], but the file's group may read it.
+pub(crate) fn for_own_group(options: &mut OpenOptions) -> &mut OpenOptions {
+    options.mode(GROUP_FILE)
+}
+
+/// Removes the access of all users but a file's owner and its group. A device or a pipe keeps its permissions.
+pub(crate) fn hide_from_others(file: &File) -> io::Result<()> {
+    let metadata = file.metadata()?;
+    if !metadata.is_file() {
+        return Ok(());
+    }
+    file.set_permissions(Permissions::from_mode(metadata.permissions().mode() & !OTHER_USERS))
 }
 
 /// Creates a folder that only the daemon's user can use, and its parents. An existing folder keeps its permissions.

@@ -48,8 +48,8 @@ pub(crate) use file_limit::{open_file_limit, raise_open_file_limit};
 #[cfg(feature = "cli")]
 pub(crate) use files::copy_owner;
 pub(crate) use files::{
-    HAS_DRIVES, STATE_FOLDER, for_own_user, give_to, lock, make_passable_folder, make_private,
-    make_private_folder, open_without_waiting, sync_folder, unlock,
+    HAS_DRIVES, STATE_FOLDER, for_own_group, for_own_user, give_to, hide_from_others, lock,
+    make_passable_folder, make_private, make_private_folder, open_without_waiting, sync_folder, unlock,
 };
 pub(crate) use image::{image_stamp, program_files, unfit_program, variable};
 pub(crate) use named_pipes::{make_named_pipe, wait_for_lock, wait_until_readable};

@@ -128,6 +128,7 @@ mod tests {
         assert_eq!(run("kill -9 $$", false).await.0, Outcome::Signal(9));
     }
 
+    #[cfg(target_os = "linux")]
     #[tokio::test]
     async fn it_leads_a_session_if_asked_to_and_does_not_ignore_sigpipe_as_rust_programs_do() {
         let script = "cut -d' ' -f6 /proc/$$/stat | grep -qx $$ && echo leads; kill -PIPE $$; echo ignored";

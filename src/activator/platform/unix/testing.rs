@@ -8,6 +8,8 @@ use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::process::Command;
 
+use super::socket_path::SocketPath;
+
 /// Whether a file or folder has exactly this mode.
 pub(crate) fn has_mode(path: &Path, mode: u32) -> bool {
     fs::metadata(path).unwrap().permissions().mode() & 0o777 == mode
@@ -33,7 +35,7 @@ pub(crate) fn make_pipe(path: &Path) -> bool {
 
 /// Creates a named socket that no process listens on any more.
 pub(crate) fn make_socket(path: &Path) -> bool {
-    UnixListener::bind(path).unwrap();
+    UnixListener::bind(SocketPath::new(path).unwrap().as_path()).unwrap();
     true
 }
 

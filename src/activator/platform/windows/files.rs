@@ -24,6 +24,16 @@ pub(crate) fn make_private(_file: &File) -> io::Result<()> {
     Ok(())
 }
 
+/// Does nothing: files inherit the permissions of their folder.
+pub(crate) fn for_own_group(options: &mut OpenOptions) -> &mut OpenOptions {
+    options
+}
+
+/// Does nothing: files inherit the permissions of their folder.
+pub(crate) fn hide_from_others(_file: &File) -> io::Result<()> {
+    Ok(())
+}
+
 /// Creates a folder for the daemon's account and administrators, and its parents. An existing folder keeps its
 /// permissions.
 pub(crate) fn make_private_folder(dir: &Path) -> io::Result<()> {

@@ -23,9 +23,9 @@ pub(crate) use event_log::{has_event_log, log_event};
 #[cfg(feature = "cli")]
 pub(crate) use files::copy_owner;
 pub(crate) use files::{
-    HAS_DRIVES, STATE_FOLDER, doubtful_readers, for_own_user, give_to, lock, make_passable_folder,
-    make_private, make_private_folder, open_file_limit, open_without_waiting, raise_open_file_limit,
-    sync_folder, unlock, unsafe_reason,
+    HAS_DRIVES, STATE_FOLDER, doubtful_readers, for_own_group, for_own_user, give_to, hide_from_others, lock,
+    make_passable_folder, make_private, make_private_folder, open_file_limit, open_without_waiting,
+    raise_open_file_limit, sync_folder, unlock, unsafe_reason,
 };
 pub(crate) use image::{image_stamp, program_files, unfit_program, variable};
 pub(crate) use named_pipes::{make_named_pipe, wait_for_lock, wait_until_readable};

@@ -4,7 +4,7 @@
 //! application's variables, plus variables that tell the handler what it was launched for. Pure; starts nothing.
 
 use super::legacy_line;
-use crate::activator::config::{Config, ConnectionString, NotificationService};
+use crate::activator::config::{self, Config, ConnectionString, NotificationService};
 use crate::activator::connections::Link;
 use crate::activator::feed::Assignment;
 use crate::activator::platform::trampoline::{SOFT_FILE_LIMIT, Surroundings};
@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The only variable that holds a secret.
-const CONNECTION: &str = "SSBROKER_CONNECTION";
+const CONNECTION: &str = config::Environment::CONNECTION;
 /// The variables for communicating with a service manager. A handler that inherited them could send notifications in
 /// the daemon's name.
 const SERVICE_MANAGER: [&str; 6] =
@@ -131,7 +131,9 @@ impl Plan {
             user.flat_map(|(name, home)| [("HOME", home), ("USER", name), ("LOGNAME", name)].map(owned));
         let configured = app.environment.iter().map(|(name, value)| (platform::variable(name), value.into()));
         let configured = configured.filter(|(name, _)| !is_reserved(name));
-        let connection = app.pass_connection.then(|| owned((CONNECTION, self.endpoint.connection.expose())));
+        let connection =
+            if app.pass_connection { Some(self.endpoint.connection.clone()) } else { app.own_connection() };
+        let connection = connection.map(|connection| owned((CONNECTION, connection.expose())));
         // The connection string is of no use without the credentials that it takes from the environment.
         let credentials = app.pass_connection.then(|| self.endpoint.options.secret_variables());
         let defaults = user.chain(credentials.into_iter().flatten().map(owned));
@@ -313,6 +315,15 @@ mod tests {
         {
             assert!(all.iter().any(|one| one == expected), "{all:?}");
         }
+    }
+
+    #[test]
+    fn a_handler_with_its_own_connection_gets_that_but_not_the_variables_that_it_uses() {
+        let app = "command = \"/bin/a\"\nenv = { SSBROKER_CONNECTION = \"server=y;user id=w;password=${env:W_PW}\" }";
+        let all = environment(app, &[("W_PW", "s3cret"), ("SSBROKER_CONNECTION", "server=z")], None);
+        let secrets: Vec<_> =
+            all.iter().filter(|one| one.contains("s3cret") || one.contains("server=")).collect();
+        assert_eq!(secrets, ["SSBROKER_CONNECTION=server=y;user id=w;password=s3cret"]);
     }
 
     #[test]

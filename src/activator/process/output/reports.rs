@@ -7,7 +7,7 @@ use crate::activator::launch::LaunchId;
 use crate::activator::monitoring::status::board::{ReportedFailure, WorkerNews};
 use crate::activator::platform;
 use crate::activator::text::lines::readable;
-use crate::client::report::format::{CHECKSUM_LENGTH, Events, MessageCounts, SIZE};
+use crate::client::report::format::{CHECKSUM_LENGTH, Events, Failure, MessageCounts, SIZE, TIMED_OUT_SIZE};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
@@ -50,6 +50,11 @@ impl Reports {
         let present = reader.read(SIZE).and_then(|bytes| Events::decode(&bytes));
         reader.opened_at = present.map_or(0, |events| events.latest());
         Some(reader)
+    }
+
+    /// Marks a report, so that its worker knows that the next request to exit is due to a time limit.
+    pub(crate) fn mark_timed_out(&self, launch: LaunchId) -> io::Result<()> {
+        OpenOptions::new().write(true).open(self.path(launch))?.set_len(TIMED_OUT_SIZE)
     }
 
     pub(super) fn remove(&self, launch: LaunchId) {
@@ -132,19 +137,25 @@ fn news_since(known: &Events, counted_messages: MessageCounts, events: &Events) 
     for failure in events.failures.iter().filter(|failure| is_new(failure.time)) {
         let attempts = failure.in_a_row.saturating_sub(counted).max(1);
         counted = failure.in_a_row;
-        let reason = failure.reason.clone();
-        failures.push(ReportedFailure { time: failure.time, message: failure.message, attempts, reason });
+        failures.push(reported(failure, attempts));
     }
 
+    let latest_failure = events.latest_failure().filter(|failure| is_new(failure.time));
     let notices = events.notices.iter().filter(|(time, _)| is_new(*time));
     WorkerNews {
         has_called: events.called.is_some_and(is_new),
+        is_waiting: events.waiting.is_some_and(is_new),
         handled,
         failures,
+        latest_failure: latest_failure.map(|failure| reported(failure, 1)),
         notices: notices.map(|(_, text)| readable(text.as_bytes())).collect(),
         counts: events.counts.map(|counts| counts.since(counted_messages)),
         reader: events.reader.clone().filter(|(time, _)| is_new(*time)),
     }
+}
+
+fn reported(failure: &Failure, attempts: u64) -> ReportedFailure {
+    ReportedFailure { time: failure.time, message: failure.message, attempts, reason: failure.reason.clone() }
 }
 
 #[cfg(test)]
@@ -154,6 +165,7 @@ mod tests {
     use crate::client::report::Report;
     use crate::client::report::format::ReaderState;
     use crate::client::{ConversationHandle, MessageKey};
+    use std::time::Duration;
 
     fn message(sequence: i64) -> MessageKey {
         (ConversationHandle::from_uuid(uuid::Uuid::nil()), sequence)
@@ -210,6 +222,42 @@ mod tests {
             assert_eq!(next(), Some((false, Some(ReaderState::Retrying("no room".to_owned())))));
         }
         assert_eq!(next(), None);
+    }
+
+    #[test]
+    fn a_failure_between_successes_is_news_once_but_only_for_the_log() {
+        let state = tempfile::tempdir().unwrap();
+        let launch = LaunchId::from_u128(1);
+        let reports = Reports::new(state.path()).unwrap();
+        let worker = Report::open(&reports.create(launch, None).unwrap()).unwrap();
+        let mut reader = reports.follow(launch).unwrap();
+
+        worker.handled();
+        worker.failed(message(1), "down");
+        worker.handled();
+        let news = reader.news().unwrap();
+        assert!(news.failures.is_empty());
+        assert_eq!(news.latest_failure.unwrap().reason, "down");
+
+        worker.called();
+        assert!(reader.news().unwrap().latest_failure.is_none());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_call_is_overdue_if_the_report_is_marked_and_it_took_over_half_of_the_run() {
+        let state = tempfile::tempdir().unwrap();
+        let launch = LaunchId::from_u128(1);
+        let reports = Reports::new(state.path()).unwrap();
+        let worker = Report::open(&reports.create(launch, None).unwrap()).unwrap();
+        let are_overdue = || [30, 31].map(|seconds| worker.is_overdue(Duration::from_secs(seconds)));
+
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        assert_eq!(are_overdue(), [false, false]);
+
+        reports.mark_timed_out(launch).unwrap();
+        worker.handled();
+        assert_eq!(are_overdue(), [false, true]);
+        assert!(reports.follow(launch).unwrap().news().unwrap().handled.is_some());
     }
 
     #[test]

@@ -2,13 +2,13 @@
 
 use std::io::{self, Read};
 
-use super::code_page::{CodePage, Decoder};
-use super::{NotText, detect, line_end};
+use encoding_rs::Decoder;
+
+use super::{NotText, Piece, line_end};
+use crate::client::Charset;
 
 /// How many bytes are read at once.
 const CHUNK: usize = 64 << 10;
-/// How many bytes are needed to recognize a byte order mark or UTF-16.
-const HEAD: usize = 4;
 
 /// Why the next line cannot be read.
 #[derive(Debug)]
@@ -22,11 +22,10 @@ pub(crate) enum LineError {
 /// The lines of a stream.
 pub(crate) struct LineReader<R> {
     source: R,
-    code_page: Option<CodePage>,
     limit: u64,
-    /// `None` until the first bytes have shown the encoding.
-    decoder: Option<Decoder>,
-    line_end: char,
+    decoder: Decoder,
+    /// `None` until the first text has been read.
+    line_end: Option<char>,
     chunk: Vec<u8>,
     /// Decoded text. The part before `start` has been returned, and the part before `searched` has no line end.
     text: String,
@@ -40,18 +39,17 @@ pub(crate) struct LineReader<R> {
 enum Rest {
     More,
     Nothing,
-    Invalid(NotText),
+    Invalid(String),
 }
 
 impl<R: Read> LineReader<R> {
     /// A reader of lines that have at most `limit` bytes in UTF-8.
-    pub(crate) fn new(source: R, code_page: Option<CodePage>, limit: u64) -> Self {
+    pub(crate) fn new(source: R, named: Option<Charset>, limit: u64) -> Self {
         Self {
             source,
-            code_page,
             limit,
-            decoder: None,
-            line_end: '\n',
+            decoder: named.unwrap_or(Charset::Utf8).encoding().new_decoder(),
+            line_end: None,
             chunk: vec![0; CHUNK],
             text: String::new(),
             start: 0,
@@ -70,7 +68,7 @@ impl<R: Read> LineReader<R> {
     pub(crate) fn next_line(&mut self) -> Result<Option<&str>, LineError> {
         self.line += 1;
         let end = loop {
-            if let Some(at) = self.text[self.searched..].find(self.line_end) {
+            if let Some(at) = self.text[self.searched..].find(self.line_end.unwrap_or('\n')) {
                 break self.searched + at;
             }
             self.searched = self.text.len();
@@ -82,8 +80,8 @@ impl<R: Read> LineReader<R> {
                 Rest::More => self.fill().map_err(LineError::Io)?,
                 Rest::Nothing if self.start == self.text.len() => return Ok(None),
                 Rest::Nothing => break self.text.len(),
-                Rest::Invalid(error) => {
-                    return Err(LineError::NotText(NotText { line: self.line, ..error.clone() }));
+                Rest::Invalid(reason) => {
+                    return Err(LineError::NotText(NotText { line: self.line, reason: reason.clone() }));
                 }
             }
         };
@@ -99,51 +97,26 @@ impl<R: Read> LineReader<R> {
     fn fill(&mut self) -> io::Result<()> {
         self.text.drain(..self.start);
         self.searched -= std::mem::take(&mut self.start);
-        let is_first = self.decoder.is_none();
-        let wanted = if is_first { HEAD } else { 1 };
-        let length = self.read_at_least(wanted)?;
-        let is_last = length < wanted && !is_short_line(&self.chunk[..length]);
-        self.rest = match self.decode(length, is_last) {
-            Ok(()) if is_last => Rest::Nothing,
-            Ok(()) => Rest::More,
-            Err(error) => Rest::Invalid(error),
+
+        let length = loop {
+            match self.source.read(&mut self.chunk) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                read => break read?,
+            }
         };
-        if is_first {
+        let is_last = length == 0;
+        let piece = Piece::decode(&mut self.decoder, &self.chunk[..length], is_last);
+        self.text.push_str(&piece.text);
+        self.rest = match piece.problem {
+            Some(reason) => Rest::Invalid(reason),
+            None if is_last => Rest::Nothing,
+            None => Rest::More,
+        };
+
+        if self.line_end.is_none() && !self.text.is_empty() {
             // A CR at the end of the chunk may be the first half of a CRLF.
-            self.line_end = line_end(self.text.trim_end_matches('\r'));
+            self.line_end = Some(line_end(self.text.trim_end_matches('\r')));
         }
         Ok(())
     }
-
-    fn decode(&mut self, length: usize, is_last: bool) -> Result<(), NotText> {
-        let mut bytes = &self.chunk[..length];
-        let decoder = match &mut self.decoder {
-            Some(decoder) => decoder,
-            None => {
-                let found = detect::encoding(bytes, self.code_page)?;
-                bytes = &bytes[found.mark..];
-                self.decoder.insert(Decoder::new(found.page, found.mark))
-            }
-        };
-        decoder.decode(bytes, is_last, &mut self.text)
-    }
-
-    /// Fills the start of the chunk. Returns fewer than `wanted` bytes only at the end of the input, or for a short line.
-    fn read_at_least(&mut self, wanted: usize) -> io::Result<usize> {
-        let mut length = 0;
-        while length < wanted && !is_short_line(&self.chunk[..length]) {
-            match self.source.read(&mut self.chunk[length..]) {
-                Ok(0) => break,
-                Ok(read) => length += read,
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(length)
-    }
-}
-
-/// Whether the first bytes are a whole line such as `{}`, which must not wait for more input from a pipe.
-fn is_short_line(head: &[u8]) -> bool {
-    matches!(head, [b' '..=b'~', b' '..=b'~', b'\n'])
 }

@@ -1,11 +1,9 @@
 //! The reader of text files: configurations, secrets, scripts, bodies, snapshots and JSON lines.
 //!
-//! It reads UTF-8 and UTF-16, with or without a byte order mark, and a legacy code page that an XML declaration
-//! or the caller names. [`decode`] converts a whole file, and [`LineReader`] streams input of any length. Line
-//! ends are kept. This module does not know what the text means, and its errors never quote the text.
+//! A byte order mark decides. Without one, a file is in the encoding that the caller or its XML declaration names, or else
+//! in UTF-8. [`decode`] converts a whole file, and [`LineReader`] streams input of any length. Line ends are kept. This
+//! module does not know what the text means, and its errors never quote the text.
 
-mod code_page;
-mod detect;
 mod lines;
 #[cfg(test)]
 mod tests;
@@ -13,61 +11,37 @@ mod tests;
 use std::fmt;
 use std::io::{self, Read};
 
-pub(crate) use code_page::{CodePage, names_utf_8};
+use encoding_rs::{Decoder, DecoderResult};
+
 pub(crate) use lines::{LineError, LineReader};
 
-use code_page::Decoder;
+use crate::client::{Charset, declared_charset};
 
 /// Decoded text and the encoding that its bytes had.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Decoded {
     /// The text, without its byte order mark.
     pub(crate) text: String,
-    pub(crate) encoding: Encoding,
+    pub(crate) charset: Charset,
+    pub(crate) has_mark: bool,
 }
 
-/// How a file was encoded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Encoding {
-    Utf8,
-    /// UTF-16 in either byte order.
-    Utf16,
-    /// The legacy code page that the XML declaration names.
-    Declared,
-    /// UTF-8, although the XML declaration names a single-byte code page: an editor has converted the file.
-    ConvertedToUtf8,
-    /// The legacy code page that the caller named.
-    Named,
-}
-
-/// The bytes are not text in any supported encoding.
+/// The bytes are not text in the encoding in which they were read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NotText {
     line: u64,
     reason: String,
-    is_binary: bool,
 }
 
 impl NotText {
-    fn new(reason: impl Into<String>) -> Self {
-        Self { line: 1, reason: reason.into(), is_binary: false }
-    }
-
-    /// Whether the bytes are not text at all, as opposed to text in an unexpected encoding.
-    pub(crate) fn is_binary(&self) -> bool {
-        self.is_binary
-    }
-
     /// The line of the first invalid byte, counted from 1.
     pub(crate) fn line(&self) -> u64 {
         self.line
     }
 
-    /// Adds a suggested fix, unless the file is binary.
+    /// Adds a suggested fix.
     pub(crate) fn suggesting(mut self, fix: &str) -> Self {
-        if !self.is_binary {
-            self.reason = format!("{}; {fix}", self.reason);
-        }
+        self.reason = format!("{}; {fix}", self.reason);
         self
     }
 }
@@ -87,13 +61,45 @@ pub(crate) fn read_at_most(source: impl Read, limit: u64) -> io::Result<Option<V
     Ok((read as u64 <= limit).then_some(bytes))
 }
 
-/// Decodes a whole file. A byte order mark takes precedence over `code_page`.
-pub(crate) fn decode(bytes: &[u8], code_page: Option<CodePage>) -> Result<Decoded, NotText> {
-    let found = detect::encoding(bytes, code_page)?;
-    let mut text = String::new();
-    match Decoder::new(found.page, found.mark).decode(&bytes[found.mark..], true, &mut text) {
-        Ok(()) => Ok(Decoded { text, encoding: found.encoding }),
-        Err(error) => Err(NotText { line: text.matches(line_end(&text)).count() as u64 + 1, ..error }),
+/// Decodes a whole file. A byte order mark takes precedence over `named`.
+pub(crate) fn decode(bytes: &[u8], named: Option<Charset>) -> Result<Decoded, NotText> {
+    let charset = named.or_else(|| declared_charset(bytes)).unwrap_or(Charset::Utf8);
+    let mut decoder = charset.encoding().new_decoder();
+    let Piece { text, problem } = Piece::decode(&mut decoder, bytes, true);
+    if let Some(reason) = problem {
+        return Err(NotText { line: text.matches(line_end(&text)).count() as u64 + 1, reason });
+    }
+    Ok(Decoded {
+        text,
+        charset: Charset::of(decoder.encoding()),
+        has_mark: Charset::marked_in(bytes).is_some(),
+    })
+}
+
+/// The text of some bytes of a file, up to the first problem.
+struct Piece {
+    text: String,
+    problem: Option<String>,
+}
+
+impl Piece {
+    fn decode(decoder: &mut Decoder, bytes: &[u8], is_last: bool) -> Self {
+        let longest = decoder.max_utf8_buffer_length_without_replacement(bytes.len());
+        let mut text = String::with_capacity(longest.unwrap_or_default());
+        let (result, _) = decoder.decode_to_string_without_replacement(bytes, &mut text, is_last);
+
+        let problem = if let Some(at) = text.find('\0') {
+            text.truncate(at);
+            Some(
+                "it has a NUL character, as UTF-16 without a byte order mark, UTF-32 and binary data do"
+                    .to_owned(),
+            )
+        } else if result == DecoderResult::InputEmpty {
+            None
+        } else {
+            Some(format!("it is not {} text", decoder.encoding().name()))
+        };
+        Self { text, problem }
     }
 }
 

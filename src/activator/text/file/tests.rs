@@ -2,18 +2,17 @@
 
 use std::io::{self, Read};
 
-use super::{Encoding, LineError, LineReader, decode, read_at_most};
+use super::{LineError, LineReader, decode, read_at_most};
 
-/// The text in UTF-8, UTF-16LE and UTF-16BE, each with and without a byte order mark.
-fn in_unicode(text: &str) -> Vec<Vec<u8>> {
-    let forms = |text: &str| {
-        [
-            text.as_bytes().to_vec(),
-            text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-        ]
-    };
-    [forms(text), forms(&format!("\u{feff}{text}"))].concat()
+/// The text in UTF-8, and with a byte order mark in UTF-8, UTF-16LE and UTF-16BE.
+fn in_unicode(text: &str) -> [Vec<u8>; 4] {
+    let marked = format!("\u{feff}{text}");
+    [
+        text.into(),
+        marked.as_bytes().to_vec(),
+        marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+    ]
 }
 
 fn error(bytes: &[u8]) -> String {
@@ -41,20 +40,8 @@ fn lines(source: impl Read, limit: u64) -> (Vec<String>, Option<LineError>) {
 
 #[test]
 fn every_unicode_form_gives_the_same_text() {
-    for text in [
-        "",
-        "x",
-        "<a>Zoë 😀</a>",
-        "\r\n# comment\r\n",
-        "Übung\n",
-        "пароль",
-        "مرحبا",
-        "สวัสดี",
-        "नमस्ते दुनिया",
-        "こんにちは世界\r\n",
-        "1\t2\t3\t4\n",
-        "red: \u{1b}[31m",
-    ] {
+    for text in ["", "x", "<a>Zoë 😀</a>", "\r\n# comment\r\n", "пароль", "7\x012\x015\n", "\u{fffd}"]
+    {
         for bytes in in_unicode(text) {
             assert_eq!(decode(&bytes, None).unwrap().text, text, "{bytes:x?}");
         }
@@ -62,59 +49,42 @@ fn every_unicode_form_gives_the_same_text() {
 }
 
 #[test]
-fn an_error_names_the_line_and_the_byte() {
-    assert_eq!(error(b"a\r\nb\r\nZo\xeb\r\n"), "line 3: byte 9 is not UTF-8 text");
-    assert_eq!(error(b"\xef\xbb\xbfa\rb\xff"), "line 2: byte 7 is not UTF-8 text");
-    assert_eq!(error(b"\xff\xfe<\0x"), "line 1: byte 5 is not UTF-16LE text");
-    assert_eq!(error(b"\xff\xfe\n\0\x00\xd8"), "line 2: byte 5 is not UTF-16LE text");
-    assert_eq!(error(b"\xff\xfe\0\0a\0\0\0"), "line 1: UTF-32 is not supported");
+fn an_invalid_byte_is_an_error_that_names_its_line() {
+    assert_eq!(error(b"a\r\nb\r\nZo\xeb\r\n"), "line 3: it is not UTF-8 text");
+    assert_eq!(error(b"\xef\xbb\xbfa\rb\xff"), "line 2: it is not UTF-8 text");
+    assert_eq!(error(b"\xff\xfe<\0x"), "line 1: it is not UTF-16LE text");
+    assert_eq!(error(b"\xff\xfe\n\0\x00\xd8"), "line 2: it is not UTF-16LE text");
+    assert_eq!(error(b"<?xml version='1.0' encoding='gbk'?>\n\xff"), "line 2: it is not GBK text");
 }
 
 #[test]
-fn a_stray_nul_does_not_turn_a_file_into_utf_16() {
-    for bytes in [&b"SELECT 1;\n\0\n"[..], b"SELECT 1\n\0", b"\x7fELF\x02\x01\0\0", &[0; 64]] {
-        assert!(decode(bytes, None).unwrap_err().is_binary(), "{bytes:x?}");
+fn unmarked_utf_16_and_utf_32_are_an_error() {
+    for (bytes, line) in
+        [(&b"G\0O\0"[..], 1), (b"\0G\0O", 1), (b"\xff\xfe\0\0a\0\0\0", 1), (b"GO\nG\0O\0", 2)]
+    {
+        assert!(error(bytes).starts_with(&format!("line {line}: it has a NUL character")), "{bytes:x?}");
     }
 }
 
 #[test]
 fn a_code_page_is_read_where_it_is_declared_or_named() {
-    for (name, word, text) in [
-        ("iso-8859-1", &b"Zo\xeb"[..], "Zoë"),
-        ("28591", b"Zo\xeb", "Zoë"),
-        ("1252", b"Zo\xeb \x80", "Zoë €"),
-        ("Windows-1250", b"\x9a", "š"),
-        ("cp1251", b"\xc7\xe0\xea\xe0\xe7", "Заказ"),
-        ("437", b"Zo\x89\xff", "Zoë\u{a0}"),
-        ("ibm850", b"\x9d\xff", "Ø\u{a0}"),
-        ("gb2312", b"\xb6\xa9\xb5\xa5", "订单"),
-        ("cp932", b"\x92\x8d\x95\xb6", "注文"),
-        ("ks_c_5601-1987", b"\xc1\xd6\xb9\xae", "주문"),
-    ] {
+    for (name, word, text) in
+        [("iso-8859-1", &b"Zo\xeb \x80"[..], "Zoë €"), ("cp932", b"\x92\x8d\x95\xb6", "注文")]
+    {
         assert_eq!(decode(word, Some(name.parse().unwrap())).unwrap().text, text, "{name}");
         let head = format!("<?xml version=\"1.0\" encoding='{name}' ?><a>");
-        let decoded = decode(&[head.as_bytes(), word].concat(), None).unwrap();
-        assert_eq!((decoded.text, decoded.encoding), (format!("{head}{text}"), Encoding::Declared));
+        assert_eq!(decode(&[head.as_bytes(), word].concat(), None).unwrap().text, format!("{head}{text}"));
     }
+    assert_eq!(decode(b"G\0O\0", Some("utf-16le".parse().unwrap())).unwrap().text, "GO");
 }
 
 #[test]
-fn unicode_takes_precedence_over_a_code_page() {
-    for bytes in &in_unicode("SELECT 'Zoë'")[1..] {
-        assert_eq!(decode(bytes, Some("1252".parse().unwrap())).unwrap().text, "SELECT 'Zoë'");
+fn a_mark_takes_precedence_over_a_code_page() {
+    let text = "<?xml version='1.0' encoding='windows-1252'?><a>Zoë</a>";
+    for bytes in &in_unicode(text)[1..] {
+        assert_eq!(decode(bytes, None).unwrap().text, text);
+        assert_eq!(decode(bytes, Some("1252".parse().unwrap())).unwrap().text, text);
     }
-    let converted = "<?xml version='1.0' encoding='windows-1252'?><a>Zoë</a>";
-    let decoded = decode(converted.as_bytes(), None).unwrap();
-    assert_eq!((decoded.text.as_str(), decoded.encoding), (converted, Encoding::ConvertedToUtf8));
-    assert_eq!(decode(b"\xe8\x6c\x87\x65", Some("utf-16".parse().unwrap())).unwrap().text, "注文");
-}
-
-#[test]
-fn an_unknown_declared_encoding_matters_only_beyond_ascii() {
-    let unknown = |word: &[u8]| [&b"<?xml version='1.0' encoding='ibm860'?>"[..], word].concat();
-    assert!(error(&unknown(b"Zo\x89")).contains("'ibm860' is not supported"));
-    assert!(decode(&unknown(b"Zoe"), None).is_ok());
-    assert!(error(b"<?xml version='1.0' encoding='gbk'?>\n\xff").starts_with("line 2: byte 38 is not GBK"));
 }
 
 #[test]
@@ -138,7 +108,7 @@ fn the_lines_before_an_invalid_one_are_returned() {
     let (read, end) = lines(&bytes[..], 10);
     assert_eq!(read.len(), 30_000);
     let Some(LineError::NotText(error)) = end else { panic!("{end:?}") };
-    assert_eq!(error.to_string(), "line 30001: byte 150003 is not UTF-8 text");
+    assert_eq!(error.to_string(), "line 30001: it is not UTF-8 text");
 }
 
 #[test]

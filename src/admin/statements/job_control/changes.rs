@@ -19,7 +19,7 @@ pub(crate) enum JobChange {
 
 impl JobChange {
     /// The cause of the dead letter, and the start of its reason.
-    pub(in super::super) fn cause_and_reason(self) -> (&'static str, &'static str) {
+    pub(crate) fn cause_and_reason(self) -> (&'static str, &'static str) {
         match self {
             Self::Cancel => ("cancelled", "an operator has cancelled it"),
             Self::Run | Self::DeadLetter => ("refused", "an operator has moved it to the dead letters"),

@@ -38,7 +38,7 @@ pub(crate) fn cancel(queue: &str, keys: Vec<u8>) -> Statement<'static> {
         .bind_binary("@keys", keys)
 }
 
-/// One row: `messages`. It needs no procedure of schema version 5, but is complete only for a member of db_owner.
+/// One row: `messages`. It needs no procedure, but is complete only for a member of db_owner.
 pub(crate) fn count(place: &Place, queue: &str, containing: Option<&str>) -> Statement<'static> {
     let query = |matches: &str| {
         template!("sql/count_incoming.sql").fill(&[

@@ -9,8 +9,8 @@ use crate::client::statements::template::template;
 /// Where a job or a retry is stored. Each table has its own ids, except that a finished job keeps its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JobTable {
-    /// `ssbroker.work_items`. Since schema version 4 it records who runs a job.
-    Jobs { has_holder: bool },
+    /// `ssbroker.work_items`.
+    Jobs,
     /// `ssbroker.finished_jobs`, which is listed from the highest id down.
     Finished,
     /// `ssbroker.retries`.
@@ -59,7 +59,7 @@ pub(crate) enum BodyPart {
 impl JobTable {
     pub(crate) fn place(self) -> Place {
         match self {
-            Self::Jobs { .. } => Place::Jobs,
+            Self::Jobs => Place::Jobs,
             Self::Finished => Place::History,
             Self::Retries => Place::Retries,
             Self::Requeued => Place::DeadLetters,
@@ -68,7 +68,7 @@ impl JobTable {
 
     fn state(self) -> &'static str {
         match self {
-            Self::Jobs { .. } => "CASE WHEN leased_until > @now THEN 0 WHEN due <= @now THEN 1 ELSE 2 END",
+            Self::Jobs => "CASE WHEN leased_until > @now THEN 0 WHEN due <= @now THEN 1 ELSE 2 END",
             Self::Finished => "3",
             Self::Retries => "CASE WHEN due <= @now THEN 1 ELSE 2 END",
             Self::Requeued => "CASE WHEN parked <= @now THEN 1 ELSE 2 END",
@@ -78,10 +78,7 @@ impl JobTable {
     fn columns(self) -> String {
         const LENGTH: &str = "DATALENGTH(message_body) AS body_length";
         match self {
-            Self::Jobs { has_holder } => {
-                let holder = if has_holder { template!("sql/columns_of_holder.sql").text() } else { "" };
-                format!("{}{holder}", template!("sql/columns_of_jobs.sql").text())
-            }
+            Self::Jobs => template!("sql/columns_of_jobs.sql").text().to_owned(),
             Self::Finished => template!("sql/columns_of_history.sql").text().to_owned(),
             Self::Retries => format!("attempts + retries AS attempts, due, {LENGTH}"),
             Self::Requeued => format!("attempts, parked AS due, {LENGTH}"),
@@ -92,11 +89,11 @@ impl JobTable {
     fn conditions(self, filter: &Selector) -> Vec<String> {
         let rows = match self {
             // The end of a conversation is no job of the user's, unless its handler has failed.
-            Self::Jobs { .. } if filter.ids.is_none() => format!(
+            Self::Jobs if filter.ids.is_none() => format!(
                 "lost_leases IS NOT NULL AND (last_reason IS NOT NULL OR message_type_name NOT IN ({}))",
                 last_types()
             ),
-            Self::Jobs { .. } => "lost_leases IS NOT NULL".to_owned(),
+            Self::Jobs => "lost_leases IS NOT NULL".to_owned(),
             Self::Requeued => "cause = N'requeued'".to_owned(),
             Self::Finished | Self::Retries => "1 = 1".to_owned(),
         };

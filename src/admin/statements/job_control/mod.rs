@@ -38,9 +38,9 @@ fn is_user_message() -> String {
     )
 }
 
-/// One row: `jobs` and `holder`, each NULL if the table lacks the columns of schema version 3 or 4.
-pub(crate) fn job_columns() -> Statement<'static> {
-    Statement::look(template!("sql/job_columns.sql").text())
+/// Fails if the database has no table of jobs, or if this login may not read it.
+pub(crate) fn check_table() -> Statement<'static> {
+    Statement::look("SELECT TOP (0) id FROM [ssbroker].[work_items] WITH (NOLOCK);")
 }
 
 /// One row: `name`, `database_name`, `may_receive`, `sees_definitions` and `is_consumer`.
@@ -104,7 +104,7 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
     };
     let mut all = vec![
         super::later::failed_jobs(None, 0, 50),
-        job_columns(),
+        check_table(),
         dead_job(1),
         dead_jobs_of(&[WebhookId {
             conversation: ConversationHandle::from_uuid(uuid::Uuid::nil()),
@@ -126,9 +126,7 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         backlog::sample_activity(queue),
     ];
     all.extend(super::places::INCOMING.map(|place| incoming::count(&place, queue, None)));
-    for table in
-        [JobTable::Jobs { has_holder: true }, JobTable::Finished, JobTable::Retries, JobTable::Requeued]
-    {
+    for table in [JobTable::Jobs, JobTable::Finished, JobTable::Retries, JobTable::Requeued] {
         all.push(lists::list(table, &filter, Some(1), 50, BodyPart::Start));
         all.push(lists::group(table, &Selector::default(), true, 50));
     }

@@ -4,8 +4,9 @@ use std::path::Path;
 
 use toml::Value;
 
-use super::plan::{Handler, Plan};
+use super::plan::{Handler, Plan, ProgramKind};
 use crate::activator::config::toml_string;
+use crate::cli::server::CONNECTION;
 
 /// The keys of `[app.http]` that an endpoint may require, but that may also be meant for one application only.
 const REQUEST_KEYS: [&str; 3] = ["headers", "ca", "format"];
@@ -86,8 +87,8 @@ impl Configured {
         let kind = self.text(&["kind"]).unwrap_or("launch");
         let fits_kind = match plan.handler {
             Handler::Http { .. } => kind == "http",
-            Handler::Program { is_feed: true, .. } => kind == "feed",
-            Handler::Program { is_feed: false, .. } => matches!(kind, "launch" | "resident"),
+            Handler::Program { kind: ProgramKind::Feed, .. } => kind == "feed",
+            Handler::Program { .. } => matches!(kind, "launch" | "resident"),
         };
         if !fits_kind {
             return Some(format!("has kind = \"{kind}\"; check --kind and --url"));
@@ -106,7 +107,25 @@ impl Configured {
             }
         }
 
-        self.other_handler(plan, typed_url).map(str::to_owned)
+        self.other_handler(plan, typed_url).map(str::to_owned).or_else(|| self.other_login(plan))
+    }
+
+    /// The service must belong to the login with which the handler receives.
+    fn other_login(&self, plan: &Plan<'_>) -> Option<String> {
+        if plan.logins.worker.is_some() {
+            let shares_login = self.get(&["pass_connection"]).and_then(Value::as_bool) == Some(true);
+            return shares_login.then(|| {
+                format!(
+                    "has pass_connection = true, so it uses the activator's login; replace that line by `{}`, and \
+                     save the worker's connection string in that file",
+                    plan.connection_line()
+                )
+            });
+        }
+
+        let has_own_login = plan.handler.is_launched_reader() && self.get(&["env", CONNECTION]).is_some();
+        (has_own_login && plan.logins.activator.is_some())
+            .then(|| "has a connection of its own; name its login with --worker-login".to_owned())
     }
 
     fn other_handler(&self, plan: &Plan<'_>, typed_url: Option<&str>) -> Option<&'static str> {

@@ -29,10 +29,8 @@ impl Existing {
     /// `bytes` must be a valid configuration. `script` is the first application's, and is empty if it has been moved.
     pub(super) fn read(bytes: Vec<u8>, script: &[u8]) -> Result<Self, CliError> {
         let unusable = |reason: &str| CliError::usage(format!("cannot add to {CONFIGURATION}: {reason}"));
-        let text = file::decode(&bytes, None).map_err(|error| unusable(&error.to_string()))?.text;
-        // A byte order mark can make the charset of the result differ from the one that was tried.
-        let read = Charset::ALL.into_iter().filter_map(|it| it.read(&bytes)).find(|read| read.text == text);
-        let charset = read.ok_or_else(|| unusable("save it as UTF-8"))?.charset;
+        let file::Decoded { text, charset, .. } =
+            file::decode(&bytes, None).map_err(|error| unusable(&error.to_string()))?;
 
         let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| text.contains(end)).unwrap_or("\n");
         let ends_with_line_end = text.ends_with(['\r', '\n']);

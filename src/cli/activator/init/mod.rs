@@ -1,6 +1,7 @@
 //! `init`: writes a configuration and its SQL script, or adds to a configuration, and says what to run next.
 //!
-//! It does not connect to a server. `plan.rs` decides what the files say, and `objects.rs` what the script installs.
+//! It does not connect to a server. `plan.rs` has the configuration, `script.rs` the script, and `steps.rs` the instructions.
+//! `objects.rs` decides what the script installs, and `logins.rs` has the logins that get its grants.
 //! `starter.rs` has the programs of `--language`, and `existing.rs` reads the configuration for `--add`.
 //! `configured.rs` describes the applications of that configuration, and `files.rs` writes the files.
 //! `runtime.rs` has the modules that those programs import, and `update.rs` replaces old copies of them.
@@ -9,10 +10,13 @@ mod configured;
 mod existing;
 mod files;
 mod job_receiver;
+mod logins;
 mod objects;
 mod plan;
 mod runtime;
+mod script;
 mod starter;
+mod steps;
 pub(super) mod update;
 
 use std::path::{Path, PathBuf};
@@ -28,11 +32,13 @@ use super::super::terminal;
 use crate::activator::config::{self, Fault, Reading, Target};
 use crate::activator::text::errors;
 use crate::client::{BrokerOptions, JobNames, QueueName};
+use crate::printable::shell_command;
 use configured::Configured;
 use existing::Existing;
 use files::{Access, append, write_unless_present, write_with_backup};
+use logins::Logins;
 use objects::Objects;
-use plan::{CONFIGURATION, Handler, Plan, REPLY_TYPE};
+use plan::{CONFIGURATION, Handler, Plan, ProgramKind, REPLY_TYPE};
 use starter::{Language, Starter, sends_no_responses};
 
 /// Where the receiver of `--language` listens without `--url`.
@@ -44,6 +50,8 @@ const EXAMPLES: &str = "Examples:
   ssbroker init reports --jobs --dir reports -- python3 handler.py
   ssbroker init shipping-labels --watch Orders --url http://127.0.0.1:8080/labels --dir labels
   ssbroker init bills --add --language node --kind http --dir mail
+  ssbroker init stock --kind worker --min 2 --max 8 --dir stock -- target/debug/worker
+  ssbroker init pay --kind worker --login ea --worker-login w --sender-login s --dir pay -- ./pay
   ssbroker init shop --queue OrderQueue --kind launch --max 8 --dir shop -- ./order-reader
   ssbroker init --update-runtime --dir mail";
 
@@ -67,8 +75,8 @@ pub(in crate::cli) struct Arguments {
     /// Return each response of the endpoint, or the result of the handler of --language, as a reply
     #[arg(long, conflicts_with_all = ["command", "watch"])]
     reply: bool,
-    /// Handle the messages as jobs: side by side, in no order, and retried for a day; with --kind launch, only prepare
-    /// the database for a Rust worker that runs jobs
+    /// Handle the messages as jobs: side by side, in no order, and retried for a day; with --kind worker, only prepare
+    /// the database for a worker that runs jobs
     #[arg(long, conflicts_with = "watch")]
     jobs: bool,
     /// Kind of handler [default: http with --url, otherwise feed]
@@ -91,9 +99,8 @@ pub(in crate::cli) struct Arguments {
     /// Pin both files to this database [default: they use the database of their connection]
     #[arg(short = 'd', long, value_name = "NAME")]
     database: Option<String>,
-    /// Grant this existing login the least permissions that the activator needs [default: grant nothing]
-    #[arg(long, value_name = "LOGIN")]
-    login: Option<String>,
+    #[command(flatten)]
+    logins: Logins,
     /// Install only the tables that this application needs: no pump, and no user in db_owner
     #[arg(long, conflicts_with = "watch")]
     minimal: bool,
@@ -126,6 +133,8 @@ enum Kind {
     Feed,
     /// A program that receives from the queue by itself
     Launch,
+    /// A Rust program that runs a worker from `Launch`
+    Worker,
 }
 
 pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
@@ -155,7 +164,7 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
         enables_broker: !arguments.no_enable_broker,
         watches: &arguments.watch,
         existing_queue: arguments.queue.as_ref(),
-        login: arguments.login.as_deref(),
+        logins: &arguments.logins,
         runs_jobs: arguments.jobs,
         min: arguments.min,
         max: arguments.max,
@@ -166,6 +175,7 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
         is_added: existing.is_some(),
         same_endpoint: None,
     };
+    arguments.logins.check(&plan)?;
 
     if let Some(app) = configured {
         plan.is_added = !is_first_application(&plan, &arguments.dir);
@@ -183,7 +193,7 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
     if arguments.kind.is_none() && !arguments.command.is_empty() {
         terminal::remark(
             "messages will arrive on the program's stdin (--kind feed); a program that runs RECEIVE itself needs \
-             --kind launch",
+             --kind launch, and a Rust worker --kind worker",
         );
     }
     Ok(ExitStatus::Done)
@@ -278,6 +288,15 @@ fn choose_responses(receiver: &mut Starter, arguments: &Arguments) -> bool {
 }
 
 fn read_existing(path: &Path) -> Result<Existing, CliError> {
+    let old_format = path.with_file_name("EAService.config");
+    if !path.exists() && old_format.exists() {
+        return Err(CliError::usage(format!(
+            "--add needs {CONFIGURATION}, and this folder has only an EAService.config; convert it first with `{}`, \
+             and save the output as {}",
+            shell_command("activator convert", &[&old_format.to_string_lossy()], ""),
+            path.display()
+        )));
+    }
     if !path.exists() {
         return Err(CliError::usage(format!(
             "{} does not exist; run init without --add, or name its --dir",
@@ -382,25 +401,27 @@ fn handler<'a>(
         (Some(_), Some(_), _) => {
             Err(CliError::usage("this --kind needs a command after `--` instead of --url"))
         }
-        (Some(Kind::Launch), None, Some(_)) => {
-            Err(CliError::usage("--kind launch needs a command after `--` instead of --language"))
-        }
+        (Some(Kind::Launch | Kind::Worker), None, Some(_)) => Err(CliError::usage(
+            "--kind launch and --kind worker need a command after `--` instead of --language",
+        )),
         (_, None, Some(language)) => {
             let starter = Starter::handler(*language, name);
             let words = [starter.interpreter, &starter.entry].into_iter().chain(reply.then_some(REPLY_TYPE));
             let words = words.map(str::to_owned).collect();
             Ok((
-                Handler::Program { words, work_dir: ".".into(), is_feed: true, replies: *reply },
+                Handler::Program { words, work_dir: ".".into(), kind: ProgramKind::Feed, replies: *reply },
                 Some(starter),
             ))
         }
         (_, None, None) => {
             let words = arguments.command.clone();
             let work_dir = working_directory(environment)?;
-            Ok((
-                Handler::Program { words, work_dir, is_feed: *kind != Some(Kind::Launch), replies: false },
-                None,
-            ))
+            let kind = match kind {
+                Some(Kind::Launch) => ProgramKind::Launch,
+                Some(Kind::Worker) => ProgramKind::Worker,
+                _ => ProgramKind::Feed,
+            };
+            Ok((Handler::Program { words, work_dir, kind, replies: false }, None))
         }
     }
 }
@@ -430,9 +451,15 @@ fn new_secret() -> Result<String, CliError> {
 /// they may only exist where the activator runs.
 fn check(configuration: &[u8], problem: &str, describe: fn(&Fault) -> String) -> Result<(), CliError> {
     let path = Path::new(CONFIGURATION);
-    config::convert(path, configuration, Reading::default(), Some(Target::Toml)).map(drop).map_err(|error| {
-        let reasons: Vec<_> = error.faults().iter().map(describe).collect();
-        let reasons = if reasons.is_empty() { errors::chain(&error) } else { reasons.join("; ") };
-        CliError::usage(format!("{problem}: {reasons}"))
-    })
+    let Err(error) = config::convert(path, configuration, Reading::default(), Some(Target::Toml)) else {
+        return Ok(());
+    };
+    // The user may have removed the only application, in order to add its replacement.
+    if matches!(error.faults(), [only] if only.message == config::NO_APPLICATION) {
+        return Ok(());
+    }
+
+    let reasons: Vec<_> = error.faults().iter().map(describe).collect();
+    let reasons = if reasons.is_empty() { errors::chain(&error) } else { reasons.join("; ") };
+    Err(CliError::usage(format!("{problem}: {reasons}")))
 }

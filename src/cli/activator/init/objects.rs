@@ -18,13 +18,13 @@ pub(super) enum Objects {
     WithoutWatches,
     /// `--minimal` for jobs.
     JobTables,
-    /// `--minimal` for messages that the activator receives in order.
+    /// `--minimal` for messages that the activator or a worker receives in order.
     OrderedTables,
     /// `--minimal` for a handler that receives by itself, and runs no jobs.
     None,
-    /// `--queue` for such a handler: the dead-letter table, which launching itself does not need.
+    /// `--queue` for such a handler: the tables of failed messages, which launching itself does not need.
     ForLaunches,
-    /// `--queue` for the other handlers: no pump, but the table that keeps undeliverable replies.
+    /// `--queue` for the other handlers: no pump, but the procedures that see pending messages and shared dialogs.
     ForReceiving {
         runs_jobs: bool,
     },
@@ -35,10 +35,16 @@ impl Objects {
         with_lock(&match self {
             Self::All => Part::script_of(Part::all()),
             Self::WithoutWatches => Part::script_of(Part::all().filter(|part| *part != Part::Watches)),
-            Self::JobTables => {
-                Part::script_of([Part::DeadLetters, Part::JobControl, Part::HandledMessages, Part::Roles])
+            Self::JobTables => Part::script_of([
+                Part::DeadLetters,
+                Part::Unsent,
+                Part::JobControl,
+                Part::HandledMessages,
+                Part::Roles,
+            ]),
+            Self::OrderedTables => {
+                Part::script_of([Part::DeadLetters, Part::Unsent, Part::Retries, Part::Roles])
             }
-            Self::OrderedTables => Part::script_of([Part::DeadLetters, Part::Retries, Part::Roles]),
             Self::ForReceiving { runs_jobs: true } => Part::script_of([
                 Part::DeadLetters,
                 Part::Sending,
@@ -49,9 +55,14 @@ impl Objects {
             Self::ForReceiving { runs_jobs: false } => {
                 Part::script_of([Part::DeadLetters, Part::Sending, Part::Retries, Part::Roles])
             }
-            Self::ForLaunches => Part::script_of([Part::DeadLetters, Part::Roles]),
+            Self::ForLaunches => Part::script_of([Part::DeadLetters, Part::Unsent, Part::Roles]),
             Self::None => return String::new(),
         })
+    }
+
+    /// Whether the script creates the user `ssbroker_pump`, who is in db_owner.
+    pub(super) fn has_pump_user(self) -> bool {
+        matches!(self, Self::All | Self::WithoutWatches | Self::ForReceiving { .. })
     }
 
     pub(super) fn is_minimal(self) -> bool {
@@ -67,18 +78,12 @@ impl Objects {
                     "The script installs only what the activator needs. For the rest of ssbroker's objects, run {CREATE_TABLES}."
                 ));
             }
-            Self::JobTables | Self::OrderedTables => {
-                "A reply whose conversation has ended is dropped, and a failed conversation can stay open."
-            }
+            Self::JobTables | Self::OrderedTables => "A failed conversation can stay open.",
             Self::None => "It installs none of ssbroker's objects, so there are no dead letters either.",
         };
         Some(format!(
             "--minimal leaves out the pump: no ssbroker.send (which the .NET package calls), delayed messages, \
-             schedules or watches.\n{more}\nTo add the rest later, run {CREATE_TABLES}."
+             schedules or watches.\nA Rust sender must declare its target with Broker::share_dialogs.\n{more}\nTo add the rest later, run {CREATE_TABLES}."
         ))
-    }
-
-    pub(super) fn has_pump(self) -> bool {
-        matches!(self, Self::All | Self::WithoutWatches)
     }
 }

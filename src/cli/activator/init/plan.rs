@@ -1,29 +1,18 @@
-//! What `activator init` writes and prints. Pure.
+//! The applications of one `init`, and their configuration. Pure.
 
 use std::path::{Path, PathBuf};
 
-use minijinja::context;
-
 use super::configured::Configured;
 use super::existing::Existing;
+use super::logins::Logins;
 use super::objects::{MINIMAL_NOTE, Objects};
 use super::starter::Starter;
 use crate::activator::config::toml_string;
-use crate::cli::exit::CliError;
 use crate::cli::server::CONNECTION;
-use crate::cli::setup::{check_name, render};
-use crate::client::statements::setup_tables::{REQUIRE_OWNER, SKIP_UNLESS_OWNER};
-use crate::client::{CREATE_TABLES, JobNames, QueueName, WATCH_SCHEMA, quote};
-use crate::printable::{shell_command, shell_option, shell_word};
+use crate::client::{JobNames, QueueName, WATCH_SCHEMA};
 
 pub(super) const CONFIGURATION: &str = "activator.toml";
 pub(super) const SCRIPT: &str = "setup.sql";
-/// Marks where the script for ssbroker's tables is inserted in the template.
-const TABLES: &str = "\n-- (tables)\n";
-/// Whether the connection names no database, or the wrong one, as in sqlcmd without `-d`.
-const IN_SYSTEM_DATABASE: &str = "DB_NAME() IN (N'master', N'model', N'msdb', N'tempdb')";
-/// Ends the part that one of ssbroker's scripts skips.
-const END_OF_SKIP: &str = "\nSET NOEXEC OFF;\n";
 /// The setting for an application that replies. Without it, a caller whose request fails would wait until its timeout.
 const NOTIFY_SENDER: &str =
     "notify_sender = true # a caller whose request becomes a dead letter gets an error\n";
@@ -57,7 +46,7 @@ pub(super) struct Plan<'a> {
     pub(super) watches: &'a [String],
     /// The queue of `--queue`.
     pub(super) existing_queue: Option<&'a QueueName>,
-    pub(super) login: Option<&'a str>,
+    pub(super) logins: &'a Logins,
     /// Whether the messages are jobs, which either the activator or a launched worker runs.
     pub(super) runs_jobs: bool,
     /// The values of `--min` and `--max`.
@@ -85,22 +74,41 @@ pub(super) enum Handler<'a> {
     Program {
         words: Vec<String>,
         work_dir: PathBuf,
-        is_feed: bool,
+        kind: ProgramKind,
         replies: bool,
     },
 }
 
+/// How a program gets its messages.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ProgramKind {
+    /// The activator writes them to its stdin.
+    Feed,
+    /// It runs RECEIVE with code of its own.
+    Launch,
+    /// It runs a worker of the library.
+    Worker,
+}
+
 impl Handler<'_> {
-    fn is_launched_reader(&self) -> bool {
-        matches!(self, Self::Program { is_feed: false, .. })
+    pub(super) fn is_launched_reader(&self) -> bool {
+        matches!(self, Self::Program { kind: ProgramKind::Launch | ProgramKind::Worker, .. })
+    }
+
+    /// Whether code outside ssbroker reads the queue. It may end conversations, and let rollbacks disable the queue.
+    pub(super) fn has_own_receive(&self) -> bool {
+        matches!(self, Self::Program { kind: ProgramKind::Launch, .. })
     }
 
     /// The line of the configuration that has the message type of the replies, if there are any.
-    fn reply_line(&self, message_type: &str) -> Option<String> {
+    pub(super) fn reply_line(&self, message_type: &str) -> Option<String> {
         match self {
             Self::Http { replies, .. } => replies.then(|| format!("reply = {}", toml_string(message_type))),
             Self::Program { words, replies, .. } => {
-                let (_, before_type) = words.split_last().filter(|_| *replies)?;
+                if !replies {
+                    return None;
+                }
+                let (_, before_type) = words.split_last()?;
                 Some(arguments_line(&[before_type, &[message_type.to_owned()]].concat()))
             }
         }
@@ -122,6 +130,19 @@ impl Plan<'_> {
     pub(super) fn secret_file(&self) -> Option<String> {
         let has_own = matches!(self.handler, Handler::Http { .. }) && self.same_endpoint.is_none();
         has_own.then(|| self.own_file("webhook.secret"))
+    }
+
+    /// The file in which the user saves the connection string of `--worker-login`.
+    pub(super) fn connection_file(&self) -> Option<String> {
+        self.logins.worker.is_some().then(|| format!("{}.connection", self.name))
+    }
+
+    /// The line of the configuration that gives a launched reader its connection string.
+    pub(super) fn connection_line(&self) -> String {
+        match self.connection_file() {
+            Some(file) => format!("env = {{ {CONNECTION} = \"${{file:{file}}}\" }}"),
+            None => "pass_connection = true".to_owned(),
+        }
     }
 
     /// The text of `activator.toml`, or the text that is added to it.
@@ -162,17 +183,23 @@ impl Plan<'_> {
                 self.success_line(*replies),
                 if *replies { format!("reply = \"{REPLY_TYPE}\"\n{NOTIFY_SENDER}") } else { String::new() }
             ),
-            Handler::Program { words, work_dir, is_feed, replies } => {
+            Handler::Program { words, work_dir, kind, replies } => {
                 let program = words.first().map_or("", String::as_str);
                 let program = if program.contains(['/', '\\']) {
                     work_dir.join(Path::new(program).strip_prefix(".").unwrap_or(Path::new(program)))
                 } else {
                     program.into()
                 };
-                let (scale, reenable) = if *is_feed { ("", "") } else { (SCALE, REENABLE) };
+                let is_feed = *kind == ProgramKind::Feed;
+                let kind_lines = if is_feed {
+                    "kind = \"feed\"".to_owned()
+                } else {
+                    format!("kind = \"launch\"\n{}", self.connection_line())
+                };
+                let scale = if is_feed { "" } else { SCALE };
+                let reenable = if self.handler.has_own_receive() { REENABLE } else { "" };
                 format!(
-                    "{}\ncommand = {}\n{}{}\nwork_dir = {}\n{}\n{scale}{timeout}{reenable}{}",
-                    if *is_feed { "kind = \"feed\"" } else { "kind = \"launch\"\npass_connection = true" },
+                    "{kind_lines}\ncommand = {}\n{}{}\nwork_dir = {}\n{}\n{scale}{timeout}{reenable}{}",
                     toml_string(&program.to_string_lossy()),
                     arguments_line(words),
                     if *replies { " # the last one is the message type of the replies" } else { "" },
@@ -219,237 +246,6 @@ impl Plan<'_> {
         }
     }
 
-    /// The text of the SQL script.
-    pub(super) fn script(&self) -> Result<String, CliError> {
-        let names = [self.database.as_deref(), self.login].into_iter();
-        names.chain(sources(self.watches)).flatten().try_for_each(check_name)?;
-        self.notification_services().iter().try_for_each(|service| check_name(service))?;
-        let parts =
-            sources(self.watches).map(|watch| self.script_for(watch)).collect::<Result<Vec<_>, _>>()?;
-        // The tables do not pass through the template, which would reformat them.
-        let mut tables = format!("\n{}", self.objects.script());
-        if self.needs_owner() {
-            tables.push_str(SKIP_UNLESS_OWNER);
-        }
-        if self.avoids_system_databases() {
-            // SSMS and sqlcmd continue after the error of the guard, so its effect must last to the end.
-            let skip_again = format!("{END_OF_SKIP}GO\nIF {IN_SYSTEM_DATABASE} SET NOEXEC ON;\n");
-            tables = tables.replace(END_OF_SKIP, &skip_again);
-        }
-        Ok(parts.join("\n").replacen(TABLES, &tables, 1).replace(TABLES, "\n"))
-    }
-
-    /// Queues and services alone need fewer permissions.
-    fn needs_owner(&self) -> bool {
-        !matches!(self.objects, Objects::None | Objects::ForLaunches) || self.login.is_some()
-    }
-
-    /// A pinned script needs the guard too, because its USE can fail.
-    fn avoids_system_databases(&self) -> bool {
-        let name = self.database.as_deref().unwrap_or_default().to_lowercase();
-        !matches!(name.as_str(), "master" | "model" | "msdb" | "tempdb")
-    }
-
-    fn script_for(&self, watch: Option<&str>) -> Result<String, CliError> {
-        let (schema, queue) = self.queue(watch);
-        let names = JobNames::of(self.name);
-        let configured = self.configured(watch);
-        let entry = self.starter.as_ref().map(|starter| starter.entry.as_str());
-        let reply_type = configured.and_then(|app| app.reply_type(entry)).unwrap_or(REPLY_TYPE);
-
-        let values = context! {
-            database => self.database.as_deref(),
-            wrong_database => self.avoids_system_databases().then_some(IN_SYSTEM_DATABASE),
-            require_owner => self.needs_owner().then_some(REQUIRE_OWNER),
-            client_owner => format!("{}_client_owner", self.name),
-            enables_broker => self.enables_broker,
-            has_optional_tables => self.objects == Objects::ForLaunches,
-            is_watch => watch.is_some(),
-            is_existing => self.existing_queue.is_some(),
-            login => self.login,
-            queue => format!("{}.{}", quote(schema), quote(&queue)),
-            service => names.service,
-            client_queue => quote(&names.reply_queue),
-            client => names.client,
-            notification_queue => format!("[{}_notifications]", self.name),
-            notifications => self.notifications(),
-            is_added => self.is_added,
-            is_configured => configured.is_some(),
-            has_pair => self.existing.is_some_and(|existing| existing.has_pair),
-            has_history_table => self.existing.is_some_and(|existing| existing.has_history_table),
-            name => self.name,
-            runs_jobs => self.runs_jobs,
-            is_launched => matches!(self.handler, Handler::Program { .. }),
-            receives => !self.handler.is_launched_reader(),
-            reenables => configured.map_or(self.handler.is_launched_reader(), Configured::reenables),
-            notification_services => self.notification_services(),
-            subscription => schema.eq_ignore_ascii_case(WATCH_SCHEMA).then(|| self.subscription(&queue)),
-            reply => self.handler.reply_line(reply_type).map(|line| context! { message_type => reply_type, line }),
-        };
-
-        render(include_str!("setup.sql"), values)
-            .map_err(|error| CliError::usage("the script cannot be written").because(error))
-    }
-
-    /// How this application gets its own queue for a watch that another one reads.
-    fn subscription(&self, watch: &str) -> String {
-        format!(
-            "For a queue of its own, run `{}`, and then init again with `--force {}`.",
-            shell_command("watch subscribe", &[watch, self.name], "--yes"),
-            shell_option("watch", format!("{watch}_{}", self.name))
-        )
-    }
-
-    /// The instructions that tell the user what to run next. `dir` holds the files.
-    pub(super) fn next_steps(&self, dir: &Path, has_connection: bool) -> String {
-        let word = |path: &Path| path_word(dir, path);
-        let file = |name: &str| word(Path::new(name));
-        let mut lines = vec![String::new()];
-        if !has_connection {
-            let database = self.database.as_deref().unwrap_or("NAME");
-            lines.push(format!("Set {CONNECTION} to a connection string with Database={database}."));
-        }
-
-        lines.extend(self.starter.as_ref().and_then(|starter| starter.before_build(word)));
-        if let Some(command) = self.starter.as_ref().and_then(|starter| starter.build_command(word)) {
-            lines.extend(["Build the program:".to_owned(), format!("  {command}")]);
-        }
-
-        if let (Handler::Http { url, .. }, Some(secret)) =
-            (&self.handler, self.secret_file().map(|name| file(&name)))
-        {
-            lines.push(match &self.starter {
-                Some(Starter { interpreter, entry, .. }) => format!(
-                    "Start the receiver in another terminal:\n  {interpreter} {} {} {secret}",
-                    file(entry),
-                    shell_word(url)
-                ),
-                None => format!("Requests are signed with the secret in {secret}; give it to the endpoint."),
-            });
-        }
-
-        lines.push("Create the database objects, as a member of db_owner:".to_owned());
-        lines.push(format!("  ssbroker setup run {}", file(&self.script_file())));
-
-        lines.push(match (self.existing, self.login) {
-            (Some(_), _) => "A running activator reloads the configuration. Otherwise start it:".to_owned(),
-            (_, Some(login)) => format!("Start the activator, with the login {login} in {CONNECTION}:"),
-            _ => {
-                "Start the activator (for a login with fewer permissions, run init with --login):".to_owned()
-            }
-        });
-        lines.push(format!("  ssbroker activator run --config {}", file(CONFIGURATION)));
-
-        lines.push(self.last_step());
-        lines.extend(self.notes().iter().map(|note| format!("\n{note}")));
-        lines.join("\n")
-    }
-
-    /// The paragraphs that follow the next steps.
-    fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
-        // The pump alone is not enough, because some senders also share a dialog to an unknown target.
-        if self.handler.is_launched_reader() && !self.objects.has_pump() {
-            notes.push(format!(
-                "Warning: if your program runs END CONVERSATION after each message, it can lose messages that ssbroker sends.\n\
-                 ssbroker puts many messages on one conversation, and ending it deletes the unread ones.\n\
-                 So before you send to such a program with ssbroker, install all of ssbroker's objects with\n\
-                 {CREATE_TABLES}, and run this for each service of the queue:\n\
-                 EXEC ssbroker.set_target @service = N'SERVICE', @dialogs = N'separate';"
-            ));
-        }
-        notes.extend(self.same_endpoint.iter().flat_map(|other| self.notes_on_sharing(other)));
-        if !self.enables_broker {
-            notes.push(
-                "The script does not enable Service Broker; that of `ssbroker setup print enable` does."
-                    .to_owned(),
-            );
-        }
-
-        let has_choice = self.watches.is_empty() && !self.handler.is_launched_reader();
-        if has_choice && !self.runs_jobs {
-            notes.push(
-                "Messages are handled in order. For independent work, such as mail, run init with --jobs."
-                    .to_owned(),
-            );
-        }
-        notes.extend(self.objects.missing());
-        notes
-    }
-
-    /// What the user must know about an endpoint that another application already has.
-    fn notes_on_sharing(&self, other: &Configured) -> Vec<String> {
-        let name = other.name();
-        let mut notes = vec![format!(
-            "The endpoint of {name} has this URL, so it gets these messages too, with the same secret. For a receiver of \
-             their own, choose another --url."
-        )];
-        if matches!(self.handler, Handler::Http { replies: true, .. }) && other.expects_only_204() {
-            notes.push(
-                "Warning: that endpoint answers with 204, so no reply is sent until it returns a body."
-                    .to_owned(),
-            );
-        }
-        let keys = other.request_keys();
-        if !keys.is_empty() {
-            notes.push(format!(
-                "Warning: {name} also sets {} in [app.http]. Copy that to the new application if the endpoint needs it.",
-                keys.join(", ")
-            ));
-        }
-        notes
-    }
-
-    /// The instructions after only the script has been rewritten.
-    pub(super) fn steps_for_script(&self, dir: &Path) -> String {
-        let configuration = path_word(dir, Path::new(CONFIGURATION));
-        let mut lines = vec![
-            format!(
-                "\nThe configuration {configuration} is unchanged. Run the script, as a member of db_owner:"
-            ),
-            format!("  ssbroker setup run {}", path_word(dir, Path::new(&self.script_file()))),
-        ];
-        let Some(login) = self.login else { return lines.join("\n") };
-
-        let own: Vec<_> =
-            sources(self.watches).map(|watch| application_name(self.name, self.watches, watch)).collect();
-        let all = self.existing.iter().flat_map(|existing| &existing.applications).map(Configured::name);
-        let others: Vec<_> = all.filter(|name| own.iter().all(|own| own != name)).collect();
-        if !others.is_empty() {
-            lines.push(format!(
-                "The login also needs such a script for each other application: {}.",
-                others.join(", ")
-            ));
-        }
-        lines.push(format!("Then check the permissions, with the login {login} in {CONNECTION}:"));
-        lines.push(format!("  ssbroker activator check --live {configuration}"));
-        lines.join("\n")
-    }
-
-    /// How the first message arrives. `jobs add` needs the pump, and the services of an application's own queue.
-    fn last_step(&self) -> String {
-        if !self.watches.is_empty() {
-            return "Each change of a watched table is then delivered.".to_owned();
-        }
-        if let Some(queue) = self.existing_queue {
-            return format!(
-                "The handler then gets the messages of {queue}, including those that already wait.\n\
-                 The script changes no setting of that queue or its services, and prints the changes that it recommends."
-            );
-        }
-
-        let body = self.starter.as_ref().and_then(Starter::first_message).unwrap_or("hello");
-        if self.objects.is_minimal() {
-            let names = JobNames::of(self.name);
-            return format!(
-                "Send a message from another terminal (afterwards, end the conversation that it prints with `ssbroker end CONVERSATION`):\n  {}",
-                shell_command("send", &[&names.client, &names.service, body], "")
-            );
-        }
-        let step = if self.runs_jobs { "Add a job" } else { "Send a message" };
-        format!("{step} from another terminal:\n  {}", shell_command("jobs add", &[self.name, body], ""))
-    }
-
     /// The application for this watch, if the configuration already has it.
     pub(super) fn configured(&self, watch: Option<&str>) -> Option<&Configured> {
         self.existing?.application(&application_name(self.name, self.watches, watch))
@@ -464,11 +260,11 @@ impl Plan<'_> {
         }
     }
 
-    fn notifications(&self) -> String {
+    pub(super) fn notifications(&self) -> String {
         self.existing.map_or_else(|| own_notifications(self.name), |existing| existing.notifications.clone())
     }
 
-    fn notification_services(&self) -> Vec<String> {
+    pub(super) fn notification_services(&self) -> Vec<String> {
         self.existing.map_or_else(|| vec![self.notifications()], |existing| existing.services.clone())
     }
 
@@ -497,10 +293,4 @@ pub(super) fn own_notifications(name: &str) -> String {
 
 pub(super) fn added_file(name: &str, file: &str) -> String {
     format!("{name}-{file}")
-}
-
-/// A path in `dir` as a word for the shell.
-fn path_word(dir: &Path, path: &Path) -> String {
-    let path = dir.join(path);
-    shell_word(path.strip_prefix(".").unwrap_or(&path).display())
 }

@@ -1,5 +1,5 @@
-{% from "shared" import allow_reenable, append_rows, check_owner, fail, in_database, owner, shell_word, user %}
-{% set owns_queue = not is_watch and not is_existing %}
+{% from "shared" import activator_grants, allow_reenable, append_rows, check_owner, fail, in_database, owner %}
+{% from "shared" import receiver_grants, sender_grants, shell_word, user %}
 {% macro require_free(service, queue) %}
 IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }})
     AND EXISTS (SELECT 1 FROM sys.services WHERE service_queue_id = OBJECT_ID({{ queue|queue|text }}))
@@ -28,12 +28,6 @@ DECLARE @drops nvarchar(max) = N'';
         AND {{ condition|word }};
 {% endcall %}
 {% endmacro %}
-{% if is_existing %}
--- The database objects with which the activator serves an existing queue. Run this script as a member of db_owner. It can be run again.
--- It changes no setting of that queue or its services, and prints the changes that it recommends.
-{% else %}
--- The database objects for activator.toml. Run this script as a member of db_owner. It can be run again.
-{% endif %}
 {{ in_database(database) }}
 {% if wrong_database %}
 IF {{ wrong_database|word }}
@@ -77,6 +71,7 @@ GO
 {% if not has_optional_tables %}
 -- (tables)
 {% endif %}
+-- The application's own statements begin here.
 {% if subscription %}
 -- Each event of a watch's queue reaches only one consumer, so a second application needs a subscription.
 {{ find_others("1 = 1") }}
@@ -91,9 +86,6 @@ IF @watch <> {{ queue|bare|text }}
         N', and run init again with --force and the name of the new queue in --watch.');
 DECLARE @problem nvarchar(max) = CONCAT(N'The queue ', {{ queue|queue|text }},
     N' notifies another service. If another activator serves it, each application misses the events that the other gets. ',
-{% if is_added %}
-    N'Remove the new application from activator.toml now, because an activator that starts runs it without this script. ',
-{% endif %}
     @fix, N' To replace the other activator instead, run this and then this script again:', @drops);
 -- An application that is already set up only gets a warning. So does one beside a service that may only monitor the queue.
 IF EXISTS (SELECT 1
@@ -157,7 +149,7 @@ BEGIN
     IF OBJECT_ID({{ client_queue|queue|text }}, N'SQ') IS NULL
         CREATE QUEUE {{ client_queue|queue }};
     IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ client|text }})
-{% if login %}
+{% if (login or worker_login) and not sender_login %}
     -- A service of dbo could send to every service. So this one gets an owner who may send only to its target.
     BEGIN
         IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = {{ client_owner|text }} AND (type <> 'S' OR authentication_type <> 0))
@@ -179,12 +171,14 @@ END;
 GO
 {% endif %}
 {% if receives and not is_existing %}
--- The activator dead-letters poison messages itself, so the rollbacks of a crash need not disable the queue.
+-- ssbroker dead-letters poison messages itself, so the rollbacks of a crash need not disable the queue.
 ALTER QUEUE {{ queue|queue }} WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
-GO
+{% if is_worker and owns_queue %}
+IF OBJECT_ID({{ client_queue|queue|text }}, N'SQ') IS NOT NULL
+    ALTER QUEUE {{ client_queue|queue }} WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
 {% endif %}
-{% if receives and owns_queue %}
--- The activator keeps dialogs open, so senders can share them until another reader ends one. A setting of the service stays.
+GO
+-- ssbroker keeps dialogs open, so senders can share them until another reader ends one. A setting of the service stays.
 IF OBJECT_ID(N'ssbroker_internal.record_reader', N'P') IS NOT NULL
     EXEC [ssbroker_internal].[record_reader] {{ queue|queue|text }};
 GO
@@ -205,7 +199,7 @@ EXISTS (SELECT 1 FROM sys.service_queues WHERE object_id = OBJECT_ID({{ queue|qu
 {% macro notify(title, event) %}
 IF NOT EXISTS (SELECT 1 FROM sys.event_notifications
                WHERE name = {{ title|text }} AND parent_id = OBJECT_ID({{ queue|queue|text }}))
-{% if is_configured %}
+{% if is_configured or is_existing %}
     -- The application may have been set up by hand, or under another name.
     AND NOT EXISTS (SELECT 1
 {{ from_notifications("IN") }}
@@ -222,15 +216,53 @@ GO
 {{ notify(name ~ "_activation", "QUEUE_ACTIVATION") }}
 {% endif %}
 {{ notify(name ~ "_disabled", "BROKER_QUEUE_DISABLED") }}
+{% if worker_login %}
+-- The permissions of the worker's login.
+{{ user(worker_login, worker_login) }}
+GO
+{% if owns_queue %}
+-- Only the owner of a service may end its conversations.
+{{ owner(service, worker_login) }}
+{% endif %}
+{{ receiver_grants(worker_login, queue, client_queue if owns_queue else none) }}
+GO
+{% endif %}
 {% if login %}
 -- The permissions of the activator's login.
 {{ user(login, login) }}
 GO
-{% if owns_queue %}
--- Only the owner of a service may end its conversations. Those of a watch are ended by the pump.
+{% if owns_queue and not worker_login %}
+-- Only the owner of a service may end its conversations.
+{% if is_launched_reader %}
+-- An owner who receives the messages, but not the notifications, is a worker with a login of its own. It keeps the service.
+DECLARE @worker sysname = (
+    SELECT USER_NAME(s.principal_id)
+    FROM sys.services AS s
+    WHERE s.name = {{ service|text }}
+        AND s.principal_id <> USER_ID({{ login|text }})
+        AND EXISTS (
+            SELECT 1
+            FROM sys.database_permissions AS p
+            WHERE p.class = 1
+                AND p.type = 'RC'
+                AND p.major_id = s.service_queue_id
+                AND p.grantee_principal_id = s.principal_id)
+        AND NOT EXISTS (
+            SELECT 1
+            FROM sys.database_permissions AS p
+            JOIN sys.services AS n ON n.service_queue_id = p.major_id
+            WHERE p.class = 1
+                AND p.type = 'RC'
+                AND n.name IN ({{ own_services }})
+                AND p.grantee_principal_id = s.principal_id));
+IF @worker IS NOT NULL
+    PRINT CONCAT(N'Warning: the service ', {{ service|text }}, N' stays with its worker, ', @worker,
+        N'. So the handler must connect as that user. Run init with --worker-login to set that up.');
+ELSE
+{% endif %}
 {{ owner(service, login) }}
 {% endif %}
-GRANT RECEIVE, SELECT ON {{ queue|queue }} TO {{ login|name }};
+{{ activator_grants(login, queue) }}
 {% if reenables %}
 {{ allow_reenable(queue, login) }}
 {% endif %}
@@ -250,14 +282,19 @@ IF OBJECT_ID(N'ssbroker.leases') IS NOT NULL GRANT SELECT, INSERT, UPDATE ON [ss
 {% if has_history_table %}
 IF OBJECT_ID(N'ssbroker.runs') IS NOT NULL GRANT SELECT, INSERT, DELETE ON [ssbroker].[runs] TO {{ login|name }};
 {% endif %}
-GRANT VIEW DEFINITION TO {{ login|name }};
-GRANT VIEW DATABASE STATE TO {{ login|name }};
-{% if receives %}
-ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
-{% else %}
--- The role shows the dead letters of the login's own queues, and wakes the pump.
-IF DATABASE_PRINCIPAL_ID(N'ssbroker_consumer') IS NOT NULL ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
+GO
 {% endif %}
+{% if sender_login %}
+-- The permissions of the sender's login.
+IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ client|text }})
+    {{ fail("The sending service " ~ client ~ " is on another server, so its login belongs there. Run init without --sender-login.") }}
+{{ user(sender_login, sender_login) }}
+GO
+-- SEND comes first, because a dialog fails unless the owner of its service has that permission.
+IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND principal_id = USER_ID({{ sender_login|text }}))
+    GRANT SEND ON SERVICE::{{ service|name }} TO {{ sender_login|name }};
+{{ owner(client, sender_login, service) }}
+{{ sender_grants(sender_login, client_queue) }}
 GO
 {% endif %}
 {% if is_existing %}
@@ -269,7 +306,7 @@ IF {{ queue_has("is_receive_enabled = 0") }}
     PRINT CONCAT(N'Warning: the queue is disabled. To enable it, run: ALTER QUEUE ', {{ queue|queue|text }}, N' WITH STATUS = ON;');
 {% if receives %}
 IF {{ queue_has("is_poison_message_handling_enabled = 1") }}
-    PRINT CONCAT(N'Five rollbacks in a row disable the queue, although the activator dead-letters poison messages itself. ',
+    PRINT CONCAT(N'Five rollbacks in a row disable the queue, although ssbroker dead-letters poison messages itself. ',
         N'Recommended: ALTER QUEUE ', {{ queue|queue|text }}, N' WITH POISON_MESSAGE_HANDLING (STATUS = OFF);');
 {% endif %}
 {% if not subscription %}
@@ -305,11 +342,12 @@ IF @allowed <> N''
         ~ ", so its requests fail after the handler has run. Before you start the activator, put an allowed type into the line `"
         ~ reply.line ~ "` of the application " ~ name ~ " in activator.toml.")|text }}, @allowed);
 {% endif %}
-{% if login %}
+{% set receiver = worker_login or login %}
+{% if receiver %}
 DECLARE @owners nvarchar(max) = N'';
 {% call append_rows("owners") %}
-    SELECT CONCAT(N' ALTER AUTHORIZATION ON SERVICE::', QUOTENAME(name), N' TO ', {{ login|name|text }}, N';')
-    FROM sys.services WHERE service_queue_id = OBJECT_ID({{ queue|queue|text }}) AND principal_id <> USER_ID({{ login|text }});
+    SELECT CONCAT(N' ALTER AUTHORIZATION ON SERVICE::', QUOTENAME(name), N' TO ', {{ receiver|name|text }}, N';')
+    FROM sys.services WHERE service_queue_id = OBJECT_ID({{ queue|queue|text }}) AND principal_id <> USER_ID({{ receiver|text }});
 {% endcall %}
 IF @owners <> N''
     PRINT CONCAT(N'Warning: the login can end conversations only if it owns their service. A new owner drops the SEND permissions on a ',
@@ -322,17 +360,12 @@ GO
 IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
 BEGIN
     PRINT CONCAT(N'Warning: the dead-letter table and the roles are skipped, because they need a member of db_owner. Without that table, ',
-        N'a Rust worker can discard a failing message, and you cannot move a poison message out of the queue. ',
+        N'a failing message stays in its queue and holds up its conversation. ',
         N'Have such a member run this script again.');
     SET NOEXEC ON;
 END;
 GO
 -- (tables)
-{% if login %}
-IF DATABASE_PRINCIPAL_ID(N'ssbroker_consumer') IS NOT NULL AND USER_ID({{ login|text }}) IS NOT NULL
-    ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
-GO
-{% endif %}
 {% endif %}
 SET NOEXEC OFF;
 GO

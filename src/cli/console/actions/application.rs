@@ -7,27 +7,57 @@ use axum::response::Redirect;
 
 use super::{back_or, start};
 use crate::activator::control::{Answer, Request, ask};
+use crate::cli::console::advice::sentence;
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::exit::CliError;
 
 pub(in crate::cli::console) async fn pause(visit: Visit, form: Bytes) -> Redirect {
-    control(&visit, &Fields::parse(&form), "Pause", |app| Request::Pause { app: Some(app) }).await
+    let form = Fields::parse(&form);
+    let name = form.text("name");
+    let order = Order {
+        request: Request::Pause { app: Some(name.to_owned()) },
+        description: format!("Pause application {name}."),
+        outcome: format!(
+            "Paused {name} on this activator, which launches and delivers nothing more. A program that receives by \
+             itself keeps running."
+        ),
+    };
+    control(&visit, &form, order).await
 }
 
 pub(in crate::cli::console) async fn resume(visit: Visit, form: Bytes) -> Redirect {
-    control(&visit, &Fields::parse(&form), "Resume", |app| Request::Resume { app: Some(app) }).await
+    let form = Fields::parse(&form);
+    let name = form.text("name");
+    let order = Order {
+        request: Request::Resume { app: Some(name.to_owned()) },
+        description: format!("Resume application {name}."),
+        outcome: format!("Resumed {name}."),
+    };
+    control(&visit, &form, order).await
 }
 
-async fn control(visit: &Visit, form: &Fields, verb: &str, request: fn(String) -> Request) -> Redirect {
-    let name = form.text("name");
+struct Order {
+    request: Request,
+    /// For the log.
+    description: String,
+    /// For the page, if the activator has carried out the request.
+    outcome: String,
+}
+
+async fn control(visit: &Visit, form: &Fields, Order { request, description, outcome }: Order) -> Redirect {
     let state_dir = visit.console.state_dir.clone();
-    let next = back_or(form, ("/applications", Vec::new()));
-    let request = request(name.to_owned());
-    start(visit, next, format!("{verb} application {name}."), |_| async move {
-        match ask_activator(state_dir.as_deref(), request).await? {
-            Answer::Done(text) => Ok(text),
-            _ => Err(CliError::failed("the activator's response is not valid")),
-        }
+    let next = match form.text("back") {
+        "/application" => ("/application", vec![("name", form.text("name").to_owned())]),
+        _ => back_or(form, ("/applications", Vec::new())),
+    };
+
+    start(visit, next, description, |_| async move {
+        let Answer::Done(text) = ask_activator(state_dir.as_deref(), request).await? else {
+            return Err(CliError::failed("the activator's response is not valid"));
+        };
+        // The first line repeats the request, and each further one is a note.
+        let notes = text.lines().skip(1).filter_map(sentence);
+        Ok([outcome].into_iter().chain(notes).collect::<Vec<_>>().join(" "))
     })
     .await
 }
@@ -37,7 +67,8 @@ pub(in crate::cli::console) async fn ask_activator(
     state_dir: Option<&Path>,
     request: Request,
 ) -> Result<Answer, CliError> {
-    let state_dir = state_dir.ok_or_else(|| CliError::usage("the console was started without --config"))?;
+    let state_dir =
+        state_dir.ok_or_else(|| CliError::usage("the console was started without --config or --state"))?;
     match ask(state_dir, request).await {
         Ok(Answer::Error(reason)) => Err(CliError::failed(reason)),
         Ok(answer) => Ok(answer),

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use axum::body::Bytes;
-use axum::response::Redirect;
+use axum::response::{IntoResponse, Redirect, Response};
 
 use super::{Outcome, Tally, Task, incomplete, start};
 use crate::admin::jobs::{JOB_BATCH, JobChange, JobOutcome, JobSettings};
 use crate::admin::repairs::RowChange;
 use crate::cli::console::ids::Ids;
 use crate::cli::console::job_list::{list_fields, search_fields};
+use crate::cli::console::pages::job_queues;
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::console::waiting::Source;
 use crate::cli::exit::CliError;
@@ -63,7 +64,7 @@ pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redire
                 Source::Requeued => {
                     tally.change_each(&task, ids, Change::Rows(broker, RowChange::OfRequeued(change))).await
                 }
-                Source::Jobs => report = change_jobs(&task, &mut tally, (ids, &queues), change).await?,
+                Source::Jobs => report = change_jobs(&task, &mut tally, ids, &queues, change).await?,
             }
         }
 
@@ -76,7 +77,8 @@ pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redire
 async fn change_jobs(
     task: &Task,
     tally: &mut Tally,
-    (ids, queues): (&Ids, &BTreeSet<String>),
+    ids: &Ids,
+    queues: &BTreeSet<String>,
     change: JobChange,
 ) -> Result<Report, CliError> {
     let mut changing = Changing::new(task.broker(), change);
@@ -102,18 +104,28 @@ fn outcome(Report { summary, notes, failures }: Report) -> Outcome {
 }
 
 /// Pauses, resumes or limits the jobs of a queue, or turns its messages into jobs.
-pub(in crate::cli::console) async fn steer(visit: Visit, form: Bytes) -> Redirect {
+///
+/// If a setting is invalid, it shows the form again with all that was typed.
+pub(in crate::cli::console) async fn steer(visit: Visit, form: Bytes) -> Response {
     let form = Fields::parse(&form);
+    let change = match form.text("action") {
+        "move" => None,
+        _ => match settings_of(&form) {
+            Ok(change) => Some(change),
+            Err(error) => return job_queues::with_draft(&visit, &form, &terminal::chain(&error)),
+        },
+    };
+
     let name = form.text("queue").to_owned();
     let request = format!("Request to {} the jobs of queue {name}.", form.text("action"));
     let list = [vec![("queue", name)], search_fields(&visit.query)].concat();
-    start(&visit, ("/retries", list), request, |task| async move {
+    let redirect = start(&visit, ("/retries", list), request, |task| async move {
         let broker = task.broker();
         let queue = QueueName::new(form.text("queue"))?;
-        if form.text("action") != "move" {
-            let change = settings_of(&form)?;
+        if let Some(change) = change {
             return outcome(settings::apply(broker, &queue, &change).await?);
         }
+
         let on_moved = |moved| task.report(usize::try_from(moved).unwrap_or(usize::MAX), 0);
         let (moved, left) = backlog::move_all(broker, &queue.quoted(), on_moved).await?;
         let summary = format!("Turned {} into jobs", counted(moved, "message"));
@@ -123,8 +135,8 @@ pub(in crate::cli::console) async fn steer(visit: Visit, form: Bytes) -> Redirec
                 "{summary}, and left {left}: another session has locked them, or this is not a paused job queue"
             ))),
         }
-    })
-    .await
+    });
+    redirect.await.into_response()
 }
 
 fn settings_of(form: &Fields) -> Result<JobSettings, CliError> {

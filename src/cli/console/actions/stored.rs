@@ -107,6 +107,12 @@ async fn save(
     }
 
     let new = body::edited(&old, form.get("body").ok_or_else(incomplete)?).map_err(CliError::usage)?;
+    if body::editable(&new).is_none() {
+        let limit = indicatif::HumanBytes(body::EDITABLE_BYTES as u64);
+        return Err(CliError::usage(format!(
+            "the new body is larger than {limit}, the most that can be edited here"
+        )));
+    }
     if new == old {
         return Ok(Ok("the body is unchanged".to_owned()));
     }

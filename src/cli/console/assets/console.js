@@ -3,8 +3,11 @@
 "use strict";
 
 const REFRESH_MS = 2000;
+const REFRESH_TIMEOUT_MS = 10000;
+// A whole page also reads from the server.
+const PAGE_TIMEOUT_MS = 30000;
 
-// Changes a node only where it differs, so that focus, scroll positions and open details stay.
+// Changes a node only where it differs, so that focus, selected text, scroll positions and open details stay.
 function patch(node, wanted) {
   // A form is replaced as a whole, so that a click which has begun on one button never sends another's fields.
   if (node.nodeName !== wanted.nodeName || (node.nodeName === "FORM" && !node.isEqualNode(wanted))) {
@@ -25,31 +28,47 @@ function patch(node, wanted) {
   }
 }
 
-function hasSelection(element) {
-  const selection = getSelection();
-  return !selection.isCollapsed && selection.containsNode(element, true);
+// Throws unless the response is a page of the console. A proxy's error or a rejected token is none.
+async function load(headers, timeoutMs) {
+  const response = await fetch(location.href, { headers, signal: AbortSignal.timeout(timeoutMs) });
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  if (!page.getElementById("notices")) throw new Error(`the response with status ${response.status} is not a page`);
+  return page;
+}
+
+function liveParts(page) {
+  return [...page.querySelectorAll("[data-live]")];
+}
+
+function layout(page) {
+  return liveParts(page).map((part) => part.id).join();
 }
 
 async function update() {
-  const response = await fetch(location.href, {
-    headers: { "X-Console-Refresh": "1" },
-    signal: AbortSignal.timeout(10000),
-  });
-  if (response.status === 401 || response.status === 403) throw new Error("the token is no longer valid");
-  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  const page = await load({ "X-Console-Refresh": "1" }, REFRESH_TIMEOUT_MS);
   // Lists do not update by themselves, and the action that has just ended has changed them.
   if (document.getElementById("working") && !page.getElementById("working")) return location.reload();
-  for (const part of document.querySelectorAll("[data-live]")) {
-    const wanted = page.getElementById(part.id);
-    if (wanted && !hasSelection(part)) patch(part, wanted);
+
+  if (layout(page) === layout(document)) {
+    for (const part of liveParts(document)) patch(part, page.getElementById(part.id));
+    return;
   }
+
+  // The subject of the page has gone or is back. A refresh lacks the lists, so the whole page is requested.
+  document.body.classList.add("outdated");
+  const whole = await load({}, PAGE_TIMEOUT_MS);
+  document.title = whole.title;
+  document.body.replaceWith(whole.body);
 }
 
 async function refresh() {
+  // A hidden tab is not updated, so it is out of date when it comes back.
+  let isCurrent = false;
   if (!document.hidden) {
-    const isAnswered = await update().then(() => true, () => false);
-    document.getElementById("offline").hidden = isAnswered;
+    isCurrent = await update().then(() => true, () => false);
+    document.getElementById("offline").hidden = isCurrent;
   }
+  document.body.classList.toggle("outdated", !isCurrent);
   setTimeout(refresh, REFRESH_MS);
 }
 

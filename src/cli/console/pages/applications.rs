@@ -9,19 +9,21 @@ use crate::activator::control::{Answer, Request};
 use crate::activator::moment;
 use crate::activator::status::{AppStatus, Status};
 use crate::cli::console::actions::application::ask_activator;
-use crate::cli::console::problems::{Health, Page, Problem, health_of_application};
+use crate::cli::console::counters::Counter;
+use crate::cli::console::problems::{Health, Page, Problem};
 use crate::cli::console::visit::Visit;
 
 pub(super) fn address(visit: &Visit, app: &AppStatus) -> String {
     visit.link("/application", &[("name", &app.name)])
 }
 
-pub(super) fn state(app: &AppStatus) -> (Health, &'static str) {
-    let health = health_of_application(app);
+pub(super) fn state(visit: &Visit, status: &Status, app: &AppStatus) -> (Health, &'static str) {
+    let health = visit.seen().health_of_application(status, app);
     let text = match health {
         _ if app.paused => "Paused here",
         Health::Stuck => "Stuck",
-        Health::Warning | Health::Unknown => "Warning",
+        Health::Warning => "Warning",
+        Health::Unknown => "Unknown",
         Health::Good if app.running == 0 => "Idle",
         Health::Good => "Running",
     };
@@ -34,9 +36,10 @@ pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
         div #applications data-live {
             (cards(&visit, |it| matches!(it.page, Some(Page::Applications | Page::Application(_)))))
             @match &visit.polled.activator {
-                Some(status) => (loaded(status, |status| applications(&visit, status))),
+                Some(Ok(status)) => (applications(&visit, status)),
+                Some(Err(_)) => (last_known(&visit)),
                 None => (empty("No activator is connected", &html! {
-                    "Start the console on the activator's machine, with " code { "--config activator.toml" } "."
+                    "Start the console on the activator's machine, with " code { "--config activator.toml" } " or " code { "--state FOLDER" } "."
                 })),
             }
             (age_of_status(&visit))
@@ -60,8 +63,8 @@ fn cards(visit: &Visit, is_shown: impl Fn(&Problem) -> bool) -> Markup {
 
 fn applications(visit: &Visit, status: &Status) -> Markup {
     let row = |app: &AppStatus| {
-        let (health, text) = state(app);
-        let [handled, failed] = rates(visit, status, app);
+        let (health, text) = state(visit, status, app);
+        let [handled, failed] = rates(visit, app);
         html! {
             th scope="row" { a href=(address(visit, app)) { (app.name) } span.preview { (app.kind) } }
             td { (badge(health, text)) }
@@ -86,6 +89,22 @@ fn applications(visit: &Visit, status: &Status) -> Markup {
     paged_table(visit, "page", &headings, &status.apps, row)
 }
 
+/// The applications that the activator had when it last answered, so that their charts can be reached.
+fn last_known(visit: &Visit) -> Markup {
+    let names = visit.poll.history().timelines.names();
+    let row = |name: &String| {
+        html! {
+            th scope="row" { a href=(visit.link("/application", &[("name", name)])) { (name) } }
+            td { (not_answering()) }
+        }
+    };
+    html! { @if !names.is_empty() { (paged_table(visit, "page", &["Application", "State"], &names, row)) } }
+}
+
+fn not_answering() -> Markup {
+    badge(Health::Stuck, "Activator does not answer")
+}
+
 /// Whether the activator hands the application its messages. Any other program receives by itself.
 pub(super) fn is_fed(app: &AppStatus) -> bool {
     matches!(app.kind.as_str(), "feed" | "http")
@@ -98,14 +117,18 @@ fn waiting(visit: &Visit, app: &AppStatus) -> Markup {
     known(polled.or(app.depth))
 }
 
-/// The handled and failed messages per minute.
-fn rates(visit: &Visit, status: &Status, app: &AppStatus) -> [Markup; 2] {
+/// The handled messages and the failed attempts of the last minute.
+fn rates(visit: &Visit, app: &AppStatus) -> [Markup; 2] {
     let history = visit.poll.history();
-    let key = (status.started.clone(), app.name.clone());
-    [&history.handled, &history.failed].map(|rates| match rates.per_minute(&key) {
-        Some(rate) => html! { (number(rate.max(0))) },
-        None if app.handled.is_some() => html! { span.muted title="Still measuring" { "…" } },
-        None => html! { span.muted title="No process has reported its counts; a Launch worker does" { "–" } },
+    let counters = history.counters.of(&app.name);
+    let counters = [counters.map(|it| &it.handled), counters.map(|it| &it.failed)];
+
+    counters.map(|counter| match counter.and_then(Counter::last_minute) {
+        _ if app.handled.is_none() => {
+            html! { span.muted title="No process has reported its counts; a Launch worker does" { "–" } }
+        }
+        Some(total) if total.is_complete || total.count > 0 => parts::total(total),
+        _ => html! { span.muted title="Still measuring" { "…" } },
     })
 }
 
@@ -135,7 +158,8 @@ fn counters(app: &AppStatus) -> Markup {
 pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     let status = match &visit.polled.activator {
         Some(Ok(status)) => status,
-        _ => return list(visit).await,
+        Some(Err(_)) => return without_activator(&visit),
+        None => return list(visit).await,
     };
     let Some(app) = status.apps.iter().find(|app| app.name == visit.query.text("name")) else {
         return missing(&visit, "/applications", "No such application");
@@ -143,7 +167,7 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
 
     let request = Request::History { app: app.name.clone(), count: parts::PAGE };
     let history = visit.read(ask_activator(visit.console.state_dir.as_deref(), request)).await;
-    let (health, text) = state(app);
+    let (health, text) = state(&visit, status, app);
     let own = Page::Application(app.name.clone());
     let queue = visit.seen().queue_of_application(&app.queue);
 
@@ -154,10 +178,9 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
                 @if let Some(link) = pause_of_queue(&visit, app) { (link) }
                 p { "A handler of kind " code { (app.kind) } " for " (queue_link(&visit, app)) "." }
             }
-            (summary(&visit, status, app))
+            (summary(&visit, app))
             (cards(&visit, |it| it.page.as_ref() == Some(&own) || queue.is_some_and(|queue| it.concerns(queue))))
-            h2 { "Scaling" }
-            (scaling::chart(&visit, app))
+            (scaling::chart(&visit, &app.name))
             (processes::running(&visit, app))
             h2 { "Since the activator started" }
             div.card { (counters(app)) }
@@ -175,7 +198,26 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     frame(&visit, "/applications", &app.name, &content)
 }
 
-fn summary(visit: &Visit, status: &Status, app: &AppStatus) -> Markup {
+/// The page of an application while the activator does not answer. Only its queue and its past are known.
+fn without_activator(visit: &Visit) -> Response {
+    let name = visit.query.text("name");
+    let queue_name = visit.poll.history().timelines.of(name).map(|timeline| timeline.queue.clone());
+    let queue = queue_name.and_then(|queue| visit.seen().queue_of_application(&queue));
+    let running = html! { span.muted { "unknown" } };
+    let waiting = queue.map(|queue| ("Waiting", known(queue.row.messages)));
+
+    let content = html! {
+        div #unknown-application data-live {
+            header.page { h1 { (name) } (not_answering()) }
+            (tiles([("Running", running)].into_iter().chain(waiting)))
+            (cards(visit, |it| it.page == Some(Page::Applications) || queue.is_some_and(|queue| it.concerns(queue))))
+            (scaling::chart(visit, name))
+        }
+    };
+    frame(visit, "/applications", name, &content)
+}
+
+fn summary(visit: &Visit, app: &AppStatus) -> Markup {
     // An endpoint has no processes, and so no `min`.
     let running = html! {
         (app.running) " of " (app.max)
@@ -184,7 +226,7 @@ fn summary(visit: &Visit, status: &Status, app: &AppStatus) -> Markup {
     let mut shown = vec![("Running", running), ("Waiting", waiting(visit, app))];
 
     if app.handled.is_some() {
-        let [handled, failed] = rates(visit, status, app);
+        let [handled, failed] = rates(visit, app);
         shown.extend([("Handled per minute", handled), ("Failed per minute", failed)]);
     }
 
@@ -194,7 +236,7 @@ fn summary(visit: &Visit, status: &Status, app: &AppStatus) -> Markup {
             Some(count) => total(count),
             None => html! { (app.failures) small { "in a row" } },
         };
-        shown.extend([("Launches", total(app.launches)), ("Failures", failures)]);
+        shown.extend([("Launches", total(app.launches)), ("Failed runs", failures)]);
     }
     tiles(shown)
 }
@@ -209,7 +251,7 @@ fn queue_link(visit: &Visit, app: &AppStatus) -> Markup {
 fn pause_or_resume(visit: &Visit, app: &AppStatus) -> Markup {
     let (label, path) =
         if app.paused { ("Resume", "/application/resume") } else { ("Pause here", "/application/pause") };
-    post_button(visit, path, &[("name", app.name.clone())], label, false)
+    post_button(visit, path, &[("name", app.name.clone()), ("back", visit.path.clone())], label, false)
 }
 
 /// For a running application of jobs, the link to the pause of its queue, which holds for all replicas.

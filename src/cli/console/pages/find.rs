@@ -32,7 +32,7 @@ pub(super) fn form(visit: &Visit, text: &str) -> Markup {
 }
 
 pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
-    let text = visit.query.text("q");
+    let text = visit.query.text("q").trim();
     let found = match text {
         "" => None,
         text => Some(visit.read(visit.broker().admin().search(text, SEARCHED_ROWS)).await),

@@ -3,25 +3,29 @@
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::parts::{attachment, badge, error_card, loaded, message_body, moment, properties};
+use super::parts::{attachment, badge, empty, error_card, loaded, message_body, moment, properties};
 use super::{frame, missing, queue};
-use crate::admin::jobs::{Job, JobState, JobTable};
+use crate::admin::Place;
+use crate::admin::jobs::{Job, JobId, JobState, JobTable};
 use crate::cli::console::job_list::RowKey;
 use crate::cli::console::problems::Health;
 use crate::cli::console::visit::Visit;
 use crate::cli::console::waiting::Source;
+use crate::cli::jobs::dead::{Fate, fate_of};
 use crate::cli::jobs::list;
-use crate::client::Error;
+use crate::client::{DeadLetterCause, Error};
 
 /// How many characters of the body are shown.
 const BODY_LIMIT: usize = 50_000;
 
 pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
-    let (Some(job), Some(key)) =
-        (visit.read(find(&visit)).await.transpose(), visit.query.parsed::<RowKey>("id"))
-    else {
+    let Some(key) = visit.query.parsed::<RowKey>("id") else {
         return missing(&visit, "/retries", "No such job");
     };
+    let Some(job) = visit.read(find(&visit)).await.transpose() else {
+        return moved(&visit, key).await;
+    };
+
     let title = format!("{} {}", if key.0 == Source::Jobs { "Job" } else { "Retry" }, key.1);
     let content = html! {
         header.page {
@@ -31,6 +35,33 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
         (loaded(&job, |job| details(&visit, job)))
     };
     frame(&visit, "/retries", &title, &content)
+}
+
+/// The page of a job that has left its table, with a link to where its message is now.
+async fn moved(visit: &Visit, RowKey(source, number): RowKey) -> Response {
+    if source != Source::Jobs {
+        return missing(visit, "/retries", "No such job");
+    }
+    let id = JobId { place: Place::Jobs, number };
+    let Ok(fate) = visit.read(fate_of(visit.broker(), &id)).await else {
+        return missing(visit, "/retries", "No such job");
+    };
+
+    let (state, link) = match fate {
+        Fate::Dead(letter) => {
+            let address = visit.link("/dead-letters/message", &[("id", letter.id.to_string())]);
+            let state =
+                if letter.cause == DeadLetterCause::Cancelled { "was cancelled" } else { "has failed" };
+            (state, html! { a href=(address) { "Open dead letter " (letter.id) } })
+        }
+        Fate::Job(job) => (
+            "was requeued",
+            html! { a href=(address(visit, "/retries/job", &job)) { "Open it under its new id" } },
+        ),
+    };
+    let title = format!("Job {number}");
+    let content = html! { header.page { h1 { (title) } } (empty(&format!("This job {state}"), &link)) };
+    frame(visit, "/retries", &title, &content)
 }
 
 pub(in crate::cli::console) async fn download(visit: Visit) -> Response {

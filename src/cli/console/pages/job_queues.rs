@@ -1,13 +1,14 @@
 //! The job queues with their settings, and the page that changes them.
 
-use axum::response::Response;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
 use super::parts::{self, badge, hidden_fields, known, number, paged, table};
 use super::{frame, missing, queue};
 use crate::cli::console::job_list::search_fields;
 use crate::cli::console::problems::Health;
-use crate::cli::console::visit::Visit;
+use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::jobs::backlog::{is_for_jobs, is_movable};
 use crate::cli::jobs::settings::values;
 use crate::client::counted;
@@ -97,8 +98,21 @@ pub(super) fn backlog_notices(visit: &Visit, name: Option<&str>) -> Markup {
 }
 
 pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
-    let Some(queue) = visit.seen().queue(visit.query.text("queue")).filter(|_| visit.can_change()) else {
+    if !visit.can_change() {
         return missing(&visit, "/retries", "No such page");
+    }
+    render(&visit, visit.query.text("queue"), &Fields::default(), None)
+}
+
+/// The page again, with the values that could not be saved still in their form.
+pub(in crate::cli::console) fn with_draft(visit: &Visit, form: &Fields, problem: &str) -> Response {
+    (StatusCode::UNPROCESSABLE_ENTITY, render(visit, form.text("queue"), form, Some(problem))).into_response()
+}
+
+/// The fields of `typed` take the place of the stored settings.
+fn render(visit: &Visit, queue: &str, typed: &Fields, problem: Option<&str>) -> Response {
+    let Some(queue) = visit.seen().queue(queue) else {
+        return missing(visit, "/retries", "No such page");
     };
 
     let known = visit.seen().snapshot.jobs_of(&queue.row.queue).unwrap_or_default();
@@ -109,16 +123,18 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let content = html! {
         header.page {
             h1 { (title) }
-            a.button.end href=(address(&visit, "/retries", &jobs)) { "Show the jobs" }
+            a.button.end href=(address(visit, "/retries", &jobs)) { "Show the jobs" }
             p { "These settings hold for all replicas. Ordered consumers and programs that run RECEIVE themselves ignore them." }
         }
+        @if let Some(problem) = problem { p.notice.stuck role="alert" { strong { "Not saved: " } (problem) } }
         h2 { "Limits and history" }
-        form.card.settings method="post" action=(address(&visit, PATH, &jobs)) {
+        form.card.settings method="post" action=(address(visit, PATH, &jobs)) {
             (hidden_fields(&name))
             @for ((field, label, hint), value) in SETTINGS.into_iter().zip(values(&jobs)) {
+                @let old = format!("old-{field}");
                 label for=(field) { (label) }
-                input id=(field) name=(field) value=(value) required;
-                span.muted { (hint) input type="hidden" name={ "old-" (field) } value=(value); }
+                input id=(field) name=(field) value=(typed.get(field).unwrap_or(&value)) required;
+                span.muted { (hint) input type="hidden" name=(old) value=(typed.get(&old).unwrap_or(&value)); }
             }
             div { button.primary name="action" value="set" { "Save" } }
         }
@@ -126,13 +142,13 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
         @if let Some(seconds) = jobs.paused_seconds {
             div.card.filter {
                 p { "Paused for " (age(seconds)) @if let Some(reason) = &jobs.pause_reason { ": " (parts::reason(reason)) } }
-                (button(&visit, &jobs, "resume", "Resume"))
+                (button(visit, &jobs, "resume", "Resume"))
             }
         } @else {
-            form.card.settings method="post" action=(address(&visit, PATH, &jobs)) {
+            form.card.settings method="post" action=(address(visit, PATH, &jobs)) {
                 (hidden_fields(&name))
                 label for="reason" { "Reason" }
-                input #reason name="reason" maxlength="400";
+                input #reason name="reason" value=(typed.text("reason")) maxlength="400";
                 span.muted { "No job starts during a pause, and running jobs finish." }
                 div { button name="action" value="pause" { "Pause" } }
             }
@@ -143,8 +159,8 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
                 "A message can be cancelled only once it is a job. Turning the queue's messages into jobs loses their order, "
                 "so it needs a paused queue on which a consumer of jobs has been seen."
             }
-            @if is_movable(&jobs) { (button(&visit, &jobs, "move", "Turn into jobs")) }
+            @if is_movable(&jobs) { (button(visit, &jobs, "move", "Turn into jobs")) }
         }
     };
-    frame(&visit, "/retries", &title, &content)
+    frame(visit, "/retries", &title, &content)
 }

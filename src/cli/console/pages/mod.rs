@@ -1,7 +1,9 @@
 //! The pages, and the frame around them.
 //!
-//! An element with `data-live` and an id refreshes automatically. It may only show data that the poll has read. Maud
-//! escapes every name, reason and body; nothing here uses `PreEscaped`. Every address comes from the [`Visit`].
+//! An element with `data-live` and an id refreshes automatically. It may only show data that the poll has read. If a
+//! refresh has other live elements than the page, as after a queue was dropped, the script replaces the whole page.
+//!
+//! Maud escapes every name, reason and body; nothing here uses `PreEscaped`. Every address comes from the [`Visit`].
 
 pub(super) mod applications;
 mod chart;
@@ -28,10 +30,12 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 
-use super::problems::{Health, health_of_application};
+use super::problems::Health;
 use super::stored::Store;
 use super::tasks::Progress;
 use super::visit::Visit;
+use crate::activator::moment;
+use crate::activator::text::moments::rfc3339;
 use parts::{class, elapsed, empty, number};
 
 /// A page within the frame. `section` is the address of its entry in the navigation.
@@ -61,10 +65,13 @@ fn frame(visit: &Visit, section: &str, title: &str, content: &Markup) -> Respons
                 }
                 main #content {
                     p #offline .notice.stuck role="alert" hidden {
-                        "The console does not answer, so this page may be out of date. If it was restarted, open its new address."
+                        "The console does not answer, so this page is out of date. If it was restarted, open its new address."
                     }
                     div #notices data-live role="status" { (notices(visit)) }
                     (content)
+                    @if let Some(at) = visit.read_at() {
+                        p.muted.read-at { "The lists and details on this page were read at " (moment(&rfc3339(at))) " UTC. Reload it to read them again." }
+                    }
                 }
             }
         }
@@ -96,13 +103,16 @@ fn navigation(visit: &Visit, section: &str) -> Markup {
     let seen = visit.seen();
 
     let stored = |store: Store| (store.path(), store.title(), store.total(seen).count, Health::Good);
+    // The jobs that have failed are in both totals.
+    let failed_jobs: i64 = seen.waiting.jobs.iter().map(|it| it.count).sum();
+    let unfinished = seen.jobs().count + seen.retries().count - failed_jobs;
     let troubled = |healths: Vec<Health>| {
         let count = healths.iter().filter(|health| health.is_problem()).count();
         (i64::try_from(count).unwrap_or(i64::MAX), healths.into_iter().min().unwrap_or_default())
     };
-    let watches = troubled(seen.watches.iter().flatten().map(watches::health).collect());
+    let watches = troubled(seen.watches.iter().flatten().map(|it| seen.health_of_watch(it).health).collect());
     let applications = troubled(match &visit.polled.activator {
-        Some(Ok(status)) => status.apps.iter().map(health_of_application).collect(),
+        Some(Ok(status)) => status.apps.iter().map(|app| seen.health_of_application(status, app)).collect(),
         Some(Err(_)) => vec![Health::Stuck],
         None => Vec::new(),
     });
@@ -112,7 +122,7 @@ fn navigation(visit: &Visit, section: &str) -> Markup {
         ("/", "Overview", 0, Health::Good),
         ("/map", "Map", 0, Health::Good),
         (find::PATH, find::TITLE, 0, Health::Good),
-        ("/retries", retries::TITLE, seen.retries().count, Health::Good),
+        ("/retries", retries::TITLE, unfinished, Health::Good),
         ("/schedules", "Schedules", schedules, Health::Warning),
         stored(Store::DeadLetters),
         stored(Store::Unsent),
@@ -120,10 +130,18 @@ fn navigation(visit: &Visit, section: &str) -> Markup {
         ("/applications", "Applications", applications.0, applications.1),
     ];
 
+    let address = |path: &str, count: i64| {
+        if path == Store::DeadLetters.path() && count > 0 {
+            stored_list::address_of_failed(visit, None)
+        } else {
+            visit.to(path)
+        }
+    };
+
     html! {
         nav aria-label="Pages" {
             @for (path, title, count, health) in entries {
-                a href=(visit.to(path)) aria-current=[(path == section).then_some("page")] {
+                a href=(address(path, count)) aria-current=[(path == section).then_some("page")] {
                     (title)
                     @if count > 0 && health.is_problem() {
                         span class={ "badge " (class(health)) } title="With problems" { (number(count)) }
@@ -140,13 +158,13 @@ fn navigation(visit: &Visit, section: &str) -> Markup {
 fn notices(visit: &Visit) -> Markup {
     html! {
         @if let Some(failure) = &visit.polled.failure {
-            p.notice.stuck {
+            p.notice.outdated.stuck {
                 strong { @if failure.is_unreachable { "The server cannot be reached." } @else { "The database cannot be read." } }
                 " This page shows its state of " (elapsed(visit.polled.observed.elapsed())) " ago. The console keeps trying."
                 small { (failure.reason) }
             }
-        } @else if !visit.polled.is_current() {
-            p.notice.warning { "The server is slow. This page shows its state of " (elapsed(visit.polled.observed.elapsed())) " ago." }
+        } @else if visit.polled.is_late() {
+            p.notice.outdated.warning { "The server is slow. This page shows its state of " (elapsed(visit.polled.observed.elapsed())) " ago." }
         }
         @match &visit.progress {
             Some(Progress::Running { done, total }) => p #working .notice {
@@ -157,8 +175,8 @@ fn notices(visit: &Visit) -> Markup {
                     (number(done)) " so far"
                 }
             },
-            Some(Progress::Succeeded(text)) => p.notice.good { (text) },
-            Some(Progress::Failed(text)) => p.notice.stuck { strong { "The action failed. " } (text) },
+            Some(Progress::Succeeded(text)) => p.notice.good { (problem::with_code(text)) },
+            Some(Progress::Failed(text)) => p.notice.stuck { strong { "The action failed. " } (problem::with_code(text)) },
             None => {},
         }
     }

@@ -4,7 +4,8 @@ use axum::response::Response;
 use maud::{Markup, html};
 
 use super::parts::{self, class, empty, paged, paged_table, tiles, total};
-use super::{find, frame, problem, queue, queue_table};
+use super::{find, frame, problem, queue, queue_table, stored_list};
+use crate::cli::console::job_list::Only;
 use crate::cli::console::problems::{Health, Problem};
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
@@ -102,9 +103,10 @@ fn verdict(visit: &Visit, all: &[Problem]) -> Markup {
 
 fn totals(visit: &Visit) -> Markup {
     let seen = visit.seen();
-    let linked = |path, count| html! { a href=(visit.to(path)) { (total(count)) } };
+    let linked = |address: String, count| html! { a href=(address) { (total(count)) } };
+    let list_of = |only: Only| visit.link("/retries", &[(Only::FIELD, only.word())]);
     let jobs = html! {
-        (linked("/retries", seen.jobs()))
+        (linked(list_of(Only::Jobs), seen.jobs()))
         @if let Some(finished) = seen.finished_jobs() {
             " " small { (parts::number(finished.count)) @if !finished.is_complete { "+" } " finished/min" }
         }
@@ -113,9 +115,12 @@ fn totals(visit: &Visit) -> Markup {
         ("In queues", total(seen.queued())),
         ("Waiting to be sent", total(seen.waiting_to_be_sent())),
         ("Jobs", jobs),
-        ("Retries", linked("/retries", seen.retries())),
-        (Store::DeadLetters.title(), linked(Store::DeadLetters.path(), seen.dead_letters())),
-        (Store::Unsent.title(), linked(Store::Unsent.path(), seen.unsent())),
+        ("Retries", linked(list_of(Only::Retries), seen.retries())),
+        (
+            Store::DeadLetters.title(),
+            linked(stored_list::address_of_failed(visit, None), seen.dead_letters()),
+        ),
+        (Store::Unsent.title(), linked(visit.to(Store::Unsent.path()), seen.unsent())),
     ])
 }
 

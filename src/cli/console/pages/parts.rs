@@ -258,7 +258,8 @@ pub(super) fn confirmation(
     request: &str,
     details: &Markup,
     buttons: &Markup,
-    (action, back): (String, String),
+    action: String,
+    back: String,
 ) -> Markup {
     html! {
         form.card.confirm method="post" action=(action) {

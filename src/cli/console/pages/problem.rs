@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::parts::{class, copyable, post_button};
+use super::stored_list;
 use crate::activator::text::address::Address;
 use crate::cli::console::advice;
 use crate::cli::console::problems::{Health, Page, Problem, Remedy};
@@ -58,7 +59,7 @@ pub(super) fn sentence(text: Option<&str>) -> Markup {
 }
 
 /// Text between backticks is set as code.
-fn with_code(text: &str) -> Markup {
+pub(super) fn with_code(text: &str) -> Markup {
     html! {
         @for (index, piece) in printable::line(text).split('`').enumerate() {
             @if index % 2 == 1 { code { (piece) } } @else { (piece) }
@@ -94,7 +95,7 @@ fn link(visit: &Visit, page: &Page) -> Option<(&'static str, String)> {
         Page::Database(name) => return Some(("Open the database", visit.overview_of(name))),
         Page::Queue(name) => ("Open the queue", "/queue", Some(("name", name))),
         Page::DeadLetters(queue) => {
-            ("Open the dead letters", Store::DeadLetters.path(), queue.as_ref().map(|it| ("to", it)))
+            return Some(("Open the dead letters", stored_list::address_of_failed(visit, queue.as_deref())));
         }
         Page::Schedules => ("Open the schedules", "/schedules", None),
         Page::Unsent => ("Open the unsent messages", Store::Unsent.path(), None),

@@ -47,13 +47,13 @@ pub(super) fn ended(visit: &Visit, runs: &[Run]) -> Markup {
         );
     }
 
-    let newest_failure = runs.iter().find(|run| run.outcome.is_failure()).map(|run| run.launch_id);
+    let newest_failure = runs.iter().find(|run| run.is_failure()).map(|run| run.launch_id);
     let row = |run: &Run| {
         html! {
             td { (moment(&run.ended)) }
             td.number data-label="Process" { @if let Some(pid) = run.pid { (pid) } }
             td.number { @if let Some(seconds) = run.seconds { (format!("{seconds:.1} s")) } }
-            td.name { (run.outcome.in_brief()) }
+            td.name { (run.in_brief()) }
             td.wide { (output(visit, run, newest_failure == Some(run.launch_id))) }
         }
     };

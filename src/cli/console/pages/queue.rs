@@ -7,11 +7,13 @@ use super::parts::{
     self, SAMPLE, age_or_dash, attachment, badge, empty, first_line, hidden_fields, known, loaded,
     message_body, moment, number, paged_table, post_button, properties, reason, table, tiles,
 };
-use super::{applications, chart, frame, missing, problem, retries};
+use super::{applications, chart, frame, missing, problem, retries, stored_list};
+use crate::admin::repairs::RetryCount;
 use crate::cli::console::actions::queue::MAX_FREED;
+use crate::cli::console::job_list::Only;
 use crate::cli::console::observation::QueueView;
 use crate::cli::console::problems::Health;
-use crate::cli::console::rates::seconds_until_empty;
+use crate::cli::console::rates::{Outlook, Trend};
 use crate::cli::console::reasons;
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
@@ -37,11 +39,36 @@ pub(super) fn link_or_name(visit: &Visit, name: &str) -> Markup {
     }
 }
 
-/// The change in the queue's unfinished messages per minute. A job that fails has left the queue, but is not finished.
-pub(super) fn rate(visit: &Visit, queue: &QueueView) -> Option<i64> {
+/// How the queue's unfinished messages change. A job that fails has left the queue, but is not finished.
+pub(super) fn trend(visit: &Visit, queue: &QueueView) -> Option<Trend> {
     let history = visit.poll.history();
     let rates = if queue.jobs().is_some() { &history.unfinished_rates } else { &history.depth_rates };
-    rates.per_minute(&queue.id)
+    rates.trend(queue.id)
+}
+
+/// `None` for a queue that is empty, or that has no trend yet.
+pub(super) fn outlook(visit: &Visit, queue: &QueueView) -> Option<Outlook> {
+    let unfinished = queue.unfinished().filter(|count| *count > 0)?;
+    let trend = trend(visit, queue)?;
+    if queue.is_paused() || queue.row.receive == Some(false) {
+        return Some(Outlook::NotDraining);
+    }
+    Some(trend.outlook(unfinished, failed(visit, queue)))
+}
+
+/// The queue's messages and jobs that wait for another attempt, with the messages that they hold up.
+fn failed(visit: &Visit, queue: &QueueView) -> i64 {
+    let seen = visit.seen();
+    let name = queue.row.queue.to_lowercase();
+    let of_queue = |counts: &[RetryCount]| -> i64 {
+        counts.iter().filter(|it| it.queue.to_lowercase() == name).map(|it| it.count).sum()
+    };
+
+    // A postponed job waits too, although it has not failed.
+    let jobs = of_queue(&seen.waiting.jobs).max(queue.jobs().map_or(0, |jobs| jobs.waiting));
+    let blockers = seen.snapshot.blockers.iter().filter(|it| it.queue == queue.id);
+    let blocked: i64 = blockers.map(|it| 1 + it.behind).sum();
+    jobs + blocked + of_queue(&seen.waiting.retries) + of_queue(&seen.waiting.requeued)
 }
 
 /// The jobs that have finished in the last minute.
@@ -55,9 +82,9 @@ pub(super) fn finished(queue: &QueueView) -> Markup {
     }
 }
 
-pub(super) fn change(rate: Option<i64>) -> Markup {
+pub(super) fn change(visit: &Visit, queue: &QueueView) -> Markup {
     html! {
-        @match rate {
+        @match trend(visit, queue).map(|trend| trend.last_minute) {
             None => span.muted title="Not measured yet" { "…" },
             Some(0) => "0",
             Some(rate) => { (if rate > 0 { "+" } else { "−" }) (number(rate.unsigned_abs())) },
@@ -65,16 +92,19 @@ pub(super) fn change(rate: Option<i64>) -> Markup {
     }
 }
 
-pub(super) fn empty_in(queue: &QueueView, rate: Option<i64>) -> Markup {
+pub(super) fn empty_in(visit: &Visit, queue: &QueueView) -> Markup {
+    let are_all_running = queue.jobs().is_some_and(|jobs| Some(jobs.running) == queue.unfinished());
     html! {
-        @match queue.unfinished().filter(|depth| *depth > 0).zip(rate) {
-            Some(_) if queue.is_paused() => span.muted { "paused" },
-            Some((depth, rate)) => @match seconds_until_empty(depth, rate) {
-                Some(seconds) => (age(seconds)),
-                None if queue.jobs().is_some_and(|jobs| jobs.running == depth) => span.muted { "all running" },
-                None => span.muted { "not draining" },
-            },
+        @match outlook(visit, queue) {
             None => "–",
+            Some(_) if queue.is_paused() => span.muted { "paused" },
+            Some(Outlook::EmptyIn(seconds)) => {
+                (age(seconds))
+                @if failed(visit, queue) > 0 { " " span.muted { "+ retries" } }
+            },
+            Some(Outlook::Retrying) => span.muted { "retrying" },
+            Some(Outlook::NotDraining) if are_all_running => span.muted { "all running" },
+            Some(Outlook::NotDraining) => span.muted { "not draining" },
         }
     }
 }
@@ -151,7 +181,6 @@ async fn messages_after(visit: &Visit, after: i64, count: u32) -> Result<Vec<(i6
 
 fn summary(visit: &Visit, queue: &QueueView) -> Markup {
     let row = &queue.row;
-    let rate = rate(visit, queue);
     let or_none = |names: &[String]| html! { @if names.is_empty() { "none" } @else { (names.join(", ")) } };
     let notified =
         row.notifies.iter().map(|service| format!("an event notification to the service {service}"));
@@ -164,20 +193,22 @@ fn summary(visit: &Visit, queue: &QueueView) -> Markup {
         facts.push(("Running handlers", html! { (app.running) " of " (app.max) }));
     }
 
+    let list_of =
+        |only: Only| visit.link("/retries", &[("queue", row.queue.as_str()), (Only::FIELD, only.word())]);
     if let Some(jobs) = queue.jobs() {
         let counts = format!("{} running, {} waiting", number(jobs.running), number(jobs.waiting + jobs.due));
-        facts
-            .push(("Jobs", html! { a href=(visit.link("/retries", &[("queue", &row.queue)])) { (counts) } }));
+        facts.push(("Jobs", html! { a href=(list_of(Only::Jobs)) { (counts) } }));
         facts.push(("Finished per minute", finished(queue)));
         facts.extend(jobs.limits().map(|limits| ("Limit", html! { (limits) })));
     }
 
-    for (title, path, parameter, total) in [
-        ("Retries", "/retries", "queue", visit.seen().retries()),
-        (Store::DeadLetters.title(), Store::DeadLetters.path(), "to", visit.seen().dead_letters()),
+    let dead_letters = stored_list::address_of_failed(visit, Some(&row.queue));
+    for (title, address, total) in [
+        ("Retries", list_of(Only::Retries), visit.seen().retries()),
+        (Store::DeadLetters.title(), dead_letters, visit.seen().dead_letters()),
     ] {
         if total.count > 0 {
-            facts.push((title, html! { a href=(visit.link(path, &[(parameter, &row.queue)])) { "Show those of this queue" } }));
+            facts.push((title, html! { a href=(address) { "Show those of this queue" } }));
         }
     }
 
@@ -186,8 +217,8 @@ fn summary(visit: &Visit, queue: &QueueView) -> Markup {
         (tiles([
             ("Messages", known(row.messages)),
             ("Oldest", html! { (age_or_dash(row.oldest_seconds)) }),
-            ("Change per minute", change(rate)),
-            ("Empty in", empty_in(queue, rate)),
+            ("Change per minute", change(visit, queue)),
+            ("Empty in", empty_in(visit, queue)),
             ("Readers", readers(queue)),
         ]))
         div.columns { (chart::large(visit, queue.id)) div.card { (properties(facts)) } }
@@ -196,7 +227,10 @@ fn summary(visit: &Visit, queue: &QueueView) -> Markup {
 
 /// Lists the failed messages that block a queue, as `dlq add --failing` does, and asks for confirmation.
 pub(in crate::cli::console) async fn confirm_freeing(visit: Visit) -> Response {
-    let Some(queue) = visit.seen().queue(visit.query.text("name")).filter(|_| visit.can_change()) else {
+    if !visit.can_change() {
+        return missing(&visit, "/", "No such page");
+    }
+    let Some(queue) = visit.seen().queue(visit.query.text("name")) else {
         return missing(&visit, "/", "No such page");
     };
     let list = async {
@@ -230,9 +264,10 @@ pub(in crate::cli::console) async fn confirm_freeing(visit: Visit) -> Response {
             button name="action" value="failing" { "Also move those that fail next" }
             button.primary name="action" value="listed" { "Move " (messages) }
         };
-        let addresses = (visit.to("/queue/free"), address(&visit, queue));
+        let action = visit.to("/queue/free");
+        let back = address(&visit, queue);
         (!failing.is_empty())
-            .then(|| parts::confirmation(&format!("Free {}", queue.label), &details, &buttons, addresses))
+            .then(|| parts::confirmation(&format!("Free {}", queue.label), &details, &buttons, action, back))
     });
     frame(&visit, "/", &queue.label, &content)
 }

@@ -7,27 +7,24 @@ use maud::{Markup, html};
 use super::parts::{self, age_or_dash, badge, empty, known, paged};
 use super::{chart, queue};
 use crate::cli::console::observation::QueueView;
-use crate::cli::console::rates::seconds_until_empty;
+use crate::cli::console::rates::Outlook;
 use crate::cli::console::visit::Visit;
 use crate::client::inspect::snapshot::Jobs;
 
-/// A queue and the change in its unfinished messages per minute.
-type Row<'a> = (&'a QueueView, Option<i64>);
-
 /// A column's name in the URL, its heading, and the function that returns its numeric value. The first two columns hold
 /// text.
-type Column = (&'static str, &'static str, Option<fn(&Row<'_>) -> Option<i64>>);
+type Column = (&'static str, &'static str, Option<fn(&Visit, &QueueView) -> Option<i64>>);
 
 const COLUMNS: [Column; 9] = [
     ("name", "Queue", None),
     ("state", "State", None),
-    ("messages", "Messages", Some(|(queue, _)| queue.row.messages)),
-    ("oldest", "Oldest", Some(|(queue, _)| queue.row.oldest_seconds)),
-    ("jobs", "Jobs", Some(|(queue, _)| queue.jobs().map(Jobs::stored))),
-    ("finished", "Finished/min", Some(|(queue, _)| queue.jobs()?.finished_last_minute)),
-    ("change", "Change/min", Some(|(_, rate)| *rate)),
-    ("empty", "Empty in", Some(|(queue, rate)| seconds_until_empty(queue.unfinished()?, (*rate)?))),
-    ("readers", "Readers", Some(|(queue, _)| queue.readers())),
+    ("messages", "Messages", Some(|_, queue| queue.row.messages)),
+    ("oldest", "Oldest", Some(|_, queue| queue.row.oldest_seconds)),
+    ("jobs", "Jobs", Some(|_, queue| queue.jobs().map(Jobs::stored))),
+    ("finished", "Finished/min", Some(|_, queue| queue.jobs()?.finished_last_minute)),
+    ("change", "Change/min", Some(|visit, queue| Some(queue::trend(visit, queue)?.last_minute))),
+    ("empty", "Empty in", Some(seconds_until_empty)),
+    ("readers", "Readers", Some(|_, queue| queue.readers())),
 ];
 
 /// The columns that appear only if the database has a job queue.
@@ -37,11 +34,11 @@ pub(super) fn table(visit: &Visit) -> Markup {
     let seen = visit.seen();
     let search = visit.query.text("q").trim().to_lowercase();
     let queues = seen.queues.iter().filter(|queue| queue.label.to_lowercase().contains(&search));
-    let mut rows: Vec<Row<'_>> = queues.map(|queue| (queue, queue::rate(visit, queue))).collect();
+    let mut rows: Vec<&QueueView> = queues.collect();
 
     let column = COLUMNS.iter().find(|(name, ..)| *name == visit.query.text("sort")).unwrap_or(&COLUMNS[1]);
     let is_reversed = visit.query.get("reverse").is_some();
-    sort(&mut rows, column, is_reversed);
+    sort(visit, &mut rows, column, is_reversed);
     let (shown, pager) = paged(visit, "page", &rows, parts::PAGE);
 
     let has_jobs = seen.queues.iter().any(|queue| queue.jobs().is_some());
@@ -69,19 +66,26 @@ pub(super) fn table(visit: &Visit) -> Markup {
     }
 }
 
+fn seconds_until_empty(visit: &Visit, queue: &QueueView) -> Option<i64> {
+    match queue::outlook(visit, queue)? {
+        Outlook::EmptyIn(seconds) => Some(seconds),
+        Outlook::Retrying | Outlook::NotDraining => None,
+    }
+}
+
 /// Numbers sort the largest first. Queues with problems stay on top, unless the column is their state.
-fn sort(rows: &mut [Row<'_>], (name, _, number): &Column, is_reversed: bool) {
-    rows.sort_by_cached_key(|(queue, _)| queue.label.to_lowercase());
+fn sort(visit: &Visit, rows: &mut [&QueueView], (name, _, number): &Column, is_reversed: bool) {
+    rows.sort_by_cached_key(|queue| queue.label.to_lowercase());
     match number {
-        Some(number) => rows.sort_by_key(|row| Reverse(number(row))),
-        None if *name == "state" => rows.sort_by_key(|(queue, _)| queue.health),
+        Some(number) => rows.sort_by_cached_key(|queue| Reverse(number(visit, queue))),
+        None if *name == "state" => rows.sort_by_key(|queue| queue.health),
         None => {}
     }
     if is_reversed {
         rows.reverse();
     }
     if *name != "state" {
-        rows.sort_by_key(|(queue, _)| !queue.health.is_problem());
+        rows.sort_by_key(|queue| !queue.health.is_problem());
     }
 }
 
@@ -95,7 +99,7 @@ fn heading(visit: &Visit, (name, label, number): &Column, is_reversed: Option<bo
     html! { th.number[number.is_some()] scope="col" aria-sort=[order] { a href=(address) { (label) } } }
 }
 
-fn row(visit: &Visit, (queue, rate): &Row<'_>, has_jobs: bool) -> Markup {
+fn row(visit: &Visit, queue: &QueueView, has_jobs: bool) -> Markup {
     html! {
         th scope="row" { a href=(queue::address(visit, queue)) { (queue.label) } }
         td { (badge(queue.health, queue::state(queue))) }
@@ -105,8 +109,8 @@ fn row(visit: &Visit, (queue, rate): &Row<'_>, has_jobs: bool) -> Markup {
             td.number { (queue.jobs().map_or_else(|| "–".to_owned(), |jobs| parts::number(jobs.stored()))) }
             td.number { (queue::finished(queue)) }
         }
-        td.number { (queue::change(*rate)) }
-        td.number { (queue::empty_in(queue, *rate)) }
+        td.number { (queue::change(visit, queue)) }
+        td.number { (queue::empty_in(visit, queue)) }
         td.number { (queue::readers(queue)) }
         td.spark { (chart::small(visit, queue.id)) }
     }

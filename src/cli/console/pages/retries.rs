@@ -11,7 +11,7 @@ use super::{failed_jobs, frame, job_queues, problem, queue};
 use crate::admin::Selector;
 use crate::admin::jobs::{BodyPart, Job, JobState, JobTable};
 use crate::admin::later::DelayedMessage;
-use crate::cli::console::job_list::{self, Cause, RowKey, Selection, Summary};
+use crate::cli::console::job_list::{self, Cause, Only, RowKey, Selection, Summary};
 use crate::cli::console::problems::{Health, Page};
 use crate::cli::console::reasons;
 use crate::cli::console::visit::{Loaded, Visit};
@@ -52,8 +52,8 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
 
     let given =
         |field: &'static str| Some((field, visit.query.get(field).filter(|it| !it.is_empty())?.to_owned()));
-    let kept: Vec<_> = ["queue", "state", "reason"].into_iter().filter_map(given).collect();
-    let conditions = [("Queue", "queue"), ("Last error", "reason"), ("Contains", "q")];
+    let kept: Vec<_> = ["queue", "state", "reason", Only::FIELD].into_iter().filter_map(given).collect();
+    let conditions = [("Queue", "queue"), ("Last error", "reason"), ("Contains", "q"), ("Only", Only::FIELD)];
     let conditions: Vec<_> = conditions
         .into_iter()
         .filter_map(|(label, field)| Some((label, html! { (given(field)?.1) })))
@@ -97,13 +97,13 @@ async fn read(visit: &Visit) -> Result<Found, CliError> {
     }
     let start = visit.query.parsed("after");
     let (rows, has_more) =
-        job_list::rows(broker, (&tables, &selection), start, parts::PAGE, BodyPart::Start).await?;
+        job_list::rows(broker, &tables, &selection, start, parts::PAGE, BodyPart::Start).await?;
     Ok(Found { selection, summary, rows, has_more, failed })
 }
 
 fn tabs(visit: &Visit, Found { selection, summary, failed, .. }: &Found) -> Markup {
     // The history has no errors.
-    let has_history = selection.pattern.is_none() && !visit.seen().snapshot.jobs.is_empty();
+    let has_history = !selection.depends_on_error() && !visit.seen().snapshot.jobs.is_empty();
     let states = JobState::ALL.into_iter().filter(|state| has_history || *state != JobState::Finished);
     html! {
         nav.tabs aria-label="States" {
@@ -133,7 +133,7 @@ fn results(visit: &Visit, Found { selection, summary, rows, has_more, failed }: 
     let has_ticks = visit.can_change() && !is_history;
     let headings = match is_history {
         true => ["Id", "Body", "State", "Queue", "#Attempts", "Finished (UTC)"],
-        false => ["Id", "Last error and body", "State", "Queue", "#Failures", "Due or started (UTC)"],
+        false => ["Id", "Last error and body", "State", "Queue", "#Failed attempts", "Due or started (UTC)"],
     };
     let headings: Vec<&str> = has_ticks.then_some(parts::TICK).into_iter().chain(headings).collect();
     let next = rows.last().filter(|_| *has_more).map(|last| RowKey::of(last).to_string());
@@ -205,7 +205,7 @@ fn change_links(visit: &Visit, selection: &Selection, is_for_all: bool) -> Marku
 
 fn cause_row(visit: &Visit, selection: &Selection, cause: &Cause) -> Markup {
     let filter = Selector { queue: Some(cause.queue.clone()), ..selection.filter.clone() };
-    let selection = Selection { filter, pattern: Some(cause.pattern.clone()) };
+    let selection = Selection { filter, pattern: Some(cause.pattern.clone()), only: selection.only };
     html! {
         th.wide scope="row" { a href=(visit.link("/retries", &selection.to_fields())) { (reason(cause.label.as_str())) } }
         td.name { (queue::link_or_name(visit, &cause.queue)) }
@@ -218,7 +218,7 @@ fn row(visit: &Visit, job: &Job, has_tick: bool) -> Markup {
     html! {
         @if has_tick { (tick(visit, Source::of(job.table).field(), job.id)) }
         (cells(visit, job))
-        td.number data-label=(if job.finished.is_some() { "Attempts" } else { "Failures" }) { (job.attempts) }
+        td.number data-label=(if job.finished.is_some() { "Attempts" } else { "Failed attempts" }) { (job.attempts) }
         td { @if let Some(at) = job.finished.or(job.due).or(job.started) { (moment(at)) } }
     }
 }

@@ -33,7 +33,10 @@ struct Counted {
 /// message is affected.
 pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let action = visit.query.text("action");
-    let Some(change) = change_of(action).filter(|_| visit.can_change()) else {
+    if !visit.can_change() {
+        return missing(&visit, "/retries", "No such page");
+    }
+    let Some(change) = change_of(action) else {
         return missing(&visit, "/retries", "No such page");
     };
 
@@ -64,8 +67,9 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
             };
             let button = html! { button.primary.danger[change != JobChange::Run] name="action" value=(action) { (request) } };
             let list = job_list::list_fields(&visit.query);
-            let addresses = (visit.link("/retries/change", &list), visit.link("/retries", &list));
-            (!rows.is_empty()).then(|| confirmation(&request, &details, &button, addresses))
+            let target = visit.link("/retries/change", &list);
+            let back = visit.link("/retries", &list);
+            (!rows.is_empty()).then(|| confirmation(&request, &details, &button, target, back))
         },
     );
 
@@ -83,7 +87,7 @@ async fn count(visit: &Visit, change: JobChange) -> Result<Counted, CliError> {
     let broker = visit.broker();
     let selection = Selection::from_fields(&visit.query)?;
     let read =
-        async |table, id, body| broker.admin().list_jobs((table, &Selector::of_id(id)), None, 1, body).await;
+        async |table, id, body| broker.admin().list_jobs(table, &Selector::of_id(id), None, 1, body).await;
 
     let mut rows = Vec::new();
     let mut has_more = false;
@@ -96,7 +100,7 @@ async fn count(visit: &Visit, change: JobChange) -> Result<Counted, CliError> {
             }
         } else {
             let (found, is_cut) =
-                job_list::rows(broker, (&[table], &selection), None, MAX_CHANGED, BodyPart::Nothing).await?;
+                job_list::rows(broker, &[table], &selection, None, MAX_CHANGED, BodyPart::Nothing).await?;
             rows.extend(found);
             has_more |= is_cut;
         }

@@ -48,7 +48,10 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
 }
 
 pub(in crate::cli::console) async fn confirm(visit: Visit) -> Response {
-    let Some(target) = target_of(&visit.query).filter(|_| visit.can_change()) else {
+    if !visit.can_change() {
+        return missing(&visit, PATH, "No such page");
+    }
+    let Some(target) = target_of(&visit.query) else {
         return missing(&visit, PATH, "No such page");
     };
     let details = html! {
@@ -61,7 +64,7 @@ pub(in crate::cli::console) async fn confirm(visit: Visit) -> Response {
         &visit,
         PATH,
         "Confirm",
-        &confirmation(&request, &details, &button, (visit.to(CHANGE), visit.to(PATH))),
+        &confirmation(&request, &details, &button, visit.to(CHANGE), visit.to(PATH)),
     )
 }
 

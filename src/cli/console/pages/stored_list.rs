@@ -12,6 +12,7 @@ use super::parts::{
 use super::problem::sentence;
 use super::{frame, missing, queue};
 use crate::cli::console::ids::{Ids, MAX_IDS};
+use crate::cli::console::observation::rows_in;
 use crate::cli::console::stored::{Cause, Filter, Found, Group, Previews, Store, Stored, groups};
 use crate::cli::console::visit::Visit;
 use crate::cli::exit::CliError;
@@ -20,6 +21,20 @@ use crate::diagnosis::recipes::{REQUEUE_FOR_PLAIN_READERS, TAKE_BACK_A_REQUEUE};
 
 /// The groups on one page.
 const GROUPS: usize = 10;
+
+/// The address of the dead letters that the console counts, in one queue or in all. The counts leave out cancelled jobs.
+pub(super) fn address_of_failed(visit: &Visit, queue: Option<&str>) -> String {
+    let seen = visit.seen();
+    let has_others =
+        rows_in(&seen.snapshot, "dead_letters").is_some_and(|rows| rows > seen.dead_letters().count);
+
+    let filter = Filter {
+        destination: queue.map(str::to_owned),
+        cause: has_others.then_some(Cause::Failed),
+        ..Filter::default()
+    };
+    visit.link(Store::DeadLetters.path(), &filter.to_fields())
+}
 
 pub(in crate::cli::console) async fn page(visit: Visit, store: Store) -> Response {
     let filter = Filter { ids: None, ..Filter::from_fields(&visit.query) };
@@ -213,8 +228,9 @@ pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Resp
         };
         let button =
             html! { button.primary.danger[action == "delete"] name="action" value=(action) { (request) } };
-        let addresses = (visit.to(&format!("{}/change", store.path())), visit.to(store.path()));
-        (!ids.is_empty()).then(|| parts::confirmation(&request, &details, &button, addresses))
+        let target = visit.to(&format!("{}/change", store.path()));
+        let back = visit.to(store.path());
+        (!ids.is_empty()).then(|| parts::confirmation(&request, &details, &button, target, back))
     });
 
     let content = html! {

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::parts::{self, badge, copyable, empty, loaded, number, paged_table, properties, table};
 use super::{frame, missing, problem, queue};
-use crate::cli::console::problems::{Health, Problem};
+use crate::cli::console::problems::{Problem, WatchHealth};
 use crate::cli::console::visit::Visit;
 use crate::cli::watch::{Backlog, ShownWatch, UNKNOWN, definition_lines};
 use crate::diagnosis::{Finding, age};
@@ -14,12 +14,8 @@ pub(super) fn address(visit: &Visit, name: &str) -> String {
     visit.link("/watch", &[("name", name)])
 }
 
-pub(super) fn health(watch: &ShownWatch) -> Health {
-    if watch.stale { Health::Stuck } else { health_of(&watch.state, &watch.findings) }
-}
-
-fn health_of(state: &str, findings: &[Finding]) -> Health {
-    if state == UNKNOWN { Health::Unknown } else { Health::worst_of(findings) }
+fn state_badge(WatchHealth { health, state }: WatchHealth<'_>) -> Markup {
+    badge(health, state)
 }
 
 pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
@@ -28,7 +24,7 @@ pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
             th scope="row" { a href=(address(&visit, &watch.name)) { (watch.name) } }
             td { (watch.table) }
             td { (watch.capture) }
-            td { (badge(health(watch), &watch.state)) }
+            td { (state_badge(visit.seen().health_of_watch(watch))) }
             (backlog(&watch.backlog))
             td.number { (watch.subscribers.len()) }
         }
@@ -53,16 +49,16 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     };
 
     let definition = visit.read(definition_lines(visit.broker(), name)).await;
-    let own = consumer(&visit, &watch.backlog, health(watch), &watch.state);
+    let own = consumer(&visit, &watch.backlog, WatchHealth::of_watch(watch));
     let subscribers = watch
         .subscribers
         .iter()
-        .map(|it| consumer(&visit, &it.backlog, health_of(&it.state, &it.findings), &it.state));
+        .map(|it| consumer(&visit, &it.backlog, WatchHealth::of(&it.state, &it.findings)));
 
     let content = html! {
         div #watch data-live {
-            header.page { h1 { "Watch " (watch.name) } (badge(health(watch), &watch.state)) }
-            @for each in watch.findings.iter().take(parts::PAGE) { (problem::card(&visit, &as_on_the_overview(&visit, each))) }
+            header.page { h1 { "Watch " (watch.name) } (state_badge(visit.seen().health_of_watch(watch))) }
+            @for each in problems(&visit, watch).iter().take(parts::PAGE) { (problem::card(&visit, each)) }
             (table(&["Queue", "State", "#Unread", "#Waiting", "#Lag"], std::iter::once(own).chain(subscribers)))
         }
         h2 { "Definition" }
@@ -77,6 +73,21 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     frame(&visit, "/watches", &watch.name, &content)
 }
 
+/// The findings of the watch, and the other problems of its queues, worst first.
+fn problems(visit: &Visit, watch: &ShownWatch) -> Vec<Problem> {
+    let seen = visit.seen();
+    let mut problems: Vec<Problem> = watch.findings.iter().map(|it| as_on_the_overview(visit, it)).collect();
+
+    for problem in &seen.problems {
+        let is_listed = problems.iter().any(|it| it.subject == problem.subject && it.id == problem.id);
+        if !is_listed && seen.queues_of_watch(watch).any(|queue| problem.concerns(queue)) {
+            problems.push(problem.clone());
+        }
+    }
+    problems.sort_by_key(|problem| problem.health);
+    problems
+}
+
 /// Returns the overview's problem for this finding if there is one, because it has the buttons and accounts for a stale
 /// watch.
 fn as_on_the_overview(visit: &Visit, finding: &Finding) -> Problem {
@@ -84,17 +95,16 @@ fn as_on_the_overview(visit: &Visit, finding: &Finding) -> Problem {
     visit.seen().problems.iter().find(is_same).cloned().unwrap_or_else(|| finding.into())
 }
 
-fn consumer(visit: &Visit, waiting: &Backlog, health: Health, state: &str) -> Markup {
+fn consumer(visit: &Visit, waiting: &Backlog, own: WatchHealth<'_>) -> Markup {
     let name = waiting.queue.as_deref().unwrap_or("(none)");
-    let service = waiting.service.as_ref();
     html! {
         th scope="row" {
-            @match visit.seen().queues.iter().find(|queue| service.is_some_and(|it| queue.services.contains(it))) {
+            @match visit.seen().queue_of_consumer(waiting) {
                 Some(queue) => a href=(queue::address(visit, queue)) { (name) },
                 None => (name),
             }
         }
-        td { (badge(health, state)) }
+        td { (state_badge(visit.seen().health_of_consumer(waiting, own))) }
         (backlog(waiting))
     }
 }

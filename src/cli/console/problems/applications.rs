@@ -22,7 +22,8 @@ const CONSEQUENCES: [&str; 6] = [
     "retries-overdue",
 ];
 
-pub(in crate::cli::console) fn health_of_application(app: &AppStatus) -> Health {
+/// The health as the activator alone sees it.
+pub(super) fn own_health(app: &AppStatus) -> Health {
     // Another replica may be handling the messages, so a pause alone does not mean that they are stuck.
     let own = if app.paused { Health::Warning } else { Health::Good };
     app.warnings.iter().map(|warning| health_of_warning(app.is_blocked_by(warning))).fold(own, Health::min)
@@ -100,7 +101,7 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
             Some(Problem { seen, remedy, ..of_warning(warning, app.is_blocked_by(warning)) })
         }
         _ => app.paused.then(|| Problem {
-            health: health_of_application(app),
+            health: own_health(app),
             id: "paused".to_owned(),
             seen: ["it is paused on this activator; other replicas are not affected".to_owned()]
                 .into_iter()
@@ -145,7 +146,7 @@ fn unreachable(reason: &str) -> Problem {
         subject: "activator".to_owned(),
         seen: vec!["the activator does not answer, so its applications may not be running".to_owned()],
         evidence: reason.to_owned(),
-        cure: "Start the activator. If it is running, run the console as the same user and with the same --config."
+        cure: "Start the activator. If it is running, run the console as the same user and with the same --config or --state."
             .to_owned(),
         page: Some(Page::Applications),
         ..Problem::default()
@@ -191,7 +192,7 @@ mod tests {
             });
             let mut app: AppStatus = serde_json::from_value(app).unwrap();
             app.details.has_usable_queue = has_usable_queue;
-            assert_eq!(health_of_application(&app), expected, "{id}");
+            assert_eq!(own_health(&app), expected, "{id}");
         }
     }
 }

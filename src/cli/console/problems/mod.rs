@@ -1,11 +1,13 @@
 //! The problems that the overview shows, each with its page and the action that fixes it. Pure.
 //!
 //! `findings` converts the findings of `doctor`, and `applications` the activator's reports. `backlogs` covers waiting
-//! messages that neither explains. A problem replaces those that are only its consequences.
+//! messages that neither explains. A problem replaces those that are only its consequences. `health` derives the
+//! badges of applications and watches.
 
 mod applications;
 mod backlogs;
 mod findings;
+mod health;
 
 use std::sync::Arc;
 
@@ -14,7 +16,7 @@ use super::visit::Loaded;
 use crate::activator::status::Status;
 use crate::client::counted;
 
-pub(super) use applications::health_of_application;
+pub(super) use health::WatchHealth;
 
 /// How much attention something needs, most urgent first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,4 +1,27 @@
-{% from "shared" import allow_reenable, in_database, user, owner %}
+{% from "shared" import activator_grants, allow_reenable, in_database, owner, receiver_grants, sender_grants, user %}
+{# The part for the sender's database, if the receiver is in another database of the same server. #}
+{% macro inspector(name, login) %}
+{{ in_database(from.database) }}
+{{ require_owner|sql }}
+-- Lets the receiver's login tell which dialogs are shared, so that a handler's end deletes no other message. It sees the
+-- handles and services of dialogs, but no message. Like every user, it also gets what this database grants to public.
+-- Dialog security has another user for the receiver, which must not have a login, because it owns a certificate.
+DECLARE @inspector sysname = (SELECT name FROM sys.database_principals WHERE sid = SUSER_SID({{ login|text }}));
+IF @inspector IS NULL
+BEGIN
+    CREATE USER {{ name|name }} FOR LOGIN {{ login|name }};
+    SET @inspector = {{ name|text }};
+END;
+DECLARE @to nvarchar(300) = CONCAT(N' TO ', QUOTENAME(@inspector), N';');
+DECLARE @grants nvarchar(max) = CONCAT(N'GRANT VIEW DEFINITION ON ', {{ from.queue|queue|text }}, @to);
+IF OBJECT_ID(N'ssbroker_internal.dialogs') IS NOT NULL
+    SET @grants += CONCAT(N'GRANT SELECT ON [ssbroker_internal].[dialogs]', @to);
+ELSE
+    PRINT CONCAT(N'If you install ssbroker.send in the database ', DB_NAME(), N', run this script again afterwards. ',
+        N'Otherwise the receiver cannot tell which of its dialogs are shared.');
+IF @inspector <> N'dbo' EXEC (@grants);
+GO
+{% endmacro %}
 -- The rights that programs need, and no others. Logins have to exist.
 --
 -- Run it as a member of db_owner. Whoever works as a user owns the service of its side: END CONVERSATION is for the owner of a
@@ -8,6 +31,8 @@
 -- failed conversation has no pending messages, and leaves it open.
 {% set activator_user = to.user if to.user and activator_receives else activator.login %}
 {% set receiver = to.user or (activator_user if activator_receives else none) %}
+{% set receiver_login = activator.login if activator_receives else to.login %}
+{% set needs_inspector = receiver and receiver_login and one_server and not one_database %}
 {% if from.user and at_from %}
 {{ in_database(from.database) }}
 {{ require_owner|sql }}
@@ -18,11 +43,12 @@
 {{ user(from.user, from.login) }}
 GO
 {{ owner(from.service, from.user, to.service if one_database and one_server else none) }}
-GRANT RECEIVE ON {{ from.queue|queue }} TO {{ from.user|name }};
-GRANT REFERENCES ON CONTRACT::{{ (contract or "DEFAULT")|name }} TO {{ from.user|name }};
-ALTER ROLE [ssbroker_sender] ADD MEMBER {{ from.user|name }};
-ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ from.user|name }};
+{{ sender_grants(from.user, from.queue, contract) }}
 GO
+{% endif %}
+{# A database without a name is the one in which the script begins. #}
+{% if needs_inspector and not from.database %}
+{{ inspector(receiver ~ "Inspector", receiver_login) }}
 {% endif %}
 {% if receiver and at_to %}
 {{ in_database(to.database) }}
@@ -32,12 +58,10 @@ GO
 {{ skip_unless_owner|sql }}
 {% endif %}
 -- Receives, replies and ends conversations, and keeps attempts, retries and dead letters in the schema ssbroker.
-{{ user(receiver, activator.login if activator_receives else to.login) }}
+{{ user(receiver, receiver_login) }}
 GO
 {{ owner(to.service, receiver) }}
-GRANT RECEIVE ON {{ to.queue|queue }} TO {{ receiver|name }};
-ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ receiver|name }};
-ALTER ROLE [ssbroker_sender] ADD MEMBER {{ receiver|name }};
+{{ receiver_grants(receiver, to.queue, from.queue if one_database and one_server else none, contract) }}
 GO
 {% endif %}
 {% if from.user and one_database and one_server %}
@@ -68,18 +92,7 @@ DECLARE @grant nvarchar(max) = (
 IF @grant IS NOT NULL EXEC (@grant);
 ELSE GRANT RECEIVE ON [dbo].[NotificationQueue] TO {{ activator_user|name }};
 {% endif %}
-GRANT SELECT ON {{ to.queue|queue }} TO {{ activator_user|name }};
-GRANT VIEW DEFINITION TO {{ activator_user|name }};
-GRANT VIEW DATABASE STATE TO {{ activator_user|name }};
-{% if not activator_receives %}
--- The login can count dead letters, but not read them. The warnings about the pump and schedules need RECEIVE on the queue.
-IF OBJECT_ID(N'ssbroker_internal.dead_letter_state') IS NOT NULL
-    GRANT EXECUTE ON [ssbroker_internal].[dead_letter_state] TO {{ activator_user|name }};
-ELSE IF OBJECT_ID(N'ssbroker.dead_letters') IS NOT NULL
-    PRINT N'The activator cannot count dead letters until you run the script of `ssbroker setup print tables`, and then this one again.';
-IF OBJECT_ID(N'ssbroker.watch_states') IS NOT NULL GRANT EXECUTE ON [ssbroker].[watch_states] TO {{ activator_user|name }};
-IF OBJECT_ID(N'ssbroker.resume_watches') IS NOT NULL GRANT EXECUTE ON [ssbroker].[resume_watches] TO {{ activator_user|name }};
-{% endif %}
+{{ activator_grants(activator_user, to.queue) }}
 -- For [history] and [pair].
 IF OBJECT_ID(N'ssbroker.runs') IS NOT NULL GRANT SELECT, INSERT, DELETE ON [ssbroker].[runs] TO {{ activator_user|name }};
 IF OBJECT_ID(N'ssbroker.leases') IS NOT NULL GRANT SELECT, INSERT, UPDATE ON [ssbroker].[leases] TO {{ activator_user|name }};
@@ -98,9 +111,12 @@ BEGIN
 END;
 -- Optional: the queue monitor needs VIEW SERVER STATE in master.
 {% if not activator_receives %}
--- This login cannot receive for a feed-mode handler. For that, print this script without --to-user.
+-- This login owns no service, so it cannot end conversations for a feed-mode handler. For that, print this script without --to-user.
 {% endif %}
 GO
+{% endif %}
+{% if needs_inspector and from.database %}
+{{ inspector(receiver ~ "Inspector", receiver_login) }}
 {% endif %}
 SET NOEXEC OFF;
 GO

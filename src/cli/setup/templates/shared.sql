@@ -47,12 +47,33 @@ END;
 DEALLOCATE {{ name|word }}_rows;
 {% endmacro %}
 
+{# Lets a user see the message types that have a validation: those of `contract`, and those of the services of `queue`.
+   Declares variables, so a batch can use it only once. #}
+{% macro see_message_types(user, queue, contract=none) %}
+-- Shows which message types have a validation. Otherwise an invalid body, or the envelope of a trace, would fail its dialog.
+DECLARE @types nvarchar(max) = N'';
+{% call append_rows("types") %}
+    SELECT DISTINCT CONCAT(N'GRANT VIEW DEFINITION ON MESSAGE TYPE::', QUOTENAME(t.name), N' TO ', {{ user|name|text }}, N';')
+    FROM sys.service_contracts AS c
+    JOIN sys.service_contract_message_usages AS u ON u.service_contract_id = c.service_contract_id
+    JOIN sys.service_message_types AS t ON t.message_type_id = u.message_type_id
+    WHERE t.validation <> 'N'
+        AND t.name NOT LIKE N'http://schemas.microsoft.com/SQL/%'
+        AND (c.name = {{ (contract or "DEFAULT")|text }} OR EXISTS (
+            SELECT 1
+            FROM sys.services AS s
+            JOIN sys.service_contract_usages AS offered ON offered.service_id = s.service_id
+            WHERE s.service_queue_id = OBJECT_ID({{ queue|queue|text }}) AND offered.service_contract_id = c.service_contract_id));
+{% endcall %}
+EXEC (@types);
+{% endmacro %}
+
 {# Only the existing dialogs of a service show where it sends. #}
 {% macro warn_of_other_targets(service, user, granted_target) %}
     -- A new dialog fails unless the owner of its service may send to the target.
     DECLARE @missing nvarchar(max) = N'';
 {% call append_rows("missing") %}
-    SELECT DISTINCT CONCAT(N' GRANT SEND ON SERVICE::', QUOTENAME(t.name), N' TO ', {{ user|name|text }}, N';')
+    SELECT DISTINCT CONCAT(N'GRANT SEND ON SERVICE::', QUOTENAME(t.name), N' TO ', {{ user|name|text }}, N';', NCHAR(10))
     FROM sys.conversation_endpoints AS e WITH (NOLOCK)
     JOIN sys.services AS s ON s.service_id = e.service_id
     JOIN sys.services AS t ON t.name = e.far_service COLLATE Latin1_General_BIN2
@@ -73,7 +94,15 @@ DEALLOCATE {{ name|word }}_rows;
 {% endcall %}
     IF @missing <> N''
         PRINT CONCAT(N'Warning: the service ', {{ service|text }}, N' has dialogs to other services, and its new owner ', {{ user|text }},
-            N' needs SEND on them. Otherwise new dialogs fail with the error -8494. Unless a role grants it, run:', @missing);
+            N' needs SEND on them. Otherwise new dialogs fail with the error -8494. Unless a role grants it, run:');
+    -- PRINT shows only 4,000 characters, so each statement gets its own.
+    DECLARE @line_end int;
+    WHILE DATALENGTH(@missing) > 0
+    BEGIN
+        SET @line_end = CHARINDEX(NCHAR(10), @missing COLLATE Latin1_General_BIN2);
+        PRINT LEFT(@missing, @line_end - 1);
+        SET @missing = STUFF(@missing, 1, @line_end, N'');
+    END;
 {% endmacro %}
 
 {# Declares variables, so a batch can use it only once. `granted_target` is a service on which the script grants the user SEND. #}
@@ -106,6 +135,43 @@ BEGIN
     EXEC (@senders);
 {{ warn_of_other_targets(service, user, granted_target) }}
 END;
+{% endmacro %}
+
+{# The script of `init --minimal --kind launch` creates no roles. #}
+{% macro join_role(role, user) %}
+IF DATABASE_PRINCIPAL_ID({{ role|text }}) IS NOT NULL ALTER ROLE {{ role|name }} ADD MEMBER {{ user|name }};
+{% endmacro %}
+
+{# What a sender needs beside the ownership of its service, and SEND on the target. A batch can use it only once. #}
+{% macro sender_grants(user, queue, contract=none) %}
+GRANT RECEIVE ON {{ queue|queue }} TO {{ user|name }};
+GRANT REFERENCES ON CONTRACT::{{ (contract or "DEFAULT")|name }} TO {{ user|name }};
+{{ see_message_types(user, queue, contract) }}
+{{ join_role("ssbroker_sender", user) }}
+{{ join_role("ssbroker_consumer", user) }}
+{% endmacro %}
+
+{# What a receiver needs beside the ownership of its service. `senders_queue` is none unless it is in the same database.
+   A batch can use it only once. #}
+{% macro receiver_grants(user, queue, senders_queue, contract=none) %}
+GRANT RECEIVE ON {{ queue|queue }} TO {{ user|name }};
+{{ see_message_types(user, queue, contract) }}
+{% if senders_queue %}
+-- Shows the sender's dialogs, but no message. That tells a request or a shared dialog even without ssbroker's procedures.
+IF OBJECT_ID({{ senders_queue|queue|text }}, N'SQ') IS NOT NULL
+    GRANT VIEW DEFINITION ON {{ senders_queue|queue }} TO {{ user|name }};
+{% endif %}
+{{ join_role("ssbroker_consumer", user) }}
+{{ join_role("ssbroker_sender", user) }}
+{% endmacro %}
+
+{# What the activator needs to watch a queue, whichever login receives its messages. #}
+{% macro activator_grants(user, queue) %}
+-- With RECEIVE, the role shows the queue's dead letters, retries and jobs. The activator launches a handler when one is due.
+GRANT RECEIVE, SELECT ON {{ queue|queue }} TO {{ user|name }};
+{{ join_role("ssbroker_consumer", user) }}
+GRANT VIEW DEFINITION TO {{ user|name }};
+GRANT VIEW DATABASE STATE TO {{ user|name }};
 {% endmacro %}
 
 {% macro allow_reenable(queue, user) %}

@@ -75,6 +75,9 @@ BEGIN TRY
 {{ removed(from, to) }}
 {% if not (at_to and one_database) %}
 {{ language() }}
+{% if to.user %}
+    IF USER_ID({{ (to.user ~ "Inspector")|text }}) IS NOT NULL DROP USER {{ (to.user ~ "Inspector")|name }};
+{% endif %}
 {% endif %}
 {% endif %}
 {% if at_to %}

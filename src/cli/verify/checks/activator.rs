@@ -7,7 +7,7 @@ use tokio::sync::{mpsc, watch};
 use super::super::journal::JOURNAL;
 use super::super::problem::{Outcome, Problem};
 use super::super::scratch::{BEGIN_DIALOG, Scratch};
-use crate::activator::supervisor::Record;
+use crate::activator::Record;
 use crate::activator::{Activator, config};
 use crate::admin::activator_checks::Census;
 use crate::cli::Environment;

@@ -9,8 +9,8 @@ use super::super::scratch::{BEGIN_DIALOG, Scratch, next_batch};
 use super::receiving::{beside, beside_task, beside_worker, echo};
 use super::sending::TYPE;
 use crate::client::{
-    Backoff, Body, DeliveryRef, Ending, ErrorKind, Handler, HandlerError, HandlerResult, LongHandler,
-    Message, OwnedDelivery as Delivery, PoisonAction, PoisonPolicy, RetrySchedule, WorkItem, with_state,
+    Backoff, Body, Delivery, DeliveryRef, Ending, ErrorKind, Handler, HandlerError, HandlerResult,
+    LongHandler, Message, PoisonAction, PoisonPolicy, RetrySchedule, WorkItem, with_state,
 };
 
 const SHORT_DELAY: Duration = Duration::from_millis(20);

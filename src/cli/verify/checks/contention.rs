@@ -12,7 +12,7 @@ use super::super::problem::{Outcome, Problem};
 use super::super::scratch::Scratch;
 use super::receiving::beside;
 use super::sending::TYPE;
-use crate::client::{Body, Broker, HandlerResult, OwnedDelivery as Delivery, WorkerHandle, with_state};
+use crate::client::{Body, Broker, Delivery, HandlerResult, WorkerHandle, with_state};
 
 const JOBS: usize = 500;
 const HANDLERS: usize = 8;

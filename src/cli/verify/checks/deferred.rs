@@ -4,7 +4,7 @@ use super::super::problem::Outcome;
 use super::super::scratch::Scratch;
 use super::receiving::beside;
 use super::sending::TYPE;
-use crate::client::{Body, HandlerResult, OwnedDelivery as Delivery, with_state};
+use crate::client::{Body, Delivery, HandlerResult, with_state};
 
 /// What the first attempt at each message runs after its INSERT.
 const STATEMENTS: [&str; 5] = [

@@ -5,7 +5,7 @@ use super::super::scratch::Scratch;
 use super::job_limits::{COUNT_FINISHED, COUNT_SEEN};
 use super::receiving::beside;
 use super::sending::TYPE;
-use crate::client::{Body, HandlerResult, OwnedDelivery as Delivery};
+use crate::client::{Body, Delivery, HandlerResult};
 
 const FORGET_CONSUMER: &str =
     "UPDATE ssbroker.job_queues SET consumer_seen = NULL WHERE queue_name = N'[dbo].[qb_#]';";

@@ -3,7 +3,7 @@
 use super::super::problem::Outcome;
 use super::super::scratch::Scratch;
 use super::receiving::beside;
-use crate::client::{HandlerResult, OwnedDelivery as Delivery, with_state};
+use crate::client::{Delivery, HandlerResult, with_state};
 
 const OBJECTS: &str = "CREATE TABLE dbo.t_# (attempt bigint NOT NULL);
     CREATE USER [u_#] WITHOUT LOGIN;

@@ -11,7 +11,7 @@ use super::super::problem::{Outcome, Problem};
 use super::super::scratch::Scratch;
 use super::receiving::beside;
 use super::sending::TYPE;
-use crate::client::{Body, Broker, HandlerResult, OwnedDelivery as Delivery, with_state};
+use crate::client::{Body, Broker, Delivery, HandlerResult, with_state};
 
 const JOBS: u32 = 60;
 const MAX_RUNNING: u32 = 3;

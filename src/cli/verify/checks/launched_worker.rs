@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::super::problem::Outcome;
 use super::super::scratch::Scratch;
 use super::receiving::beside;
-use crate::client::{HandlerError, HandlerResult, OwnedDelivery as Delivery};
+use crate::client::{Delivery, HandlerError, HandlerResult};
 
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 

@@ -144,7 +144,6 @@ fn of_programs() -> Vec<Check> {
         shared("send-batches", Sending, |it| Box::pin(pools::batches(it))),
         shared("send-delivery", Sending, |it| Box::pin(pools::delivery(it))),
         shared("send-once", Sending, |it| Box::pin(pools::once(it))),
-        shared("send-pool-in-table", Sending, |it| Box::pin(pools::in_table(it))),
         shared("send-end-of-stream", Sending, |it| Box::pin(pools::end_of_stream(it))),
         shared("send-rejected", Sending, |it| Box::pin(pools::rejected(it))),
         shared("send-ending-target", Sending, |it| Box::pin(pools::ending_target(it))),
@@ -202,6 +201,7 @@ fn of_database_objects() -> Vec<Check> {
         shared("role-monitor", Roles, |it| Box::pin(roles::monitor(it))),
         shared("trigger-changes", Trigger, |it| Box::pin(watches::changes(it, "trigger"))),
         shared("trigger-order", Trigger, |it| Box::pin(watches::order(it))),
+        shared("trigger-separate", Trigger, |it| Box::pin(watches::separate(it))),
         shared("trigger-nested", Trigger, |it| Box::pin(watches::nested(it))),
         shared("trigger-filter", Trigger, |it| Box::pin(watches::filter(it))),
         shared("trigger-types", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", COMMON))),
@@ -273,10 +273,7 @@ fn in_own_databases() -> Vec<Check> {
             Box::pin(launching::launches_and_reenables(it))
         }),
         check("install", Installation, &Setup::EMPTY, |it| Box::pin(installation::twice_and_removed(it))),
-        check("upgrade", Installation, &Setup::EMPTY, |it| Box::pin(installation::upgrade_first(it))),
-        check("upgrade-previous", Installation, &Setup::EMPTY, |it| {
-            Box::pin(installation::upgrade_previous(it))
-        }),
+        check("upgrade", Installation, &Setup::EMPTY, |it| Box::pin(installation::upgrade(it))),
     ]
 }
 

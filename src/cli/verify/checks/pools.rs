@@ -1,4 +1,4 @@
-//! Batches, deduplication, the other kinds of dialog pool, and the repair of their dialogs.
+//! Batches, deduplication, pools with an end-of-stream message, and the repair of dialogs.
 
 use std::time::Duration;
 
@@ -6,13 +6,11 @@ use futures_util::future::try_join_all;
 use uuid::Uuid;
 
 use super::super::problem::{Outcome, Problem, same};
-use super::super::scratch::{END_TARGETS, REJECTED_CONTRACT, Scratch, next_batch};
+use super::super::scratch::{END_TARGETS, REJECTED_CONTRACT, Scratch};
 use super::sending::TYPE;
 use super::topologies::create_sender;
 use crate::client::statements::slots::rule::Rule;
-use crate::client::{
-    Body, Destination, MessageTypeName, OutgoingMessage, PoolOptions, Repair, SendOnce, Table,
-};
+use crate::client::{Body, Destination, MessageTypeName, OutgoingMessage, PoolOptions, SendOnce, Table};
 
 /// The dialog of `a_#` has ended or failed once its queue has a message.
 const DIALOG_IS_OVER: &str = "SELECT TOP (1) 1 FROM [qa_#] WITH (NOLOCK);";
@@ -41,7 +39,6 @@ pub(super) async fn batches(scratch: &Scratch) -> Outcome<String> {
     Ok("batches keep their order, and concurrent calls arrive once each".to_owned())
 }
 
-#[expect(deprecated, reason = "released programs run the statement of `drain`")]
 pub(super) async fn delivery(scratch: &Scratch) -> Outcome<String> {
     let dialog = scratch.broker.dialog(scratch.name("a_#"), scratch.name("nowhere_#")).begin().await?;
     dialog.send(TYPE, Body::utf8("a pending message")).await?;
@@ -58,7 +55,6 @@ pub(super) async fn delivery(scratch: &Scratch) -> Outcome<String> {
         scratch.expect_messages("qb_#", &["a message"]).await?;
         sender.flush().await?;
     }
-    owner.pool().drain(scratch.wait_limit).await?;
     Ok("a pending message is counted, and `flush` confirms a delivery even without a role".to_owned())
 }
 
@@ -79,6 +75,7 @@ pub(super) async fn once(scratch: &Scratch) -> Outcome<String> {
 pub(super) async fn due(scratch: &Scratch) -> Outcome<String> {
     let tables = [Table::Sending, Table::DelayedMessages];
     scratch.broker.ensure_tables(&tables).await?.into_result()?;
+    scratch.broker.share_dialogs(&scratch.name("b_#"));
     let pool = scratch.broker.dialog_pool(PoolOptions::default())?;
     let sender = pool.sender(scratch.name("a_#"), scratch.name("b_#"));
     sender.delay(Duration::from_secs(3_600)).send(TYPE, Body::utf8("later")).await?;
@@ -93,33 +90,6 @@ pub(super) async fn due(scratch: &Scratch) -> Outcome<String> {
         )
         .await?;
     Ok("without the pump, the library sends the delayed messages that are due".to_owned())
-}
-
-#[expect(deprecated, reason = "released programs use such a pool")]
-pub(super) async fn in_table(scratch: &Scratch) -> Outcome<String> {
-    let options = PoolOptions::default().shared(scratch.name("pool_#")).width(1);
-    let open = || {
-        let pool = scratch.broker.dialog_pool(options.clone())?;
-        Outcome::Ok(pool.sender(scratch.name("a_#"), scratch.name("b_#")))
-    };
-    let first = open()?;
-    let second = open()?.key("one");
-    first.send(TYPE, Body::utf8("first")).await?;
-    second.send(TYPE, Body::utf8("second")).await?;
-    scratch.wait_for(MESSAGES_AND_DIALOGS, "2 1").await?;
-    scratch.expect_messages("qb_#", &["first", "second"]).await?;
-
-    scratch.run(END_TARGETS).await?;
-    let mut receiver = scratch.broker.receive(scratch.name("qa_#")).target_warning(None).open().await?;
-    let mut batch = next_batch(scratch, &mut receiver).await?;
-    for end in batch.take_messages() {
-        let repair = first.pool().on_error(&mut batch, &end).await?;
-        same("the repair", &repair, &Repair::Done { resent: 0, unsent: 0 })?;
-    }
-    batch.commit().await?;
-    second.send(TYPE, Body::utf8("third")).await?;
-    scratch.expect_messages("qb_#", &["third"]).await?;
-    Ok("two pools share a dialog through their table, and replace it after its end".to_owned())
 }
 
 /// A transaction sends through such a pool with the statements of an outbox.
@@ -172,7 +142,7 @@ pub(super) async fn ending_target(scratch: &Scratch) -> Outcome<String> {
     scratch.wait_for(MESSAGES_AND_DIALOGS, "2 2").await?;
     sender.flush().await?;
     let reader = scratch.broker.admin().reader_of_service(&scratch.name("b_#")).await?;
-    same("the rule for the target", &reader.rule, &Rule::Separate)?;
+    same("the rule for the target", &reader.rule, &Rule::SeparateForNow)?;
 
     let destination = Destination::new(scratch.name("a_#"), scratch.name("b_#"))?;
     let twice = vec![(Uuid::new_v4(), message("fourth")?); 2];
@@ -182,10 +152,5 @@ pub(super) async fn ending_target(scratch: &Scratch) -> Outcome<String> {
     }
     scratch.wait_for(MESSAGES_AND_DIALOGS, "3 3").await?;
     scratch.expect_in_any_order("qb_#", &["fourth", "second", "third"]).await?;
-
-    // Programs of earlier versions read the rule in this way.
-    scratch.run("EXEC ssbroker.set_target N'b_#', NULL;").await?;
-    let read = "DECLARE @rule varchar(30); EXEC ssbroker_internal.read_target N'b_#', @rule OUTPUT; SELECT CAST(@rule AS nvarchar(30));";
-    scratch.expect(read, "unknown").await?;
     Ok("a target that ends a shared dialog then gets a dialog for each message".to_owned())
 }

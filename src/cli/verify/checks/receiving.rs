@@ -9,8 +9,7 @@ use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::{BEGIN_DIALOG, OPEN_ENDPOINTS, SEND_NOWHERE, Scratch, both_streams};
 use super::sending::TYPE;
 use crate::client::{
-    Body, Broker, Handler, HandlerError, HandlerResult, OwnedDelivery as Delivery, Result, StopReason,
-    Worker, with_state,
+    Body, Broker, Delivery, Handler, HandlerError, HandlerResult, Result, StopReason, Worker, with_state,
 };
 
 /// More than the five rollbacks that disable a queue.

@@ -4,7 +4,7 @@ use super::super::problem::{Outcome, same};
 use super::super::scratch::{OPEN_ENDPOINTS, Scratch};
 use super::pump_dialogs::wait_for_sweep;
 use super::receiving::beside_worker;
-use crate::client::{HandlerResult, OwnedDelivery as Delivery};
+use crate::client::{Delivery, HandlerResult};
 
 const SEND: &str = "EXEC ssbroker.send N'a_#', N'b_#', @text = N'an invoice';";
 const REJECT: &str = "DECLARE @h uniqueidentifier;

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::receiving::beside;
-use crate::client::{Error, HandlerError, HandlerResult, OwnedDelivery as Delivery, with_state};
+use crate::client::{Delivery, Error, HandlerError, HandlerResult, with_state};
 
 const ROWS: &str = "SELECT text FROM dbo.t_# ORDER BY text;";
 const RECEIVE: &str = "RECEIVE CAST(CAST(message_body AS varchar(50)) AS nvarchar(50)) FROM [qb_#];";

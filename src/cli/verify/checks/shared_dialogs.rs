@@ -4,7 +4,7 @@ use super::super::problem::Outcome;
 use super::super::scratch::{BEGIN_DIALOG, Scratch};
 use super::receiving::beside;
 use super::sending::TYPE;
-use crate::client::{Body, OwnedDelivery as Delivery};
+use crate::client::{Body, Delivery};
 
 /// How many messages with a dialog of their own come before those on shared dialogs, and how many after them.
 const OWN_DIALOGS: usize = 6;

@@ -75,6 +75,7 @@ pub(super) async fn two_databases(scratch: &Scratch) -> Outcome<String> {
     for sql in [ENABLE_BROKER, &objects] {
         consumer.batch(&scratch.statement(sql)).await?;
     }
+    scratch.broker.share_dialogs(&peer);
     exchange(scratch, &scratch.broker, &consumer, &peer).await?;
     Ok("messages, a request and its reply cross from one database to another".to_owned())
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::super::problem::{Failure, Outcome, Problem, same};
 use super::super::scratch::{Inbox, Scratch};
+use super::pump_dialogs::wait_for_sweep;
 
 const WRITERS: usize = 8;
 const WRITES: usize = 10;
@@ -28,6 +29,7 @@ impl Events {
 
     /// Watches the table `dbo.t_#`.
     pub(in crate::cli::verify) async fn of_new_watch(scratch: &Scratch, options: &str) -> Outcome<Self> {
+        scratch.run("EXEC ssbroker.set_target N'//ssbroker/watch/t_#', N'shared';").await?;
         add_watch(scratch, options).await?;
         Self::open(scratch, "t_#").await
     }
@@ -173,6 +175,31 @@ pub(super) async fn order(scratch: &Scratch) -> Outcome<String> {
         same(&format!("the values of row {id}"), &values, &expected)?;
     }
     Ok(format!("the changes of {WRITERS} concurrent writers keep the order of each key"))
+}
+
+/// A watch is separate until one of ssbroker's consumers has read it, so other code may end each conversation.
+pub(super) async fn separate(scratch: &Scratch) -> Outcome<String> {
+    const ENDPOINTS: &str = "SELECT COUNT(*) FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE far_service = N'//ssbroker/watch/t_#';";
+    const READ_AND_END: &str = "SET NOCOUNT ON; DECLARE @h uniqueidentifier, @body varbinary(max);
+        RECEIVE TOP (1) @h = conversation_handle, @body = message_body FROM ssbroker_watch.[t_#];
+        IF @h IS NOT NULL END CONVERSATION @h;
+        SELECT CAST(@body AS nvarchar(max)) WHERE @h IS NOT NULL;";
+
+    scratch.run("CREATE TABLE dbo.t_# (id int NOT NULL PRIMARY KEY, n int NOT NULL);").await?;
+    add_watch(scratch, "trigger").await?;
+    scratch
+        .run("INSERT INTO dbo.t_# VALUES (1, 1); UPDATE dbo.t_# SET n = 2; UPDATE dbo.t_# SET n = 3;")
+        .await?;
+
+    for expected in 1..=3 {
+        let event =
+            serde_json::from_str::<Value>(&scratch.wait_for_row(READ_AND_END).await?).unwrap_or_default();
+        same("the value in the next event", &event["after"]["n"].as_i64(), &Some(expected))?;
+    }
+    wait_for_sweep(scratch, ENDPOINTS, "0").await?;
+    scratch.command("watch remove t_# --yes").await?;
+    Ok("a reader that ends each conversation gets every event in order, and no dialog is left".to_owned())
 }
 
 /// The condition reads each kind of type that needs a conversion. Two names have a dot, which FOR JSON cannot write.

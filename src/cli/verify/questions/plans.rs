@@ -3,7 +3,7 @@
 use super::super::checks::receiving::beside;
 use super::super::problem::Outcome;
 use super::super::scratch::Scratch;
-use crate::client::{HandlerResult, OwnedDelivery as Delivery, SqlValue, with_state};
+use crate::client::{Delivery, HandlerResult, SqlValue, with_state};
 
 const MESSAGES: usize = 200;
 

@@ -179,7 +179,10 @@ fn moment(text: &str) -> Option<String> {
     let day = number(digits.get(6..)?, 2, 31)?;
     let named_month = Month::try_from(u8::try_from(month).ok()?).ok()?;
     let day_of_month = u8::try_from(day).ok()?;
-    Date::from_calendar_date(year.into(), named_month, day_of_month).ok().filter(|_| year > 0)?;
+    if year == 0 {
+        return None;
+    }
+    Date::from_calendar_date(year.into(), named_month, day_of_month).ok()?;
     let (clock, offset) = rest.split_at(rest.find(['Z', '+', '-']).unwrap_or(rest.len()));
     if !["", "Z"].contains(&offset) {
         let (hours, minutes) = offset.strip_prefix(['+', '-'])?.split_once(':')?;
@@ -196,7 +199,10 @@ fn time_of_day(text: &str) -> Option<String> {
     let seconds = parts.next().unwrap_or("00");
     let (seconds, decimals) = seconds.split_once('.').unwrap_or((seconds, "0"));
     let is_fraction = (1..=7).contains(&decimals.len()) && decimals.bytes().all(|byte| byte.is_ascii_digit());
-    let seconds = number(seconds, 2, 59).filter(|_| is_fraction)?;
+    if !is_fraction {
+        return None;
+    }
+    let seconds = number(seconds, 2, 59)?;
     Some(format!("{hours:02}:{minutes:02}:{seconds:02}.{decimals}"))
 }
 

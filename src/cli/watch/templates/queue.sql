@@ -9,6 +9,13 @@ BEGIN
     FETCH NEXT FROM dropped INTO @dropped, @service;
     IF @@FETCH_STATUS <> 0 BREAK;
     DELETE FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE to_service_name = @service;
+    -- A new queue of this name may get another reader. Only the user's setting stays.
+    IF OBJECT_ID(N'ssbroker_internal.targets') IS NOT NULL
+    BEGIN
+        DELETE FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE to_service_name = @service;
+        DELETE FROM [ssbroker_internal].[foreign_ends] WITH (ROWLOCK) WHERE to_service_name = @service;
+        DELETE FROM [ssbroker_internal].[targets] WITH (ROWLOCK) WHERE service_name = @service AND setting NOT IN ('shared', 'separate');
+    END;
     WHILE 1 = 1
     BEGIN
         SET @handle = (SELECT TOP (1) conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE far_service = @service

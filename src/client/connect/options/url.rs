@@ -4,6 +4,8 @@
 //! for Go and Node.js write `mssql://user:password@host:port/database?name=value&..`. No error repeats any
 //! part of a URL.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
 use super::connection_string::{EXAMPLE, Pair, Quoting, split_with};
 use super::keyword_table::normalized;
 use super::secrets::{contains_secret, mentions_secret};
@@ -168,25 +170,14 @@ fn with_usual_value(mut pair: Pair) -> Pair {
 
 /// Resolves percent-encoding. A `%` without two hexadecimal digits is kept as it is, as in Python.
 fn decode(text: &str) -> Result<String> {
-    let mut parts = text.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        let digits = part.get(..2).filter(|digits| digits.bytes().all(|digit| digit.is_ascii_hexdigit()));
-        match digits.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(byte) => bytes.extend([byte].into_iter().chain(part.bytes().skip(2))),
-            None => bytes.extend([b'%'].into_iter().chain(part.bytes())),
-        }
-    }
+    let bytes = percent_decode_str(text).collect();
     String::from_utf8(bytes).map_err(|_| error("its percent-encoding is not UTF-8; write % as %25"))
 }
 
 /// Percent-encodes everything but letters, digits and `-._~`.
 pub(super) fn encode(text: &str) -> String {
-    let encoded = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    text.bytes().map(encoded).collect()
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 fn error(problem: &str) -> Error {

@@ -34,7 +34,7 @@ pub(super) async fn connect(options: &BrokerOptions) -> Result<Connected> {
 async fn follow_redirection(options: &BrokerOptions) -> Result<Connected> {
     let mut place = ListenAddress::of(options);
     for _ in 0..=MOST_REDIRECTS {
-        match log_in(options, &place).await? {
+        match Box::pin(log_in(options, &place)).await? {
             Outcome::Done(connected) => return Ok(*connected),
             Outcome::Redirected(next) => place = next,
         }
@@ -186,9 +186,9 @@ async fn authenticate(
             config.authentication(method);
             handshake::prepare(target, config.clone(), socket).await?
         }
-        Method::Kerberos => kerberos::log_in(target, config.clone(), socket).await?,
+        Method::Kerberos => Box::pin(kerberos::log_in(target, config.clone(), socket)).await?,
         Method::Inquiry(source, workflow) => {
-            token_inquiry::log_in(target, config.clone(), socket, source, workflow).await?
+            Box::pin(token_inquiry::log_in(target, config.clone(), socket, source, workflow)).await?
         }
     };
     Ok(handshake::hand_over(stream.clone(), config).await.map(|driver| (driver, stream)))

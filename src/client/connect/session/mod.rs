@@ -471,6 +471,9 @@ impl Session {
     fn finish(&mut self, mut outcome: Result<Response>, request: &str) -> Result<Response> {
         if let Ok(response) = &mut outcome {
             refusals::report(response, request);
+            if let Some(error) = &mut response.error {
+                error.note_request(request);
+            }
         }
         self.settle(outcome)
     }

@@ -4,10 +4,11 @@
 //! first, and a second transaction ends the conversation. If the process dies between the two, the peer gets no error.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 
 use super::super::consumer::EndRequest;
 use super::super::endings::WantedEnd;
-use super::super::failure::Disposal;
+use super::super::failure::{Disposal, PoisonAction};
 use super::super::rejection;
 use super::settle::Setback;
 use super::{BatchRun, NOT_NOW};
@@ -16,7 +17,7 @@ use crate::client::conversation::guard::{self, EndReport, EndReports, EndRule};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::{HashMap, Instant};
-use crate::client::statements::{self, Failed, Statement};
+use crate::client::statements::{self, Failed};
 use crate::client::values::{ConversationHandle, DeadLetterCause};
 
 /// The conversations to end, each with the position of the message that leaves the queue only if the conversation
@@ -109,7 +110,7 @@ impl BatchRun<'_> {
             let conversations = usual.clone();
             let endings = batch.on_session(move |session| {
                 Box::pin(async move {
-                    guard::attempt_each(session, (&queue, table), &conversations, &rule, commits).await
+                    guard::attempt_each(session, &queue, table, &conversations, &rule, commits).await
                 })
             });
             match endings.await {
@@ -150,7 +151,10 @@ impl BatchRun<'_> {
             let rule = if has_sent { wanted.rule.before_error() } else { wanted.rule.clone() };
             let ends_after_commit = rule != wanted.rule;
             let rejections = match depends {
-                Some(_) => Box::pin(self.keep_rejected(batch, conversation)).await?,
+                Some(_) => match Box::pin(self.keep_rejected(batch, conversation)).await? {
+                    ControlFlow::Continue(reasons) => reasons,
+                    ControlFlow::Break(setback) => return Ok(Some(setback)),
+                },
                 None => Vec::new(),
             };
 
@@ -169,15 +173,21 @@ impl BatchRun<'_> {
             };
 
             if report.is_shared {
-                match self.keep_shared_open(conversation, &wanted.rule, depends) {
-                    Some(setback) => return Ok(Some(setback)),
-                    None => continue,
-                }
+                self.engine.note_shared(conversation);
             }
-            if let (Ending::Unread, Some(position), EndRule::WithError { description, .. }) =
-                (report.ending, depends, &wanted.rule)
-            {
-                return Ok(Some(Setback::Blocked(position, description.clone())));
+            let would_lose_others = report.is_shared || report.ending == Ending::Unread;
+            if would_lose_others && let Some(setback) = self.instead_of_ending(&wanted.rule, depends) {
+                return Ok(Some(setback));
+            }
+            if report.is_shared {
+                continue;
+            }
+
+            if report.may_be_shared && wanted.last_message.is_none() {
+                let mut own = self.messages.iter().filter(|it| it.conversation == conversation);
+                if report.dead_letters > 0 || own.any(|message| message.sequence_number > 0) {
+                    self.engine.note_unknown_initiator(conversation);
+                }
             }
 
             let after_commit = ends_after_commit.then(|| wanted.clone());
@@ -189,12 +199,13 @@ impl BatchRun<'_> {
         Ok(None)
     }
 
-    /// Stores the dead letters that the rejected messages of a conversation need, and returns their reasons.
+    /// Stores the dead letters that the rejected messages of a conversation need, and returns their reasons. Returns a
+    /// setback if this login cannot store them.
     async fn keep_rejected(
         &mut self,
         batch: &mut Batch,
         conversation: ConversationHandle,
-    ) -> Result<Vec<String>> {
+    ) -> Result<ControlFlow<Setback, Vec<String>>> {
         let mut rejected = BTreeMap::new();
         for (position, ended, rule) in self.effects.ends(self.handled) {
             if ended == conversation
@@ -203,10 +214,16 @@ impl BatchRun<'_> {
                 rejected.entry(position).or_insert(reason);
             }
         }
-        if rejected.is_empty()
-            || batch.run(statements::guard::keeps_rejected(conversation)).await?.first_row().is_none()
-        {
-            return Ok(Vec::new());
+
+        let none = Ok(ControlFlow::Continue(Vec::new()));
+        let Some((&first, reason)) = rejected.first_key_value() else { return none };
+        let needed = batch.run(statements::guard::keeps_rejected(conversation)).await?;
+        let Some(row) = needed.first_row() else { return none };
+        if row.get::<Option<i32>>("may_store")? != Some(1) {
+            return match self.engine.settings.retries.action {
+                PoisonAction::Park => Ok(ControlFlow::Break(Setback::Refused(first, reason.clone()))),
+                PoisonAction::EndConversation => none,
+            };
         }
 
         for (&position, reason) in &rejected {
@@ -222,35 +239,18 @@ impl BatchRun<'_> {
                 .run(statements::park_if_possible(&failed, DeadLetterCause::Refused.as_str()).into_owned())
                 .await?;
         }
-        Ok(rejected.into_values().collect())
+        Ok(ControlFlow::Continue(rejected.into_values().collect()))
     }
 
-    /// Leaves a shared dialog open. Returns a setback if ending it with an error was meant to dispose of the message at
-    /// position `depends`.
-    fn keep_shared_open(
-        &self,
-        conversation: ConversationHandle,
-        rule: &EndRule,
-        depends: Option<usize>,
-    ) -> Option<Setback> {
-        self.engine.note_shared(conversation);
+    /// For a conversation that stays open. Returns a setback if ending it with an error was meant to dispose of the
+    /// message at position `depends`.
+    fn instead_of_ending(&self, rule: &EndRule, depends: Option<usize>) -> Option<Setback> {
         let (EndRule::WithError { code, description }, Some(position)) = (rule, depends) else { return None };
         match self.leaving().filter(|failure| failure.position == position) {
             Some(failure) if failure.disposal == Some(Disposal::EndConversation) => Some(Setback::CannotEnd),
             Some(_) => None,
             None => Some(Setback::Refused(position, format!("error {code}: {description}"))),
         }
-    }
-
-    /// Dead-letters the failed message instead, because its conversation cannot be ended. Without a dead-letter table,
-    /// the consumer stops.
-    pub(super) async fn dead_letter_instead(&mut self, batch: &mut Batch) -> Result<()> {
-        let tables = batch.run(Statement::look(statements::MESSAGE_TABLES)).await?;
-        let disposal = if self.engine.note_tables(&tables)? { Disposal::DeadLetter } else { Disposal::Stop };
-        if let Some(failure) = &mut self.failure {
-            failure.disposal = Some(disposal);
-        }
-        Ok(())
     }
 
     /// Removes the entries that this batch has added to the list of conversations to end.

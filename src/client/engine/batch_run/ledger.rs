@@ -23,9 +23,11 @@ impl BatchRun<'_> {
         let first = &self.messages[0];
         let known = engine.state().failures.known_attempts(first.key());
         while !engine.state().failures.is_suspect(first.key()) {
+            let Some(turn) = self.take_turn() else { return Ok(0) };
             let statement = statements::open_ledger(&self.messages[..count]);
             let tried_before = self.sessions.get().await?.execute(&statement).await?;
             if !engine.note_attempts(tried_before)? {
+                self.turn = Some(turn);
                 self.in_ledger = count;
                 return Ok(count);
             }
@@ -45,6 +47,14 @@ impl BatchRun<'_> {
         if !self.can_disable_queue() && self.defers_last_attempt(batch).await? {
             return Ok(0);
         }
+
+        let is_last = entry.attempts + 1 == engine.settings.retries.max_attempts();
+        self.turn =
+            if is_last && entry.is_unfinished() { self.take_turn_alone(batch) } else { self.take_turn() };
+        if self.turn.is_none() {
+            return Ok(0);
+        }
+
         let statement = statements::count_in_advance(first, &engine.queue, &entry.reason_in_advance());
         self.sessions.get().await?.execute(&statement).await?;
         self.in_ledger = 1;
@@ -86,7 +96,8 @@ impl BatchRun<'_> {
     }
 
     /// The statements that update `ssbroker.attempts`. They delete the rows of messages that leave the queue. For
-    /// messages that return to the queue without having failed, they undo the attempt that was counted in advance.
+    /// messages that return to the queue without having failed, they undo the attempt that was counted in advance. An
+    /// overdue attempt counts.
     pub(super) fn close_ledger(&self) -> Vec<Statement<'static>> {
         if !self.engine.counts_in_table() || self.location.is_item() {
             return Vec::new();
@@ -103,9 +114,26 @@ impl BatchRun<'_> {
         };
 
         let failed = self.failure.as_ref().filter(|it| self.stays_in_ledger(it));
-        let returned = (self.held..self.in_ledger).filter(|at| failed.is_none_or(|it| it.position != *at));
+        let counted = [failed.map(|it| it.position), self.overdue.as_ref().map(|(position, _)| *position)];
+        let returned = (self.held..self.in_ledger).filter(|position| !counted.contains(&Some(*position)));
         statements.extend(returned.map(|position| statements::uncount_attempt(&self.messages[position])));
+        statements.extend(self.count_overdue());
         statements
+    }
+
+    /// The statement that records an overdue attempt, if the batch has had one.
+    fn count_overdue(&self) -> Option<Statement<'static>> {
+        let (position, attempt) = self.overdue.as_ref()?;
+        let message = &self.messages[*position];
+        let queue = &*self.engine.queue;
+
+        if *position < self.in_ledger {
+            Some(statements::note_reason(message, queue, &attempt.reason, true))
+        } else if self.counts_in_table() {
+            Some(statements::count_attempt(message, Some(queue), &attempt.reason))
+        } else {
+            None
+        }
     }
 }
 

@@ -1,9 +1,11 @@
 //! Processing one batch, from the first handler to the commit.
 //!
 //! 1. `admit.rs` decides how many of the messages may be handled now. `attempts.rs` reads and writes how
-//!    often they have failed in any process, and `ledger.rs` counts attempts in advance.
+//!    often they have failed in any process, and `ledger.rs` counts attempts in advance. `turn.rs` lets the last
+//!    of those run alone.
 //! 2. The consumer handles them in order, until one fails or it is stopping.
-//! 3. `fail.rs` reports a failure to the engine's `failure`, and gets the verdict.
+//! 3. `fail.rs` reports a failure to the engine's `failure`, and gets the verdict. After a last attempt,
+//!    `dispose.rs` chooses what becomes of the message.
 //! 4. `settle.rs` returns the unhandled messages to the queue, undoes the work of the failed one, carries the
 //!    verdict out and sends the deferred replies. `deferred.rs` runs the deferred statements.
 //! 5. `end.rs` ends the conversations that are finished. All of that is committed together, and
@@ -14,6 +16,7 @@ mod abandon;
 mod admit;
 mod attempts;
 mod deferred;
+mod dispose;
 mod end;
 mod fail;
 mod forward;
@@ -21,6 +24,7 @@ mod ledger;
 mod lost_savepoint;
 mod salvage;
 mod settle;
+mod turn;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +39,7 @@ use super::location::Location;
 use super::shared::Engine;
 use super::stats::{count, count_many};
 use crate::client::connect::{Response, SessionPool};
-use crate::client::error::{Error, ErrorKind, Result, server_codes};
+use crate::client::error::{ErrorKind, Result, server_codes};
 use crate::client::receive::{Batch, Earlier, NextBatch};
 use crate::client::runtime::Instant;
 use crate::client::values::Message;
@@ -43,6 +47,7 @@ use admit::Running;
 use end::Ended;
 use fail::Failure;
 pub(super) use salvage::COMMITTED_BY_HANDLER;
+use turn::Turn;
 
 /// How long a message waits when its consumer cannot handle it at this moment.
 const NOT_NOW: Duration = Duration::from_millis(20);
@@ -61,6 +66,8 @@ struct BatchRun<'a> {
     sessions: &'a SessionPool,
     consumer: &'a mut dyn Consumer,
     messages: &'a [Message],
+    /// It is dropped before the claim, so that no two turns have the same message.
+    turn: Option<Turn<'a>>,
     /// Keeps the other readers from these messages.
     claim: Option<Claim<'a>>,
     /// Where the messages come from. A batch from a table has one message.
@@ -84,9 +91,9 @@ struct BatchRun<'a> {
     /// The position and the cause of a failure about which nothing is decided yet.
     undecided: Option<(usize, FailedAttempt)>,
     failure: Option<Failure>,
+    /// The position and the cause of a cancelled attempt that counts.
+    overdue: Option<(usize, FailedAttempt)>,
     ended: Vec<Ended>,
-    /// Why the consumer has to stop.
-    blocked: Option<Error>,
 }
 
 /// How a settled batch is committed.
@@ -145,6 +152,7 @@ impl Engine {
             sessions,
             consumer,
             messages: &messages,
+            turn: None,
             claim: Some(claim),
             location: Location::of(batch.selection()),
             earlier: batch.earlier(),
@@ -158,12 +166,12 @@ impl Engine {
             handled: 0,
             undecided: None,
             failure: None,
+            overdue: None,
             ended: Vec::new(),
-            blocked: None,
         };
         let result = run.run(batch, plan_next).await;
         run.report(result.as_ref().is_err_and(|error| error.kind() == ErrorKind::CommitUnknown)).await;
-        let mut prefetch = run.blocked.take().map_or(result, Err)?;
+        let mut prefetch = result?;
         let statement_time = run.statement_time;
         drop(run);
 
@@ -224,8 +232,7 @@ impl BatchRun<'_> {
 
         let next = plan_next(self.measured(time), self.messages);
         // After anything unusual the reader has to choose its next batch again, so it takes none with the commit.
-        let is_usual =
-            self.held > 0 && self.failure.is_none() && self.blocked.is_none() && !self.ends_after_commit();
+        let is_usual = self.held > 0 && self.failure.is_none() && !self.ends_after_commit();
         match next.filter(|_| is_usual && self.consumer.wants_more()) {
             Some(next) if has_statements_left => Box::pin(self.commit_with_statements(batch, next)).await,
             Some(next) => Ok(Commit::AndTake(next)),
@@ -265,7 +272,7 @@ impl BatchRun<'_> {
             self.effects.isolate_statements(batch.shortener(&self.messages[..admitted]));
         }
 
-        let mut failed = None;
+        let mut failed: Option<FailedAttempt> = None;
         let mut rejected = None;
         let begun = Instant::now();
         for message in &self.messages[..admitted] {
@@ -305,6 +312,7 @@ impl BatchRun<'_> {
             // rollback, and five of them disable the queue.
             scope.transaction.cancel_statements();
         }
+        self.overdue = failed.take_if(|attempt| attempt.is_overdue).map(|attempt| (self.handled, attempt));
 
         self.consumer.after_handlers(&self.effects).await;
         if !self.note_statements(batch).await? {
@@ -418,7 +426,6 @@ impl BatchRun<'_> {
         self.held = 0;
         self.handled = 0;
         self.failure = None;
-        self.blocked = None;
     }
 
     async fn report(&mut self, is_unknown: bool) {
@@ -441,7 +448,6 @@ impl BatchRun<'_> {
             handled: self.handled,
             failed,
             dead_letters: moved + u64::from(self.has_dead_lettered()),
-            is_blocked: self.blocked.is_some(),
         };
         self.consumer.settled(&outcome).await;
     }

@@ -33,7 +33,6 @@ impl BatchRun<'_> {
         self.forget_endings();
         self.handled = culprit;
         self.failure = None;
-        self.blocked = None;
         let saved = self.dead_letter_all(culprit..self.held, &suspects).await;
         if let Err(error) = self.forward_elsewhere().await {
             tracing::warn!(queue = &*self.engine.queue, %error, "cannot send the messages of finished handlers");

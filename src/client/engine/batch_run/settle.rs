@@ -1,23 +1,18 @@
 //! Brings the transaction of a batch into the state in which it is committed.
 
-use std::time::Duration;
-
 use super::super::effects::{FailedStatement, NotApplied};
-use super::super::failure::{Decision, Disposal, HandlerError, PoisonAction, Verdict};
+use super::super::failure::{Decision, Disposal, HandlerError, Verdict};
 use super::super::location::Location;
 use super::super::stats::count;
 use super::BatchRun;
 use super::fail::Failure;
 use crate::client::conversation::{Ending, errors};
-use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
+use crate::client::error::{Error, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
-use crate::client::statements::{self, Failed, Statement, consuming};
+use crate::client::statements::{self, Failed, Statement};
 use crate::client::telemetry::{self, PutAside};
 use crate::client::values::{Message, MessageKind};
-
-/// How long a message that can be neither handled nor dead-lettered waits, if its consumer keeps running.
-const BLOCKED: Duration = Duration::from_secs(60);
 
 /// Why a batch has to be settled again with fewer messages.
 pub(super) enum Setback {
@@ -26,11 +21,10 @@ pub(super) enum Setback {
     /// The server rejected a reply to the message at this position.
     Rejected(usize, Error),
     Failed(FailedStatement),
-    /// The message at this position cannot leave the queue without a dead-letter table.
-    Blocked(usize, String),
-    /// The handler of the message at this position has asked to end a shared dialog with an error, for this reason.
+    /// The handler of the message at this position has asked for an end with an error, for this reason. But that would
+    /// lose this message or others.
     Refused(usize, String),
-    /// The failed message was to end its conversation, but that is a shared dialog.
+    /// The failed message was to end its conversation, but that is a shared dialog or has unread messages.
     CannotEnd,
 }
 
@@ -45,22 +39,6 @@ impl From<NotApplied> for Setback {
 }
 
 impl BatchRun<'_> {
-    /// Chooses how a message leaves the queue after its last attempt. This checks for the tables again, because they
-    /// may have been created in the meantime.
-    pub(super) async fn choose_disposal(&mut self, batch: &mut Batch) -> Result<()> {
-        let is_final = |failure: &&mut Failure| matches!(failure.verdict.decision, Decision::GiveUp(_));
-        let Some(failure) = self.failure.as_mut().filter(is_final) else { return Ok(()) };
-        let engine = self.engine;
-        let message = &self.messages[failure.position];
-        let has_table = engine.note_tables(&batch.run(Statement::look(statements::MESSAGE_TABLES)).await?)?;
-        failure.disposal = Some(engine.settings.retries.disposal(message, has_table));
-        if engine.settings.notifies_sender && failure.disposal == Some(Disposal::DeadLetter) {
-            let is_alone = batch.run(consuming::has_carried_one_request(message.conversation)).await?;
-            failure.notifies_sender = message.is_user_message() && is_alone.first_row().is_some();
-        }
-        Ok(())
-    }
-
     pub(super) async fn settle(&mut self, batch: &mut Batch) -> Result<()> {
         let must_undo = self.effects.has_written_from(self.handled);
         match self.try_to_settle(batch, must_undo).await? {
@@ -87,7 +65,6 @@ impl BatchRun<'_> {
             Setback::ReturnFrom(position) => self.return_from(position),
             Setback::Rejected(position, error) => self.reply_rejected(batch, position, error).await?,
             Setback::Failed(statement) => self.statement_failed(batch, statement).await?,
-            Setback::Blocked(position, reason) => self.block(position, &reason),
             Setback::Refused(position, reason) => {
                 self.fail(batch, position, HandlerError::refuse(reason).into()).await?;
             }
@@ -108,10 +85,6 @@ impl BatchRun<'_> {
     }
 
     async fn try_to_settle(&mut self, batch: &mut Batch, must_undo: bool) -> Result<Option<Setback>> {
-        if let Some(failure) = self.leaving().filter(|failure| failure.disposal == Some(Disposal::Stop)) {
-            return Ok(Some(Setback::Blocked(failure.position, failure.attempt.reason.clone())));
-        }
-
         let keep = self.handled + usize::from(self.leaving().is_some());
         if keep < self.held {
             // RECEIVE came first, so returning any message also undoes the work of all handlers.
@@ -169,19 +142,6 @@ impl BatchRun<'_> {
         }
     }
 
-    /// Leaves a message on the queue because it can be neither handled nor dead-lettered. Its attempts in memory are
-    /// cleared, so that a restarted consumer tries it again.
-    fn block(&mut self, position: usize, reason: &str) {
-        let message = &self.messages[position];
-        self.failure.take_if(|failure| failure.position == position);
-        self.return_from(position);
-        self.engine.state().failures.forget(message.key());
-        if self.engine.settings.own_group().is_some() {
-            self.engine.defer(message, BLOCKED);
-        }
-        self.blocked = Some(blocked(message, &self.engine.queue, reason));
-    }
-
     /// The statements that record the failure of a message that returns to its queue or table.
     pub(super) fn record_return(&self, failure: &Failure) -> Vec<Statement<'static>> {
         let message = &self.messages[failure.position];
@@ -207,7 +167,7 @@ impl BatchRun<'_> {
 
         let reason = &failure.attempt.stored_reason();
         let in_row = match self.location {
-            Location::Retry => Some(statements::defer_retry(message, (attempts, retries), reason, delay)),
+            Location::Retry => Some(statements::defer_retry(message, attempts, retries, reason, delay)),
             Location::LeftJob => Some(statements::defer_left_job(message, attempts, reason, delay)),
             Location::Requeued => Some(statements::defer_requeued(message, delay)),
             Location::Item { id, lease } => {
@@ -321,31 +281,11 @@ impl BatchRun<'_> {
                 engine.state().failures.disposed(Instant::now());
                 count(&engine.counters.ended);
                 telemetry::put_aside(queue, PutAside::ConversationEnded, 1);
-                let advice = match engine.settings.retries.action {
-                    PoisonAction::Park => {
-                        format!(
-                            "; to keep such messages, create the dead-letter table with {CREATE_TABLES}; if it exists, \
-                             add the login's user to the role ssbroker_consumer"
-                        )
-                    }
-                    PoisonAction::EndConversation => String::new(),
-                };
                 tracing::error!(
                     queue, %conversation, attempts, reason,
-                    "a conversation was ended because of a message, and that message was discarded{advice}"
+                    "a conversation was ended because of a message, and that message was discarded"
                 );
             }
         }
     }
-}
-
-fn blocked(message: &Message, queue: &str, reason: &str) -> Error {
-    let text = format!(
-        "message {} of conversation {} (type {}) cannot be handled: {reason}. It stays on queue {queue}, because \
-         its conversation carries other messages and there is no dead-letter table that this login can write. \
-         Create the table with {CREATE_TABLES}, sql/05-dead-letters.sql or \
-         broker.ensure_tables(&[Table::DeadLetters]); if it exists, add the login's user to the role ssbroker_consumer",
-        message.sequence_number, message.conversation, message.message_type
-    );
-    Error::new(ErrorKind::Handler, text).on_conversation(message.conversation)
 }

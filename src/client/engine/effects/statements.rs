@@ -117,7 +117,10 @@ impl Effects {
     /// Returns the statement that has failed, once.
     pub(in super::super) fn take_failed_statement(&self) -> Option<FailedStatement> {
         let statements = &mut lock(&self.0).statements;
-        let failure = statements.failure.clone().filter(|_| !statements.is_failure_reported)?;
+        if statements.is_failure_reported {
+            return None;
+        }
+        let failure = statements.failure.clone()?;
         statements.is_failure_reported = true;
         Some(failure)
     }

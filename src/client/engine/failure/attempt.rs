@@ -33,6 +33,8 @@ pub(crate) struct FailedAttempt {
     /// Whether the deferred replies and ends of the message are carried out if it gets no further attempt.
     pub(crate) keeps_replies: bool,
     pub(crate) is_other_shape: bool,
+    /// Whether it counts like a crash, although a shutdown has cancelled it.
+    pub(crate) is_overdue: bool,
 }
 
 /// Whether a failure points to the message or to a dependency. It is used only while there is no better evidence
@@ -68,6 +70,7 @@ impl FailedAttempt {
             is_transient: false,
             keeps_replies: false,
             is_other_shape: false,
+            is_overdue: false,
         }
     }
 
@@ -91,6 +94,12 @@ impl FailedAttempt {
     /// For a handler that returned success although the server had ended its transaction.
     pub(crate) fn hidden_rollback(ended: &Error) -> Self {
         Self::new(FailureKind::Error, reason_of(ended))
+    }
+
+    /// For a call that has made the activator stop its process.
+    pub(crate) fn overdue() -> Self {
+        let reason = "the handler was cancelled, because the activator stopped its process for `timeout` or `hang.end`";
+        Self { is_overdue: true, ..Self::new(FailureKind::NotNow, reason) }
     }
 
     /// For a message that has had all its attempts and is still in the queue.

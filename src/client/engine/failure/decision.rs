@@ -126,8 +126,8 @@ pub(crate) enum Disposal {
     EndConversation,
     /// It is an EndDialog or Error message, and its conversation is ended as usual.
     Drop,
-    /// It cannot leave the queue without being lost, so the consumer stops.
-    Stop,
+    /// It cannot leave the queue without being lost, so it stays, and holds up its conversation group.
+    Keep,
 }
 
 impl RetryRule {
@@ -237,11 +237,14 @@ impl RetryRule {
     pub(crate) fn disposal(&self, message: &Message, has_dead_letters: bool) -> Disposal {
         match (self.action, has_dead_letters) {
             (PoisonAction::Park, true) => Disposal::DeadLetter,
+            (PoisonAction::Park, false) => Disposal::Keep,
             _ if message.ends_conversation() => Disposal::Drop,
             (PoisonAction::EndConversation, true) => Disposal::EndConversation,
             // The guard checks that no other message has come after it.
-            (_, false) if message.sequence_number <= 0 => Disposal::EndConversation,
-            (_, false) => Disposal::Stop,
+            (PoisonAction::EndConversation, false) if message.sequence_number <= 0 => {
+                Disposal::EndConversation
+            }
+            (PoisonAction::EndConversation, false) => Disposal::Keep,
         }
     }
 

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use super::super::location::Location;
 use super::decision::{Decision, Facts, Verdict};
 use super::last_attempt::Wait;
+use crate::client::error::Error;
 use crate::client::runtime::{HashMap, Instant};
 use crate::client::values::{ConversationHandle, DeadLetterCause, MessageKey};
 
@@ -52,6 +53,18 @@ pub(crate) struct Tries {
     pub(crate) was_rolled_back: bool,
     /// Why it has failed, and when it was last seen in its queue, if it has stayed there.
     pub(crate) last_failure: Option<(String, Instant)>,
+    pub(crate) kept: Option<Kept>,
+}
+
+/// The record of a message that has stayed after its last attempt, because no dead letter could be stored.
+#[derive(Clone, Debug)]
+pub(crate) struct Kept {
+    /// How often that has happened.
+    pub(crate) times: u32,
+    /// When it is tried again.
+    pub(crate) due: Instant,
+    /// Names the message, its failure and the fix.
+    pub(crate) error: Error,
 }
 
 /// A message that has failed and holds up the rest of its conversation.
@@ -157,6 +170,11 @@ impl FailedMessages {
             let attempts = tries.attempts.saturating_add(tries.uncounted);
             Some(Blocker { message: *message, attempts, reason: reason.clone() })
         })
+    }
+
+    /// The messages for which no dead letter could be stored, in the order of their first failure.
+    pub(crate) fn kept(&self) -> impl Iterator<Item = &Kept> {
+        self.in_order.iter().filter_map(|message| self.tries.get(message)?.kept.as_ref())
     }
 
     /// These messages have left the queue.

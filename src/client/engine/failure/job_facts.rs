@@ -24,8 +24,6 @@ pub(crate) struct JobHistory {
     pub(crate) failing_for: Duration,
     /// The time since it was enqueued, unless that time is unknown or in the future.
     pub(crate) age: Option<Duration>,
-    /// Whether the table has a column for postponements.
-    pub(crate) counts_postponements: bool,
 }
 
 /// Whether a failure is put down to a deployment, and so uses up none of a limited number of attempts.

@@ -21,7 +21,7 @@ pub enum PoisonAction {
     /// A job, or a message on a shared dialog, becomes a dead letter instead of being discarded.
     ///
     /// Unread messages of the conversation move to the dead letters. Without that table, only a conversation
-    /// that has carried no other message is ended; otherwise the message stays queued and the worker stops.
+    /// that has carried no other message is ended; otherwise the message stays queued.
     EndConversation,
 }
 

@@ -34,6 +34,11 @@ impl Rollbacks {
         (self.in_a_row.len(), self.in_a_row.iter().filter(|(each, _)| *each == key).count())
     }
 
+    /// Whether one of the rollbacks since the last commit belongs to this message.
+    pub(crate) fn include(&self, key: MessageKey) -> bool {
+        self.in_a_row.iter().any(|(each, _)| *each == key)
+    }
+
     /// Records a commit that the server made at some time after `earliest`. Later rollbacks may have followed it.
     pub(crate) fn committed(&mut self, earliest: Instant) {
         self.in_a_row.retain(|(_, at)| *at > earliest);

@@ -27,7 +27,7 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 attempts: number(&row, "attempts")?,
                 last_reason: row.get("last_reason")?,
                 lost_leases: number(&row, "lost_leases")?,
-                postponements: row.get::<Option<i32>>("postponements")?.map(i32::unsigned_abs),
+                postponements: number(&row, "postponements")?,
                 stored_for: span(&row, "stored_for")?.unwrap_or_default(),
                 failing_for: span(&row, "failing_for")?.unwrap_or_default(),
                 waits: flag(&row, "waits")?,
@@ -43,6 +43,7 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 answer.wait = span(&row, "wait")?;
                 answer.has_messages = flag(&row, "has_messages")?;
                 answer.meets_requester = flag(&row, "meets_requester")?;
+                answer.meets_last_attempt = flag(&row, "meets_last_attempt")?;
                 answer.limit_wait =
                     row.get::<Option<i32>>("limit_wait")?.map(|wait| milliseconds(wait.into()));
                 answer.schema = read_schema(&row)?;

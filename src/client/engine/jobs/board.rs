@@ -6,10 +6,14 @@ use std::time::Duration;
 
 use super::super::batch_size::MAX_BYTES;
 use super::super::failure::PACE;
+use super::super::turns::Gate;
 use super::held::{HeldLeases, Missed, WHILE_LOCKED};
+use super::suspects::Suspects;
 use crate::client::error::Error;
 use crate::client::runtime::Instant;
-use crate::client::statements::jobs::{Change, JobSchema, LeaseKey, MAX_TAKEN_BYTES, Release, SUSPECT_AFTER};
+use crate::client::statements::jobs::{
+    Change, JobSchema, LeaseKey, MAX_TAKEN_BYTES, Release, SUSPECT_AFTER, SuspectRule,
+};
 use crate::client::values::{Backoff, Message};
 
 /// How far ahead a request looks for the next due job. That is beyond the next such request, so retries start on time,
@@ -39,8 +43,7 @@ pub(crate) struct LeasedRow {
     pub(crate) attempts: u32,
     pub(crate) last_reason: Option<String>,
     pub(super) lost_leases: u32,
-    /// `None` if the table has no column for them.
-    pub(super) postponements: Option<u32>,
+    pub(super) postponements: u32,
     pub(super) stored_for: Duration,
     /// The time since its first failure.
     pub(super) failing_for: Duration,
@@ -94,7 +97,7 @@ pub(super) struct Wanted {
     pub(super) count: u32,
     pub(super) has_rows: bool,
     pub(super) is_turn_of_rows: bool,
-    pub(super) takes_suspect: bool,
+    pub(super) suspects: SuspectRule,
     pub(super) has_messages: bool,
 }
 
@@ -110,6 +113,8 @@ pub(super) struct Answer {
     pub(super) has_messages: bool,
     /// Whether the queue has replies to a requester.
     pub(super) meets_requester: bool,
+    /// Whether nothing was taken, because the next job is a last attempt that has to run alone.
+    pub(super) meets_last_attempt: bool,
     /// The time until the queue's limits may allow another job. `None` if it has no limit and is not paused.
     pub(super) limit_wait: Option<Duration>,
     /// `None` if the request has not checked it.
@@ -148,7 +153,10 @@ enum LatestError {
 pub(super) struct Board<N> {
     pub(super) terms: Terms,
     pub(super) held: HeldLeases,
+    pub(super) suspects: Suspects,
     pub(super) schema: JobSchema,
+    /// Whether `schema` comes from the server.
+    has_read_schema: bool,
     /// How many readers are open, how many of them wait for a job, and how many jobs wait for a connection.
     pub(super) readers: usize,
     pub(super) waiting: usize,
@@ -187,7 +195,9 @@ impl<N> Board<N> {
         Self {
             terms,
             held: HeldLeases::new(terms.span),
+            suspects: Suspects::new(terms, now),
             schema: JobSchema::default(),
+            has_read_schema: false,
             readers: 0,
             waiting: 0,
             starved: 0,
@@ -211,6 +221,14 @@ impl<N> Board<N> {
         }
     }
 
+    /// Records the objects that the consumer can use, and returns whether that is news.
+    pub(super) fn note_schema(&mut self, schema: JobSchema) -> bool {
+        let is_new = !self.has_read_schema || self.schema != schema;
+        self.has_read_schema = true;
+        self.schema = schema;
+        is_new
+    }
+
     /// The next job to start. None starts while others wait for a connection, because another replica may have one.
     pub(super) fn start(&mut self, now: Instant) -> Option<LeasedRow> {
         if self.starved > 0 {
@@ -227,6 +245,7 @@ impl<N> Board<N> {
 
     /// Records that a transaction has ended the lease of a job that has run.
     pub(super) fn forget(&mut self, key: LeaseKey, now: Instant) {
+        self.suspects.note_end(key);
         // The next row of its conversation group, or the next suspect, is free now.
         if self.held.remove(key) || !self.terms.are_jobs {
             self.expect_rows(now);
@@ -345,7 +364,11 @@ impl<N> Board<N> {
         // A request that ends leases may as well ask for their places.
         let is_held_back = self.limited_until.is_some_and(|until| until > now) && self.endings.is_empty();
         let has_rows = self.next_rows().is_some_and(|due| due <= now) && self.takes_rows(now);
-        let has_work = has_rows || self.messages_due.is_some_and(|due| due <= now);
+        let has_work = match self.suspects.gate(now) {
+            Gate::Open => has_rows || self.messages_due.is_some_and(|due| due <= now),
+            Gate::Drained { .. } => has_rows,
+            Gate::Closed { .. } => false,
+        };
         if !may_take || is_held_back || !has_work {
             return 0;
         }
@@ -437,6 +460,7 @@ impl<N> Board<N> {
                 self.retries_from,
                 Some(self.takes_from),
                 self.limited_until,
+                self.suspects.gate(now).opens_at(),
             ]);
         }
         times.into_iter().flatten().filter(|at| *at > now).min()
@@ -471,9 +495,14 @@ impl<N> Board<N> {
             count: u32::try_from(count).unwrap_or(u32::MAX),
             has_rows,
             is_turn_of_rows: self.is_turn_of_rows,
-            takes_suspect: !self.held.has_suspect(),
+            suspects: self.suspect_rule(now),
             has_messages,
         }
+    }
+
+    /// A process runs one suspect at a time.
+    fn suspect_rule(&self, now: Instant) -> SuspectRule {
+        if self.held.has_suspect() { SuspectRule::TakeNone } else { self.suspects.rule(now) }
     }
 
     fn note_take(&mut self, wanted: Wanted, mut answer: Answer, begun: Instant, now: Instant) {
@@ -508,6 +537,13 @@ impl<N> Board<N> {
             self.expect_messages(now);
         } else if answer.meets_requester {
             self.expect_messages(now + QUEUE_POLL);
+        }
+
+        // The row that is due next may be a suspect that this take had to leave.
+        self.suspects.note_take(wanted, &answer, now);
+        let has_left_suspects = wanted.suspects == SuspectRule::TakeNone && answer.wait.is_some();
+        if has_left_suspects && answer.rows.is_empty() && self.suspect_rule(now) != SuspectRule::TakeNone {
+            self.expect_rows(now);
         }
 
         self.largest_body = answer.rows.iter().map(|row| row.bytes).max().unwrap_or(self.largest_body);

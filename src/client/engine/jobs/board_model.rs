@@ -8,12 +8,13 @@ use std::time::Duration;
 use fastrand::Rng;
 use uuid::Uuid;
 
+use super::super::turns::Gate;
 use super::board::{Answer, Board, HORIZON, LeasedRow, Purpose, Request, Terms, Wanted};
 use super::held::Missed;
 use super::watcher::WAIT;
 use crate::client::error::{Error, ErrorKind};
 use crate::client::runtime::Instant;
-use crate::client::statements::jobs::{Change, LeaseKey, Release, SUSPECT_AFTER};
+use crate::client::statements::jobs::{ALONE_AFTER, Change, LeaseKey, Release, SUSPECT_AFTER, SuspectRule};
 use crate::client::values::{Body, Message, MessageKind};
 
 const TICK: Duration = Duration::from_millis(10);
@@ -44,7 +45,7 @@ pub(super) fn row() -> LeasedRow {
         attempts: 0,
         last_reason: None,
         lost_leases: 0,
-        postponements: Default::default(),
+        postponements: 0,
         stored_for: Duration::ZERO,
         failing_for: Duration::ZERO,
         waits: false,
@@ -61,8 +62,20 @@ enum Place {
     Leased(Uuid),
 }
 
+fn lost_leases(id: i64) -> u32 {
+    match id % 20 {
+        0 => SUSPECT_AFTER,
+        10 => ALONE_AFTER,
+        _ => 0,
+    }
+}
+
 fn is_suspect(id: i64) -> bool {
-    id % 20 == 0
+    lost_leases(id) >= SUSPECT_AFTER
+}
+
+fn is_last_attempt(id: i64) -> bool {
+    lost_leases(id) == ALONE_AFTER
 }
 
 struct Model {
@@ -173,6 +186,7 @@ impl Model {
             let change = if self.random.u8(..5) == 0 {
                 Change::Release(Release { delay: TICK * self.random.u32(..300), ..Release::default() })
             } else {
+                self.board.suspects.note_success();
                 Change::Delete
             };
             self.running.remove(&key);
@@ -204,7 +218,8 @@ impl Model {
             let is_overdue = !matches!(place, Place::Table { due } if self.now < *due + WAIT);
             !is_suspect(*id) && is_free(*place, self.now) && (is_overdue || is_own())
         });
-        if has_job && self.board.waiting > 0 && !self.has_faults {
+        let is_open = self.board.suspects.gate(self.now) == Gate::Open;
+        if has_job && is_open && self.board.waiting > 0 && !self.has_faults {
             let since = *self.neglected_since.get_or_insert(self.now);
             assert!(self.now - since < 2 * SECOND, "a job waits for longer than a poll");
         } else {
@@ -244,6 +259,10 @@ impl Model {
             self.take(wanted, &mut answer);
         }
 
+        let leased = self.jobs.iter().filter(|(_, place)| matches!(place, Place::Leased(_)));
+        let leased: Vec<i64> = leased.map(|(id, _)| *id).collect();
+        assert!(leased.len() == 1 || !leased.into_iter().any(is_last_attempt), "a last attempt is not alone");
+
         for (key, is_made) in self.board.succeed(request, answer, self.now) {
             assert!(is_made && self.unconfirmed.remove(&key), "an end is confirmed twice");
             assert_ne!(self.jobs.get(&key.0), Some(&Place::Leased(key.1)), "an end is confirmed too early");
@@ -258,6 +277,7 @@ impl Model {
         }
 
         let lease = Uuid::from_u128(self.random.u128(..));
+        self.take_suspect(&mut wanted, lease, answer);
         for (&id, place) in &mut self.jobs {
             let is_wanted = match *place {
                 Place::Queue => wanted.has_messages,
@@ -268,21 +288,42 @@ impl Model {
                     }
                     false
                 }
-                Place::Table { .. } => wanted.has_rows && (wanted.takes_suspect || !is_suspect(id)),
+                Place::Table { .. } => {
+                    if is_suspect(id) {
+                        answer.wait = Some(answer.wait.map_or(SECOND, |wait| wait.min(SECOND)));
+                    }
+                    wanted.has_rows && !is_suspect(id)
+                }
                 Place::Leased(_) => false,
             };
 
             if is_wanted && wanted.count > 0 {
                 wanted.count -= 1;
-                wanted.takes_suspect &= !is_suspect(id);
                 *place = Place::Leased(lease);
-                let lost_leases = if is_suspect(id) { SUSPECT_AFTER } else { 0 };
-                answer.rows.push(LeasedRow { key: (id, lease), lost_leases, ..row() });
+                answer.rows.push(LeasedRow { key: (id, lease), ..row() });
             }
         }
 
         answer.has_rows = wanted.has_rows && wanted.count == 0;
         answer.has_messages = wanted.has_messages && wanted.count == 0;
+    }
+
+    fn take_suspect(&mut self, wanted: &mut Wanted, lease: Uuid, answer: &mut Answer) {
+        if !wanted.has_rows || wanted.count == 0 || wanted.suspects == SuspectRule::TakeNone {
+            return;
+        }
+
+        let is_skipped = |id| is_last_attempt(id) && wanted.suspects == SuspectRule::SkipLastAttempt;
+        let is_due = |id, place| is_suspect(id) && !is_skipped(id) && is_free(place, self.now);
+        let Some((&id, _)) = self.jobs.iter().find(|(id, place)| is_due(**id, **place)) else { return };
+
+        wanted.count = if is_last_attempt(id) { 0 } else { wanted.count - 1 };
+        if is_last_attempt(id) && wanted.suspects == SuspectRule::ReportLastAttempt {
+            answer.meets_last_attempt = true;
+        } else {
+            self.jobs.insert(id, Place::Leased(lease));
+            answer.rows.push(LeasedRow { key: (id, lease), lost_leases: lost_leases(id), ..row() });
+        }
     }
 
     /// Sends a message, or frees a row as another replica would.

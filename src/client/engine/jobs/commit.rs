@@ -94,7 +94,8 @@ impl Commit<'_> {
             let is_error = matches!(rule, EndRule::WithError { .. });
             let rule = if has_sent { rule.before_error() } else { rule.clone() };
             completion.end(
-                (&engine.settings.queue, message.conversation),
+                &engine.settings.queue,
+                message.conversation,
                 &rule,
                 row.is_shared,
                 is_error && dead_letter.is_none(),
@@ -207,9 +208,9 @@ async fn try_commit(
 ) -> Result<CommitAttempt> {
     let wait = conversation::longest_lock_wait(session);
     let Some(effects) = statements else {
-        return conversation::send_and_commit(session, (&[], false), wait, Some(completion), None).await;
+        return conversation::send_and_commit(session, &[], false, wait, Some(completion), None).await;
     };
-    let commit = committing::send_and_commit((&[], false), wait, Some(completion));
+    let commit = committing::send_and_commit(&[], false, wait, Some(completion));
     let response = effects.run_statements(session, 1, Some(&commit)).await?;
     conversation::read_attempt(response).map_err(Error::into_commit_outcome)
 }
@@ -266,6 +267,10 @@ fn note_results(
         return Ok(());
     }
     if let Some(report) = report {
+        let is_reused = message.is_user_message() && message.sequence_number > 0;
+        if report.may_be_shared && (is_reused || report.dead_letters > 0) {
+            engine.note_unknown_initiator(conversation);
+        }
         engine.note_ending(conversation, report);
     }
 

@@ -159,7 +159,7 @@ impl Exchanges {
         }
         if !self.connection.seeks_primary() {
             match shared.lend().await {
-                Ok(loan) => return self.connection.attach(loan),
+                Ok((session, instance)) => return self.connection.attach(session, instance),
                 Err(error) => self.connection.lose(&error),
             }
         }
@@ -174,7 +174,7 @@ impl Exchanges {
         session.set_silence_timeout((self.terms.span / 3).max(MIN_SILENCE));
         let rows = match self.rows {
             Some(Rows::Items) => Rows::Items,
-            // A wait for messages may have noticed an upgrade.
+            // A wait for messages may have noticed a new table or permission.
             Some(Rows::Jobs(_)) => Rows::Jobs(self.leases.board().schema),
             None => {
                 let results = session.batch(&jobs::prepare_for_takes()).await?;
@@ -207,7 +207,7 @@ impl Exchanges {
         }
 
         let mut take = None;
-        if let Purpose::Take(Wanted { count, has_rows, is_turn_of_rows, takes_suspect, has_messages }) =
+        if let Purpose::Take(Wanted { count, has_rows, is_turn_of_rows, suspects, has_messages }) =
             request.purpose
         {
             let mut groups = None;
@@ -218,7 +218,7 @@ impl Exchanges {
 
             let claim = if terms.are_jobs {
                 let checks_sharing = std::mem::take(&mut self.engine.state().has_job_requested_end);
-                Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups, checks_sharing }
+                Claim::Jobs { has_rows, is_turn_of_rows, suspects, has_messages, groups, checks_sharing }
             } else {
                 Claim::InOrder(order)
             };
@@ -226,7 +226,7 @@ impl Exchanges {
             take = Some(Take { lease: random_uuid(), count, claim, horizon, process: process_id() });
         }
 
-        let statement = jobs::exchange(queue, (terms.span, rows), &request.changes, take.as_ref());
+        let statement = jobs::exchange(queue, terms.span, rows, &request.changes, take.as_ref());
         let lease = take.map(|take| take.lease);
         let span = lease.map_or_else(tracing::Span::none, |_| telemetry::receive_span(&self.engine.queue));
 
@@ -301,15 +301,13 @@ impl Exchanges {
     }
 }
 
-/// Records which objects the consumer can use, and warns once if a database of version 4 withholds some.
+/// Records which objects the consumer can use, and warns once if it lacks some.
 pub(super) fn note_schema(engine: &Engine, leases: &Leases, schema: JobSchema) -> Rows {
-    let is_new = std::mem::replace(&mut leases.board().schema, schema) != schema;
+    let is_new = leases.board().note_schema(schema);
     let lacking = match schema {
-        JobSchema::Columns => {
-            Some(("ssbroker.job_queues", "ignores pauses and limits, and keeps no history"))
-        }
+        JobSchema::Table => Some(("ssbroker.job_queues", "ignores pauses and limits, and keeps no history")),
         JobSchema::Settings => Some(("ssbroker.finished_jobs", "keeps no history")),
-        JobSchema::Version3 | JobSchema::History => None,
+        JobSchema::History => None,
     };
     if let Some((table, effect)) = lacking.filter(|_| is_new) {
         tracing::warn!(

@@ -73,10 +73,9 @@ impl Renewer<'_> {
     async fn renew(&mut self, renewal: &Renewal) -> Result<BTreeMap<usize, Missed>> {
         let terms = self.leases.board().terms;
         let deadline = self.leases.board().held.interval();
-        // A renewal uses nothing that came after version 3.
-        let rows = if terms.are_jobs { Rows::Jobs(JobSchema::Version3) } else { Rows::Items };
-        let statement =
-            jobs::exchange(&self.engine.settings.queue, (terms.span, rows), &renewal.changes, None);
+        // A renewal needs neither the settings nor the history.
+        let rows = if terms.are_jobs { Rows::Jobs(JobSchema::Table) } else { Rows::Items };
+        let statement = jobs::exchange(&self.engine.settings.queue, terms.span, rows, &renewal.changes, None);
         let mut session = match self.session.take() {
             Some(session) => session,
             None => match within(deadline, self.sessions.dedicated()).await {

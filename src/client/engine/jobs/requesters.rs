@@ -17,7 +17,7 @@ pub(super) async fn other_groups(
     count: u32,
 ) -> Result<Option<Vec<ConversationGroup>>> {
     let listing =
-        consuming::waiting_units(&engine.settings.queue, None, (count as usize + EXTRA_GROUPS, false));
+        consuming::waiting_units(&engine.settings.queue, None, count as usize + EXTRA_GROUPS, false);
     let mut groups = Vec::new();
     let mut has_replies = false;
     for row in session.execute(&listing).await?.into_rows() {
@@ -38,7 +38,7 @@ async fn is_abandoned(engine: &Engine, session: &mut Session, group: Conversatio
         engine.state().absent_requesters.forget(group);
         return Ok(false);
     }
-    let listing = consuming::waiting_units(&engine.settings.queue, Some(group), (EXTRA_GROUPS, false));
+    let listing = consuming::waiting_units(&engine.settings.queue, Some(group), EXTRA_GROUPS, false);
     let rows = session.execute(&listing).await?.into_rows();
     let waiting = rows.iter().map(|row| row.get("id")).collect::<Result<Vec<ConversationHandle>>>()?;
     Ok(engine.state().absent_requesters.observe(group, &waiting, Instant::now()).is_none())

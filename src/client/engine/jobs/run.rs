@@ -23,13 +23,10 @@ use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::Transaction;
 use crate::client::runtime::{Instant, random_fraction};
 use crate::client::statements::jobs::{
-    Change, DIALOG_IS_SHARED, LEASE_IS_LOST, Release, SUSPECT_AFTER, earlier_job,
+    ALONE_AFTER, Change, DIALOG_IS_SHARED, LEASE_IS_LOST, Release, earlier_job,
 };
 use crate::client::telemetry;
 use crate::client::values::DeadLetterCause;
-
-/// How often a job may lose its lease while it is the only suspect in its process.
-const MAX_CRASHES: u32 = 3;
 
 /// How an attempt has ended.
 enum End {
@@ -150,8 +147,7 @@ impl Attempt<'_> {
             connection_wait: Some(Arc::clone(&self.transaction.waited)),
         };
 
-        let earlier =
-            row.attempts.saturating_add(row.lost_leases).saturating_add(row.postponements.unwrap_or(0));
+        let earlier = row.attempts.saturating_add(row.lost_leases).saturating_add(row.postponements);
         let attempt = earlier.saturating_add(engine.uncounted_attempts(&row.message)).saturating_add(1);
 
         let handled = {
@@ -294,6 +290,10 @@ impl Attempt<'_> {
     fn note_success(&self) {
         let message = &self.row.message;
         let proves_health = self.consumer.proves_health(message);
+        if proves_health {
+            self.reader.dispatcher.leases.board().suspects.note_success();
+        }
+
         let ends_slowdown =
             self.engine.state().failures.job_succeeded(message, proves_health, self.started, Instant::now());
         if ends_slowdown {
@@ -309,12 +309,8 @@ impl Attempt<'_> {
     fn decide(&self, failure: &FailedAttempt) -> Verdict {
         let engine = self.engine;
         let row = self.row;
-        let history = JobHistory {
-            attempts: row.attempts,
-            failing_for: row.failing_for,
-            age: row.message.known_age(),
-            counts_postponements: row.postponements.is_some(),
-        };
+        let history =
+            JobHistory { attempts: row.attempts, failing_for: row.failing_for, age: row.message.known_age() };
         let jitter = [random_fraction(), random_fraction()];
         let (verdict, slows_down) =
             engine.state().failures.job_failed(&row.message, &history, failure, Instant::now(), jitter);
@@ -350,7 +346,7 @@ impl Attempt<'_> {
             return self.dead_letter(lease, failure, cause, attempts).await;
         }
         let is_reported = failure.kind != FailureKind::NotNow;
-        let reason = is_reported.then(|| failure.stored_reason());
+        let reason = (is_reported || failure.is_overdue).then(|| failure.stored_reason());
         let when_made: fn(&Engine) = if is_reported { note_retry } else { |_| {} };
         let is_postponed = !is_counted && failure.is_postponement();
         let is_due_to_deployment = !is_counted && failure.deployment_sign.is_some();
@@ -360,7 +356,7 @@ impl Attempt<'_> {
             is_postponed,
             is_due_to_deployment,
             reason,
-            ..lease.untried.clone()
+            lost_leases: lease.untried.lost_leases + u32::from(failure.is_overdue),
         });
         let is_released = self.end_lease(lease, change, when_made).await;
         Ok(if is_released && is_reported { End::Retried { failure, is_counted } } else { End::Unknown })
@@ -429,7 +425,6 @@ impl Attempt<'_> {
             handled: usize::from(is_handled),
             failed,
             dead_letters: u64::from(is_dead),
-            is_blocked: false,
         };
         self.consumer.settled(&outcome).await;
     }
@@ -441,7 +436,7 @@ fn kills_its_process(row: &LeasedRow) -> Option<FailedAttempt> {
     let reason = || {
         format!("its process died or stopped answering in {} attempts; last error: {last}", row.lost_leases)
     };
-    (row.lost_leases >= SUSPECT_AFTER + MAX_CRASHES).then(|| FailedAttempt::interrupted(Some(&reason())))
+    (row.lost_leases > ALONE_AFTER).then(|| FailedAttempt::interrupted(Some(&reason())))
 }
 
 async fn may_have_earlier_job(reader: &JobReader, row: &LeasedRow) -> bool {

@@ -23,7 +23,7 @@ impl JobReader {
         let terms = leases.board().terms;
 
         let statement =
-            jobs::lease_conversation(&self.engine.settings.queue, conversation, (lease, terms.span));
+            jobs::lease_conversation(&self.engine.settings.queue, conversation, lease, terms.span);
         let results = self.sessions.get().await?.execute(&statement).await?;
         let Some(row) = results.into_rows().pop() else { return Ok(None) };
 
@@ -39,7 +39,7 @@ impl JobReader {
             attempts,
             last_reason: None,
             lost_leases: 0,
-            postponements: None,
+            postponements: 0,
             stored_for: Duration::ZERO,
             failing_for: Duration::ZERO,
             waits: false,

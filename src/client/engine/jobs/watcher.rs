@@ -76,7 +76,7 @@ impl Watcher<'_> {
             checks.push(jobs::note_consumer(queue, schema, MAX_REMOVED));
         }
 
-        let statement = jobs::wait_for_messages(queue, schema, (wait, HORIZON), checks);
+        let statement = jobs::wait_for_messages(queue, schema, wait, HORIZON, checks);
         let mut is_ready = false;
         for row in self.shared.execute(&statement).await?.into_rows() {
             match row.columns().first().map(String::as_str) {

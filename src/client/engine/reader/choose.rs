@@ -89,7 +89,7 @@ impl Reader {
 
         let mut session = self.sessions.get().await?;
         let begun = Instant::now();
-        let statement = consuming::waiting_units(&settings.queue, settings.own_group(), (most, from_newest));
+        let statement = consuming::waiting_units(&settings.queue, settings.own_group(), most, from_newest);
         let mut rows = session.execute(&statement).await?.into_rows();
         if from_newest {
             rows.reverse();
@@ -98,11 +98,22 @@ impl Reader {
         let mut state = engine.state();
         let mut units = Vec::with_capacity(rows.len());
         let now = Instant::now();
+        let mut blocked = 0;
         for row in &rows {
             let unit: Uuid = row.get("id")?;
-            units.extend(
-                (!state.failures.is_still_deferred(unit, row.get("first_sequence")?, now)).then_some(unit),
-            );
+            if !state.failures.is_still_deferred(unit, row.get("first_sequence")?, now) {
+                units.push(unit);
+            } else if state.failures.waits_for_kept(unit, now) {
+                blocked += 1;
+            }
+        }
+
+        let has_only_blocked = blocked > 0 && blocked == rows.len();
+        if has_only_blocked
+            && settings.fails_when_blocked
+            && let Some(error) = state.failures.kept_error(now)
+        {
+            return Err(error);
         }
 
         let has_work_for_others = units.len() > 1 && !state.failures.only_probes();

@@ -140,9 +140,12 @@ impl Engine {
         let found = match settings.source {
             Source::Conversation(handle) => vec![handle],
             _ => {
-                let limits = (MAX_ENDINGS, settings.runs_jobs());
-                let statement =
-                    consuming::finished_conversations(&settings.queue, settings.own_group(), limits);
+                let statement = consuming::finished_conversations(
+                    &settings.queue,
+                    settings.own_group(),
+                    MAX_ENDINGS,
+                    settings.runs_jobs(),
+                );
                 let mut session = pooled_session(sessions).await?;
                 let begun = Instant::now();
                 let rows = session.execute(&statement).await?.into_rows();

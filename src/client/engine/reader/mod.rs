@@ -2,9 +2,11 @@
 //!
 //! `state.rs` decides where the reader receives from next, and this file carries that out. Normally the reader waits in
 //! `WAITFOR (RECEIVE)`. While a group is deferred or the consumer is paused, `choose.rs` receives the groups of
-//! `listing.rs` by name instead. `maintenance.rs` does the periodic work between batches.
+//! `listing.rs` by name instead. `maintenance.rs` does the periodic work between batches, and `gate.rs` holds the
+//! reader back for a last attempt.
 
 mod choose;
+mod gate;
 mod listing;
 mod maintenance;
 mod state;
@@ -22,6 +24,7 @@ use super::consumer::Consumer;
 use super::location::Location;
 use super::parallelism::Parallelism;
 use super::shared::Engine;
+use super::turns::Gate;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::receive::{Batch, BatchLimits, Connectivity, NextBatch, Receive, Receiver};
@@ -54,6 +57,8 @@ pub(crate) struct Reader {
     connection_changes: watch::Receiver<Connectivity>,
     /// The batch that came with the last commit.
     prefetched: Option<Batch>,
+    /// Whether its last RECEIVE was for the last attempt that the readers have drained for.
+    has_received_for_drain: bool,
     /// The number of the last listing in which this reader has seen the queue empty.
     last_listing: u64,
     /// Present while `state` expects messages, so that the other readers know.
@@ -88,7 +93,7 @@ enum Found {
     Empty,
     /// A wait has ended without a batch.
     Nothing,
-    /// A selection that was expected to have messages had none.
+    /// A selection that was expected to have messages had none, or the reader was held back.
     Missed,
     /// Messages are waiting, but none may be handled before this time.
     Deferred(Instant),
@@ -123,6 +128,7 @@ impl Reader {
             is_waiting: false,
             second_receiver: None,
             prefetched: None,
+            has_received_for_drain: false,
             last_listing: 0,
         })
     }
@@ -171,7 +177,11 @@ impl Reader {
 
             // Subscribing before the state is read ensures that no later change is missed by a wait.
             let mut changed = pin!(engine.changed.notified());
-            let found = self.step(deadline, changed.as_mut()).await;
+            let found = match self.read_gate() {
+                Gate::Open => self.step(deadline, changed.as_mut()).await,
+                Gate::Closed { until } => self.wait_at_gate(until, changed.as_mut()).await,
+                Gate::Drained { until } => self.receive_last_attempt(until, changed.as_mut()).await,
+            };
             match found.inspect_err(|_| self.note(Event::Doubt))? {
                 Found::Batch(batch) => {
                     self.note(Event::Batch);
@@ -202,8 +212,8 @@ impl Reader {
     /// Runs the consumer on a batch and settles the batch.
     ///
     /// # Errors
-    /// Server errors. [`ErrorKind::Handler`](crate::client::ErrorKind::Handler) if a message can be neither handled nor
-    /// dead-lettered; the messages before it are committed.
+    /// Server errors. [`ErrorKind::Handler`](crate::client::ErrorKind::Handler) if a handler's SQL has committed a
+    /// message that cannot be dead-lettered.
     pub(crate) async fn process(&mut self, batch: Batch, consumer: &mut dyn Consumer) -> Result<()> {
         self.report_idle_readers(&batch);
         let selection = batch.selection();
@@ -239,12 +249,9 @@ impl Reader {
         let mut candidates = Vec::new();
         self.relist_if_full(batch.messages());
         self.size.learn(Measured { received: count, handled: count, ..Measured::default() });
-        match self
-            .plan_prefetch(batch.selection(), self.size.limits(), &mut candidates)
-            .filter(|_| wants_more)
-        {
-            Some(next) => self.keep(batch.commit_and_take(next).await?.into(), &candidates),
-            None => self.keep(batch.commit().await.map(|()| Prefetch::Skipped)?, &candidates),
+        match self.plan_prefetch(batch.selection(), self.size.limits(), &mut candidates) {
+            Some(next) if wants_more => self.keep(batch.commit_and_take(next).await?.into(), &candidates),
+            _ => self.keep(batch.commit().await.map(|()| Prefetch::Skipped)?, &candidates),
         }
         Ok(())
     }
@@ -329,8 +336,12 @@ impl Reader {
     }
 
     async fn wait(&mut self, deadline: Option<Instant>, changed: Pin<&mut Notified<'_>>) -> Result<Found> {
-        self.receiver.set_limits(self.size.limits_when_waiting());
         let wake = deadline.into_iter().chain(self.next_own_work()).min();
+        self.wait_until(wake, changed).await
+    }
+
+    async fn wait_until(&mut self, wake: Option<Instant>, changed: Pin<&mut Notified<'_>>) -> Result<Found> {
+        self.receiver.set_limits(self.size.limits_when_waiting());
         let limit = wake.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
         self.is_waiting = true;
         let _idle = Counted::new(&self.engine, |it| &mut it.idle);
@@ -372,6 +383,7 @@ impl Reader {
         if !matches!(last, Selection::NextGroup | Selection::Listed)
             || has_other_work
             || state.failures.only_probes()
+            || state.turns.gate(now) != Gate::Open
         {
             return None;
         }
@@ -422,7 +434,10 @@ impl Reader {
     fn report_idle_readers(&self, batch: &Batch) {
         let messages = batch.messages();
         let readers = &mut self.engine.state().parallelism;
-        let Some(first) = messages.first().filter(|_| readers.readers > 1) else { return };
+        if readers.readers <= 1 {
+            return;
+        }
+        let Some(first) = messages.first() else { return };
         if readers.is_newly_capped(messages.len() >= self.size.get() as usize, first.age(), Instant::now()) {
             tracing::warn!(
                 queue = &*self.engine.queue,

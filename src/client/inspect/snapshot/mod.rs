@@ -68,7 +68,6 @@ pub struct Snapshot {
     pub(crate) pump_dialogs: Vec<PumpDialogs>,
     pub(crate) pump_pairs: Vec<PumpPair>,
     pub(crate) slot_dialogs: Vec<SlotDialogs>,
-    pub(crate) ended_lines: Vec<parts::EndedLines>,
     pub(crate) targets: Vec<Target>,
     pub(crate) failed_returns: Vec<FailedReturn>,
     /// The transmission queue.

@@ -31,13 +31,13 @@ impl Target {
         self.rule.starts_with("separate")
     }
 
-    pub(crate) fn is_unknown(&self) -> bool {
+    pub(crate) fn is_separate_by_default(&self) -> bool {
         self.rule == "unknown"
     }
 
-    /// Whether its reader is known to keep the messages of a shared dialog.
-    pub(crate) fn has_safe_reader(&self) -> bool {
-        matches!(self.rule.as_str(), "shared by record" | "shared by upgrade")
+    /// Whether the library's keys still share dialogs, although other messages do not.
+    pub(crate) fn is_separate_for_now(&self) -> bool {
+        self.rule == "separate for now"
     }
 
     /// Whether a user has decided, with `ssbroker.set_target`.
@@ -457,15 +457,11 @@ parts! {
         repeat_seconds: Option<i64>,
     }
 
-    /// The pump's dialogs between two services. The shared and keyed ones include examples that others have ended.
-    PumpPair { from_service: String, service: String, shared: i64, keyed: i64, separate: i64, }
+    /// The pump's dialogs between two services. The shared ones include examples that others have ended.
+    PumpPair { from_service: String, service: String, shared: i64, separate: i64, }
 
-    /// The library's shared dialogs between two services. The target has ended `ended` of them after several messages,
-    /// and `ended_single` after one.
-    SlotDialogs { service: i32, far_service: String, ended: i64, ended_single: i64, }
-
-    /// A target that has ended a dialog on which `send --lines` had sent several messages.
-    EndedLines { far_service: String, }
+    /// The library's shared dialogs between two services. The target has ended `ended` of them after several messages.
+    SlotDialogs { service: i32, far_service: String, ended: i64, }
 
     /// A group of the pump's working dialogs. The retired ones only stay open for replies.
     PumpDialogs { service: i32, contract: i32, far_service: String, far_broker: Option<String>, retired: i64, }

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use super::super::queue::DROPPED_MONITOR;
 use super::{Contents, FORM, Queue, Snapshot, unreadable};
 use crate::client::connect::SessionPool;
-use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::error::{Error, ErrorKind, Result, UPGRADE_ADVICE, server_codes};
 use crate::client::statements::slots::targets;
 use crate::client::statements::{
     BLOCKED_BY_LOCK, Statement, failures, jobs, setup_tables, snapshot as texts, stranded, watches,
@@ -45,7 +45,8 @@ pub(crate) async fn snapshot(
     }
     if seen.server.has_pump {
         taking.rejections(&seen.server.database, None).await?;
-        taking.procedure(watches::UNREAD_ERRORS).await?;
+        let (parts, call) = watches::UNREAD_ERRORS;
+        taking.procedure(parts, call).await?;
         taking.behind_kept_errors(&seen).await?;
     }
 
@@ -109,7 +110,7 @@ pub(crate) async fn of_queue(sessions: &SessionPool, database: &str, queue: &Que
         taking.rejections(database, Some(queue.id)).await?;
     }
     if queue.schema.eq_ignore_ascii_case(watches::WATCH_SCHEMA) {
-        taking.procedure((watches::WATCH_STATES.0, &watches::state_of_queue(database, &queue.name))).await?;
+        taking.procedure(watches::WATCH_STATES.0, &watches::state_of_queue(database, &queue.name)).await?;
     }
     taking.snapshot()
 }
@@ -300,26 +301,26 @@ impl<'a> Taking<'a> {
 
     /// Reads the messages that wait for the pump, or that would if the database had one.
     async fn pump(&mut self, seen: &Snapshot) -> Result<()> {
-        if seen.server.reads_pump_state {
-            return self.procedure(watches::PUMP_STATE).await;
-        }
         if seen.server.has_pump {
-            self.several(watches::PUMP_1).await?;
+            let (parts, call) = watches::PUMP_STATE;
+            self.procedure(parts, call).await?;
+        }
+        if seen.server.reads_pump_state {
+            return Ok(());
         }
         self.several(&[("overdue", &watches::overdue(&seen.server.database))]).await
     }
 
     async fn targets(&mut self) -> Result<()> {
-        self.procedure((targets::STATE_PARTS, targets::state())).await
+        self.procedure(targets::STATE_PARTS, targets::state()).await
     }
 
     async fn watches(&mut self, seen: &Snapshot) -> Result<()> {
-        if seen.server.reads_watch_states {
-            return self.procedure(watches::WATCH_STATES).await;
+        if seen.server.has_pump {
+            let (parts, call) = watches::WATCH_STATES;
+            self.procedure(parts, call).await?;
         }
-        let (part, query) = watches::WATCHES_1;
-        let if_present = format!("IF SCHEMA_ID(N'ssbroker_watch') IS NOT NULL {query}");
-        if seen.server.has_pump { self.several(&[(part, &if_present)]).await } else { Ok(()) }
+        Ok(())
     }
 
     async fn installed(&mut self, database: &str) -> Result<()> {
@@ -355,7 +356,7 @@ impl<'a> Taking<'a> {
     }
 
     /// Reads parts from the result sets of one call.
-    async fn procedure(&mut self, (parts, call): (&[&str], &str)) -> Result<()> {
+    async fn procedure(&mut self, parts: &[&str], call: &str) -> Result<()> {
         match self.execute(&Statement::look_in_english(call)).await? {
             Ok(results) => {
                 for (part, set) in parts.iter().zip(results.sets()) {
@@ -372,6 +373,9 @@ impl<'a> Taking<'a> {
         let mut reason = error.server().map(|error| error.message.clone()).unwrap_or_default();
         if error.is_lock_timeout() {
             reason = format!("{reason} ({BLOCKED_BY_LOCK})");
+        }
+        if error.advises_upgrade() || error.server_number() == Some(server_codes::PROCEDURE_UNKNOWN) {
+            reason = format!("{reason} ({UPGRADE_ADVICE})");
         }
         let is_denied = error.kind() == ErrorKind::PermissionDenied;
         self.unread.push(serde_json::json!({ "part": what, "reason": reason, "is_denied": is_denied }));

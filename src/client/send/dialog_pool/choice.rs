@@ -5,8 +5,10 @@
 
 use std::time::Duration;
 
-use super::{Destination, Pool, Route};
-use crate::client::connect::Session;
+use super::destination::{Destination, Route};
+use super::pool::Pool;
+use super::rejection::{Caller, rejection};
+use crate::client::connect::{Declaration, Session};
 use crate::client::conversation::outcome::SendAnswer;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
@@ -16,17 +18,21 @@ use crate::client::statements::slots::rule::{self, Rule, RuleCheck, SHARING_FORB
 /// How long a pool relies on the rule that it has read.
 const MAX_RULE_AGE: Duration = Duration::from_secs(20);
 
-/// When the messages of a call share a dialog. Each variant shares in more cases than the one before.
+/// What the messages of a call need. No variant shares in fewer cases than the one before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sharing {
     /// The sender has asked for a dialog for each message.
     Never,
     /// No order is promised, so nothing is risked for it.
     IfShared,
-    /// They keep their order, unless the target is known to lose them that way.
-    UnlessSeparate,
+    /// The same for messages that were accepted earlier. They are never rejected, even if their dialogs then stay open.
+    Accepted,
+    /// The same for an unsent message, which has to return to its table if it fails again.
+    Resent,
     /// The caller relies on a single dialog.
     Required,
+    /// The same for the outbox, which gets other advice.
+    Outbox,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,27 +44,27 @@ pub(crate) enum Choice {
 }
 
 impl Sharing {
-    pub(crate) fn choose(self, rule: Rule) -> Choice {
+    fn choose(self, rule: Rule, declaration: Option<Declaration>) -> Choice {
+        let is_shared = match rule {
+            Rule::Shared => true,
+            Rule::SeparateBySetting => false,
+            Rule::SeparateForNow if self.needs_order() => true,
+            Rule::WithoutPump => declaration.is_some(),
+            _ => declaration == Some(Declaration::Always),
+        };
+        let would_stay_open = matches!(rule, Rule::Elsewhere | Rule::WithoutPump);
+
         match self {
-            _ if Some(rule) <= self.limit() => Choice::Share,
-            Self::Required => Choice::Reject,
-            _ => Choice::Separate,
+            Self::Never => Choice::Separate,
+            _ if is_shared => Choice::Share,
+            Self::Required | Self::Outbox => Choice::Reject,
+            Self::IfShared if would_stay_open => Choice::Reject,
+            Self::IfShared | Self::Accepted | Self::Resent => Choice::Separate,
         }
     }
 
-    /// The last rule under which the messages share a dialog.
-    fn limit(self) -> Option<Rule> {
-        match self {
-            Self::Never => None,
-            Self::IfShared => Some(Rule::Shared),
-            Self::UnlessSeparate => Some(Rule::Unknown),
-            Self::Required => Some(Rule::Separate),
-        }
-    }
-
-    /// Lets the server confirm [`Choice::Share`] in the request that sends.
-    pub(super) fn check(self, spec: &DialogSpec) -> Option<RuleCheck<'_>> {
-        self.limit().map(|limit| RuleCheck { spec, limit })
+    fn needs_order(self) -> bool {
+        self >= Self::Required
     }
 }
 
@@ -80,17 +86,54 @@ impl Pool {
         }
     }
 
+    /// A pool with an end-of-stream message has a target that ends a dialog only at that message.
+    fn declaration(&self, route: &Route) -> Option<Declaration> {
+        if self.end_of_stream.is_some() {
+            return Some(Declaration::Always);
+        }
+        self.sessions.declared_targets().get(route.target().as_str())
+    }
+
+    pub(super) fn choose(&self, route: &Route, sharing: Sharing, rule: Rule) -> Choice {
+        // The usual case takes no further lock.
+        let declaration = if rule == Rule::Shared { None } else { self.declaration(route) };
+        sharing.choose(rule, declaration)
+    }
+
     /// Chooses by the rule as it was last read. Call it before anything else of a send, because even the first scan may
     /// repair a dialog, and has to know whether the order matters.
     pub(super) fn last_choice(&self, route: &Route, sharing: Sharing) -> Choice {
         let rule = self.state().routes.target(route, |target| {
-            target.needs_order |= sharing == Sharing::Required;
+            target.needs_order |= sharing.needs_order();
             target.rule
         });
-        if rule == Rule::Separate {
-            self.warn_of_sharing(route);
-        }
-        sharing.choose(rule)
+        self.choose(route, sharing, rule)
+    }
+
+    pub(super) fn last_rule(&self, route: &Route) -> Rule {
+        self.state().routes.target(route, |target| target.rule)
+    }
+
+    /// Whether the pool itself has to look after a separate dialog, because no pump does.
+    pub(super) fn keeps_separate_dialog(&self, route: &Route, sharing: Sharing) -> bool {
+        sharing == Sharing::Resent && self.last_rule(route) == Rule::WithoutPump
+    }
+
+    /// Lets the server confirm [`Choice::Share`] in the request that sends.
+    pub(super) fn rule_check<'a>(&self, sharing: Sharing, spec: &'a DialogSpec) -> RuleCheck<'a> {
+        let declaration = self.declaration(&Route::of(spec));
+        RuleCheck::new(spec, |rule| sharing.choose(rule, declaration) == Choice::Share)
+    }
+
+    /// The error of [`Choice::Reject`].
+    pub(super) fn rejection(&self, route: &Route, sharing: Sharing, rule: Rule) -> Error {
+        let caller = match sharing {
+            Sharing::Outbox => Caller::Outbox,
+            Sharing::Required if self.sharing_without_key() == Sharing::Required => Caller::OrderedPool,
+            Sharing::Required => Caller::Key,
+            Sharing::Never | Sharing::IfShared | Sharing::Accepted | Sharing::Resent => Caller::Sender,
+        };
+        rejection(caller, route.target().as_str(), rule)
     }
 
     /// Whether the messages get a dialog each. If not, the request that sends them may [need a check](Self::needs_check).
@@ -112,12 +155,7 @@ impl Pool {
         }
 
         if choice == Choice::Reject {
-            return Err(Error::config(format!(
-                "nothing was sent: ssbroker.set_target has made {} separate, but a key, the outbox, and a pool of width 1 \
-                 or with an end of stream need a shared dialog; send without them, or call the procedure ssbroker.send, \
-                 which keeps the order of a key",
-                route.spec(&self.options).to
-            )));
+            return Err(self.rejection(route, sharing, self.last_rule(route)));
         }
         Ok(choice == Choice::Separate)
     }
@@ -128,7 +166,7 @@ impl Pool {
             && (sharing == Sharing::Never || !self.is_rule_old(route))
     }
 
-    /// Whether a request that is about to share needs a [check](Sharing::check). Another call may have just read a new rule,
+    /// Whether a request that is about to share needs a [check](Self::rule_check). Another call may have just read a new rule,
     /// so the age comes first.
     pub(super) fn needs_check(&self, route: &Route, sharing: Sharing) -> bool {
         self.is_rule_old(route) || self.last_choice(route, sharing) != Choice::Share
@@ -143,12 +181,7 @@ impl Pool {
     /// Reads the rule with a request of its own.
     pub(super) async fn read_rule(&self, session: &mut Session, route: &Route) -> Result<()> {
         self.require_same_database(session).await?;
-        let spec = route.spec(&self.options);
-        let results = session
-            .execute(&rule::reader_of_service(spec.to.as_str(), spec.broker_instance.as_deref()))
-            .await?;
-        let missing = || Error::new(ErrorKind::Protocol, "the server did not return the rule for a target");
-        self.note_rule(route, Rule::from_row(results.first_row().ok_or_else(missing)?)?);
+        self.note_rule(route, ask_for_rule(session, &route.spec(&self.options)).await?);
         Ok(())
     }
 
@@ -178,37 +211,65 @@ impl Pool {
             target.rule = rule;
             target.rule_read = Some(Instant::now());
         });
-        if rule == Rule::Separate {
-            self.warn_of_sharing(route);
-        }
     }
 
-    /// Whether the pending messages of a dialog that is over each need a new one. A pending message does not show its key.
-    /// So they stay together and in order, unless that is known to lose them or this pool has promised no order.
+    /// Whether the pending messages of a dialog that is over each need a new one. A pending message does not show its key,
+    /// and another process may have declared the target. So they stay together and in order, unless there are signs that
+    /// the reader ends dialogs. Even then they do while this pool's keys may share one.
     pub(super) fn resends_separately(&self, route: &Route, has_peer_ended: bool) -> bool {
-        self.end_of_stream.is_none()
-            && self.state().routes.target(route, |target| {
-                let sharing = if has_peer_ended && !target.needs_order {
-                    Sharing::UnlessSeparate
-                } else {
-                    Sharing::Required
-                };
-                sharing.choose(target.rule) != Choice::Share
-            })
+        let (rule, needs_order) =
+            self.state().routes.target(route, |target| (target.rule, target.needs_order));
+        let may_end = has_peer_ended
+            || matches!(rule, Rule::SeparateByProcedure | Rule::SeparateByEnd | Rule::SeparateBySetting);
+        let sharing = if needs_order { Sharing::Required } else { Sharing::Accepted };
+        self.end_of_stream.is_none() && may_end && self.choose(route, sharing, rule) != Choice::Share
     }
+}
 
-    /// Warns once if this pool has to share dialogs to a target that is separate.
-    fn warn_of_sharing(&self, route: &Route) {
-        let is_news = self.state().routes.target(route, |target| {
-            target.needs_order && !std::mem::replace(&mut target.has_warned_of_sharing, true)
-        });
-        if is_news {
-            tracing::warn!(
-                service = %route.spec(&self.options).to,
-                "this target is separate, but messages with a key still share a dialog, as do the outbox and a pool of \
-                 width 1 or with an end of stream; they are lost if the target ends that dialog, so send them with the \
-                 procedure ssbroker.send, or mark a target that keeps its dialogs as shared with ssbroker.set_target"
+pub(super) async fn ask_for_rule(session: &mut Session, spec: &DialogSpec) -> Result<Rule> {
+    let statement = rule::reader_of_service(spec.to.as_str(), spec.broker_instance.as_deref());
+    let results = session.execute(&statement).await?;
+    let missing = || Error::new(ErrorKind::Protocol, "the server did not return the rule for a target");
+    Rule::from_row(results.first_row().ok_or_else(missing)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Choice::{Reject, Separate, Share};
+    use super::*;
+
+    #[test]
+    fn a_target_is_shared_only_by_a_setting_a_record_or_a_declaration() {
+        // The choices without a key, for an accepted message, and with a key.
+        let table = [
+            (Rule::Shared, [Share, Share, Share]),
+            (Rule::SeparateForNow, [Separate, Separate, Share]),
+            (Rule::SeparateByDefault, [Separate, Separate, Reject]),
+            (Rule::SeparateByProcedure, [Separate, Separate, Reject]),
+            (Rule::SeparateByEnd, [Separate, Separate, Reject]),
+            (Rule::SeparateBySetting, [Separate, Separate, Reject]),
+            (Rule::Elsewhere, [Reject, Separate, Reject]),
+            (Rule::WithoutPump, [Reject, Separate, Reject]),
+        ];
+        for (rule, undeclared) in table {
+            let choices = |declaration| {
+                [Sharing::IfShared, Sharing::Accepted, Sharing::Required]
+                    .map(|it| it.choose(rule, declaration))
+            };
+            let shared_if = |is_shared| if is_shared { [Share; 3] } else { undeclared };
+
+            assert_eq!(choices(None), undeclared, "{rule:?}");
+            assert_eq!(
+                choices(Some(Declaration::WithoutPump)),
+                shared_if(rule == Rule::WithoutPump),
+                "{rule:?}"
             );
+            assert_eq!(
+                choices(Some(Declaration::Always)),
+                shared_if(rule != Rule::SeparateBySetting),
+                "{rule:?}"
+            );
+            assert_eq!(Sharing::Never.choose(rule, Some(Declaration::Always)), Separate);
         }
     }
 }

@@ -116,6 +116,10 @@ impl Destination {
 }
 
 impl Route {
+    pub(super) fn target(&self) -> &ServiceName {
+        &self.to
+    }
+
     /// A number for the route that is the same in every process.
     pub(super) fn number(&self) -> i64 {
         let contract = self.contract.as_ref().map_or("", |contract| contract.as_str());
@@ -141,26 +145,9 @@ impl Route {
         ]
     }
 
-    /// Makes the spec of an endpoint describe the route with this number, if it can. An endpoint shows the contract
-    /// DEFAULT although the route names none, and shows any broker instance that has acknowledged a message.
-    pub(super) fn restore_names(number: i64, spec: &mut DialogSpec) {
-        let shown = Self::of(spec);
-        for contract in [&shown.contract, &None] {
-            for broker_instance in [shown.broker_instance.clone(), None] {
-                let route = Self { contract: contract.clone(), broker_instance, ..shown.clone() };
-                if route.number() == number {
-                    spec.contract = route.contract;
-                    spec.broker_instance = route.broker_instance;
-                    return;
-                }
-            }
-        }
-    }
-
-    /// Whether dialogs with this spec belong to the route.
+    /// Whether dialogs with this spec belong to the route. A spec from the catalog spells out the default contract.
     pub(super) fn describes(&self, spec: &DialogSpec) -> bool {
-        (&self.from, &self.to, &self.contract, &self.broker_instance)
-            == (&spec.from, &spec.to, &spec.contract, &spec.broker_instance)
+        self.to == spec.to && self.identity() == Self::of(spec).identity()
     }
 
     pub(super) fn spec(&self, options: &PoolOptions) -> DialogSpec {
@@ -176,7 +163,7 @@ impl Route {
 /// How a dialog pool behaves.
 #[derive(Clone, Debug)]
 pub struct PoolOptions {
-    width: Option<usize>,
+    width: usize,
     pub(super) limits: UseLimits,
     pub(super) end_of_stream: Option<MessageTypeName>,
     pub(super) encryption: bool,
@@ -186,7 +173,6 @@ pub struct PoolOptions {
     pub(super) leave_unknown_pending: bool,
     pub(super) require_enabled: bool,
     pub(super) rate: Option<Rate>,
-    pub(super) shared: Option<String>,
     pub(super) place_timeout: Duration,
     pub(super) close_timeout: Duration,
     pub(super) max_destinations: usize,
@@ -206,7 +192,7 @@ pub(crate) const DEFAULT_CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 impl Default for PoolOptions {
     fn default() -> Self {
         Self {
-            width: None,
+            width: 16,
             limits: UseLimits::default(),
             end_of_stream: None,
             encryption: false,
@@ -216,7 +202,6 @@ impl Default for PoolOptions {
             leave_unknown_pending: false,
             require_enabled: false,
             rate: None,
-            shared: None,
             place_timeout: DEFAULT_SLOT_TIMEOUT,
             close_timeout: DEFAULT_CLOSE_TIMEOUT,
             max_destinations: MAX_DESTINATIONS,
@@ -225,8 +210,7 @@ impl Default for PoolOptions {
 }
 
 impl PoolOptions {
-    /// The number of parallel dialogs for each destination, not counting its key; at least 1. Default: 16, and
-    /// 4 in a [shared](Self::shared) pool.
+    /// The number of parallel dialogs for each destination, not counting its key; at least 1. Default: 16.
     ///
     /// A queue gives each dialog to one reader at a time, so this is also how many handlers can work on the
     /// pool's messages at once. It decides which dialog a key has, so give all processes the same width.
@@ -242,7 +226,7 @@ impl PoolOptions {
     /// ```
     #[must_use]
     pub fn width(mut self, dialogs: usize) -> Self {
-        self.width = Some(dialogs.max(1));
+        self.width = dialogs.max(1);
         self
     }
 
@@ -352,31 +336,10 @@ impl PoolOptions {
         self
     }
 
-    /// Keeps the dialogs in the table of `sql/06-shared-pool.sql` under this name, so that several processes
-    /// share them. All must give the same width: it decides which slot a key has, and sending fails with
-    /// `Config` where the table has more slots. At most 64 characters.
-    ///
-    /// Each call claims a slot for its transaction and costs two more round trips. Claims end with their
-    /// connection, so a process that dies leaves nothing behind. Default: not shared.
-    ///
-    /// A consumer does not recognise these dialogs as shared. So a handler that ends its conversation can delete the
-    /// messages that arrive at that moment. `ssbroker reroute` also cannot see whether their senders have named a broker
-    /// instance.
-    #[must_use]
-    #[deprecated(
-        since = "0.6.0",
-        note = "use a default pool, which also shares its dialogs between processes"
-    )]
-    pub fn shared(mut self, name: impl Into<String>) -> Self {
-        self.shared = Some(name.into());
-        self
-    }
-
     /// How long a call waits for a free slot before it fails with
     /// [`ErrorKind::PoolExhausted`](crate::client::ErrorKind::PoolExhausted). A batch that has sent through a
     /// slot, or had its dialog repaired, keeps the slot until it is committed or returned. So do not wait
-    /// for that slot while you hold the batch. Default: 60 seconds. In a shared pool, the broker's command
-    /// timeout also limits the wait.
+    /// for that slot while you hold the batch. Default: 60 seconds.
     #[must_use]
     pub fn place_timeout(mut self, timeout: Duration) -> Self {
         self.place_timeout = timeout;
@@ -392,9 +355,9 @@ impl PoolOptions {
         self
     }
 
-    /// The width. The default of a shared pool cannot change, because its table has that many rows.
+    /// The number of slots of each route.
     pub(super) fn slots(&self) -> usize {
-        self.width.unwrap_or(if self.shared.is_some() { 4 } else { 16 })
+        self.width
     }
 
     /// Validates the options. Usage limits need an end-of-stream message that asks the target to end the dialog, or
@@ -409,13 +372,7 @@ impl PoolOptions {
         if self.rate.is_some_and(|rate| !(rate.per_second.is_finite() && rate.per_second > 0.0)) {
             return Err(Error::config("a rate must be above 0 messages a second"));
         }
-        match &self.shared {
-            Some(name) if name.is_empty() || name.encode_utf16().count() > 64 => Err(Error::config(format!(
-                "the name of a shared pool has 1 to 64 characters, not {}",
-                name.encode_utf16().count()
-            ))),
-            _ => Ok(()),
-        }
+        Ok(())
     }
 }
 
@@ -432,31 +389,10 @@ mod tests {
     }
 
     #[test]
-    #[expect(deprecated, reason = "it covers the pool in a table")]
-    fn a_rate_and_a_shared_name_are_checked() {
+    fn a_rate_must_be_above_zero() {
         assert!(PoolOptions::default().rate(0.5, 0).check().is_ok());
         assert!(PoolOptions::default().rate(0.0, 1).check().is_err());
         assert!(PoolOptions::default().rate(f64::NAN, 1).check().is_err());
-        assert!(PoolOptions::default().shared("").check().is_err());
-        assert!(PoolOptions::default().shared("x".repeat(64)).check().is_ok());
-    }
-
-    fn is_restored(route: &Route, of_endpoint: &DialogSpec) -> bool {
-        let mut spec = of_endpoint.clone();
-        Route::restore_names(route.number(), &mut spec);
-        route.describes(&spec)
-    }
-
-    #[test]
-    fn the_number_of_a_route_restores_its_names() {
-        let plain = Destination::new("//t/a", "//t/b").unwrap();
-        let named = plain.clone().broker_instance("i").contract("//t/c").unwrap();
-        let mut spec = named.route.spec(&PoolOptions::default());
-        assert!(is_restored(&named.route, &spec));
-        let unnamed = plain.clone().contract("//t/c").unwrap();
-        assert!(is_restored(&unnamed.route, &spec));
-        spec.contract = Some(ContractName::new("DEFAULT").unwrap());
-        assert!(is_restored(&plain.route, &spec));
     }
 
     #[test]

@@ -1,15 +1,17 @@
 //! The request before a pool's first send to a destination. It checks the destination, reads the validations that the
 //! send would otherwise ask for, and notes from when on `flush` counts messages.
 //!
-//! Sending works without it, and `flush` can then only report more.
+//! Sending works if it fails, and `flush` can then only report more. But if it finds that ssbroker's objects are
+//! outdated, each send fails until they are upgraded.
 
-use super::{Pool, Route};
-use crate::client::connect::Session;
+use super::destination::Route;
+use super::pool::Pool;
+use crate::client::connect::{Connection as _, Session, SessionPool};
 use crate::client::conversation::validation::validation_in;
-use crate::client::error::Result;
+use crate::client::error::{Error, Result};
 use crate::client::send::destination_check::{self, DestinationCheck, incomplete};
-use crate::client::statements::{DialogSpec, precheck};
-use crate::client::values::MessageTypeName;
+use crate::client::statements::{DialogSpec, outdated, precheck};
+use crate::client::values::{MessageTypeName, Row};
 
 impl Pool {
     /// A check whose caller stopped waiting is not repeated. A slow one would otherwise fail every send with a shorter timeout.
@@ -50,6 +52,28 @@ impl Pool {
         Some(check)
     }
 
+    /// Fails if the last check has found outdated objects.
+    pub(super) fn require_current_objects(&self, session: &Session) -> Result<()> {
+        if self.state().has_outdated_objects {
+            return Err(Error::outdated_objects(session.database()));
+        }
+        Ok(())
+    }
+
+    /// Like [`require_current_objects`](Self::require_current_objects), but it first asks the server again, so that a
+    /// running pool notices the upgrade.
+    pub(super) async fn check_objects_again(&self, sessions: &SessionPool) -> Result<()> {
+        let mut session = sessions.get().await?;
+        let results = session.execute(&outdated::is_outdated()).await?;
+        self.note_objects(results.first_row().ok_or_else(incomplete)?)?;
+        self.require_current_objects(&session)
+    }
+
+    fn note_objects(&self, row: &Row) -> Result<()> {
+        self.state().has_outdated_objects = row.get::<i32>("is_outdated")? == 1;
+        Ok(())
+    }
+
     /// Call it before a send that checks no destination, such as the repair of another process's dialog.
     pub(super) async fn read_clock_once(&self, session: &mut Session) -> Result<()> {
         let is_first = !self.state().may_have_sent;
@@ -70,6 +94,7 @@ impl Pool {
         }
 
         let limits = limits.rows().first().ok_or_else(incomplete)?;
+        self.note_objects(limits)?;
         self.state().note_first_send(limits.get("since")?);
         if self.state().unsent.last_id.is_none() {
             self.note_last_unsent(limits)?;

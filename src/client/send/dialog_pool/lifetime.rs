@@ -3,7 +3,8 @@
 //! The Error message of an expired dialog overtakes its unread messages. A hand-written reader usually ends the
 //! conversation at an Error, which deletes them. ssbroker's own consumers read them first.
 
-use super::{Pool, Route};
+use super::destination::Route;
+use super::pool::Pool;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::statements::slots::rule;

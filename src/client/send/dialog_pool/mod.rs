@@ -4,8 +4,9 @@
 //! processes find the same dialog for a slot. Within a process, one call at a time has the *lease* of a slot, as the
 //! server's lock on the conversation would force anyway.
 //!
+//! - `pool.rs` is what the clones of a pool share. The parts below add their methods to it.
 //! - `send.rs` leases a slot, sends on its dialog and retries. Start there.
-//! - `choice.rs` decides whether messages share a dialog.
+//! - `choice.rs` decides whether messages share a dialog, and `rejection.rs` words the error if they can be sent in no way.
 //! - `separate.rs` gives each message a dialog of its own, for targets that cannot share one.
 //! - `own_dialog.rs` applies both to a dialog that is in no slot.
 //! - `first_send.rs` checks a new destination.
@@ -24,7 +25,7 @@
 //!
 //! Retiring lets the *target end first*: the pool sends the end-of-stream message, the target's program ends the
 //! conversation, its EndDialog arrives on our reply queue, and the reader of that queue ends our side and notifies the
-//! pool with [`DialogPool::on_end_dialog`]. Ending first ourselves would lose delivery errors and keep the target's
+//! pool with [`DialogPool::on_error`]. Ending first ourselves would lose delivery errors and keep the target's
 //! endpoint until the end of its lifetime (specification section 3.6).
 #![warn(clippy::match_bool, clippy::needless_for_each)]
 
@@ -35,7 +36,9 @@ mod first_send;
 mod lifetime;
 mod own_dialog;
 mod pace;
+mod pool;
 mod queue;
+mod rejection;
 mod repair;
 mod send;
 mod separate;
@@ -44,26 +47,24 @@ mod state;
 mod transaction;
 mod visibility;
 
-use std::any::Any;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Notify;
-
-use super::delivery_status;
-use crate::client::connect::SessionPool;
-use crate::client::conversation::errors::ErrorKeeper;
+use self::choice::Choice;
+use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation::outcome::SendOutcome;
-use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::{Continuation, Instant, SharedTasks, continue_in_task};
+use crate::client::error::Result;
+use crate::client::runtime::Instant;
 use crate::client::statements::DialogSpec;
-use crate::client::values::{Backoff, ConversationHandle, MessageTypeName, OutgoingMessage};
+use crate::client::statements::slots::rule::Rule;
+use crate::client::values::{ConversationHandle, OutgoingMessage};
 
-pub(crate) use choice::{Choice, Sharing};
 pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_SLOT_TIMEOUT, Route};
 pub use destination::{Destination, PoolOptions};
 pub(crate) use own_dialog::OwnDialog;
+pub(crate) use pool::Attachment;
+pub(crate) use queue::SendContinuation;
 pub use repair::Repair;
 pub(crate) use repair::report_received_ends;
 pub(crate) use send::MAX_ATTEMPTS;
@@ -75,23 +76,10 @@ pub(crate) use transaction::{
     Attempt, DialogHold, LockOrder, NotSent, RowWork, SlotMessages, TransactionSession, commit_with,
 };
 
-use closing::{Goal, Presence, Selection, close};
-use queue::{Admission, CallQueue};
-use send::{Sent, pause};
-use slots::{HiddenServices, Lease, SharedTable, Slot, SlotInUse, SlotLock, Slots, groups};
-use state::{AsideReason, Dialogs, State};
-
-/// The initial and the maximum interval at which draining and closing poll for pending messages.
-const PENDING_CHECKS: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
-
-/// How long the last such check, and ending the dialogs after it, may continue after the timeout has expired.
-const LAST_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Type-erased data that a higher layer of the broker stores with its pools. That layer knows the type.
-pub(crate) type Attachment = Arc<dyn Any + Send + Sync>;
-
-/// Controls the task in which a send continues.
-pub(crate) type SendContinuation = Continuation<Result<Vec<SendOutcome>>>;
+use closing::{Goal, Selection, close};
+use pool::Pool;
+use queue::Admission;
+use rejection::Caller;
 
 /// A pool of dialogs; clones share it. Made by [`Broker::dialog_pool`](crate::Broker::dialog_pool).
 ///
@@ -110,25 +98,6 @@ pub struct DialogPool {
     inner: Arc<Pool>,
 }
 
-/// What the clones of a pool share.
-pub(crate) struct Pool {
-    sessions: SessionPool,
-    options: PoolOptions,
-    end_of_stream: Option<OutgoingMessage>,
-    state: Mutex<State>,
-    presence: Presence,
-    errors: ErrorKeeper,
-    /// Held by the call that forgets unused routes.
-    forgetting: tokio::sync::Mutex<()>,
-    /// Held by the first of the calls that wait for the rate limit.
-    pacing: tokio::sync::Mutex<()>,
-    /// The running trials of a message type. Each returns the error of a wrong type as a value.
-    prechecks: SharedTasks<(Route, MessageTypeName), Result<Option<Error>>>,
-    /// Notified when the peer has ended a dialog.
-    ended: Notify,
-    attachment: Attachment,
-}
-
 impl DialogPool {
     pub(crate) fn new(sessions: SessionPool, options: PoolOptions, attachment: Attachment) -> Result<Self> {
         options.check()?;
@@ -138,6 +107,25 @@ impl DialogPool {
     /// Returns true at the first call only.
     pub(super) fn begin_delay_check(&self) -> bool {
         !std::mem::replace(&mut self.inner.state().has_checked_delays, true)
+    }
+
+    /// Rejects a delayed message that nothing could send when it is due. With the pump, its trigger does that.
+    pub(super) async fn check_delay(&self, session: &mut Session, destination: &Destination) -> Result<()> {
+        let inner = &self.inner;
+        let sharing = inner.sharing(destination);
+        let has_found_pump = inner.state().has_found_pump;
+        if has_found_pump || inner.choose(&destination.route, sharing, Rule::WithoutPump) != Choice::Reject {
+            return Ok(());
+        }
+
+        let rule = choice::ask_for_rule(session, &self.spec_of(destination)).await?;
+        if rule == Rule::WithoutPump {
+            return Err(rejection::rejection(Caller::Delay, destination.route.target().as_str(), rule));
+        }
+        let mut state = inner.state();
+        state.has_found_pump = true;
+        state.has_checked_delays = true;
+        Ok(())
     }
 
     /// Records that this pool sends the delayed messages, so that the database needs no pump.
@@ -155,41 +143,7 @@ impl DialogPool {
     }
 
     fn with_checked(sessions: SessionPool, options: PoolOptions, attachment: Attachment) -> Self {
-        let empty = |message_type: MessageTypeName| OutgoingMessage::new(message_type, Vec::new());
-        let inner = Pool {
-            presence: Presence::new(sessions.clone()),
-            errors: ErrorKeeper::default(),
-            sessions,
-            end_of_stream: options.end_of_stream.clone().map(empty),
-            state: Mutex::new(State::new(&options, Instant::now())),
-            options,
-            forgetting: tokio::sync::Mutex::default(),
-            pacing: tokio::sync::Mutex::default(),
-            prechecks: SharedTasks::default(),
-            ended: Notify::new(),
-            attachment,
-        };
-        Self { inner: Arc::new(inner) }
-    }
-
-    /// Sends messages as [`Sender::send_all`](crate::Sender::send_all) does.
-    ///
-    /// # Errors
-    /// As that function.
-    #[deprecated(since = "0.6.0", note = "use `pool.sender(from, to).send_all(messages)`")]
-    #[doc(hidden)]
-    pub async fn send(
-        &self,
-        destination: &Destination,
-        messages: &[OutgoingMessage],
-    ) -> Result<Vec<SendOutcome>> {
-        let pool = self.clone();
-        let destination = destination.clone();
-        let messages = messages.to_vec();
-        continue_in_task(
-            |continuation| async move { pool.send_now(&destination, &messages, &continuation).await },
-        )
-        .await
+        Self { inner: Arc::new(Pool::new(sessions, options, attachment)) }
     }
 
     pub(super) async fn send_now(
@@ -221,9 +175,6 @@ impl DialogPool {
         let sharing = self.inner.sharing(destination);
         loop {
             let is_separate = self.inner.is_known_separate(&destination.route, sharing);
-            if self.inner.options.shared.is_some() && !is_separate {
-                return send_alone(None).await;
-            }
             match queue::admit(&self.inner, destination, is_separate, messages, continuation).await? {
                 Admission::Shared(outcome) => return Ok(vec![outcome]),
                 Admission::Turn(turn) => return send_alone(turn.slot).await,
@@ -238,7 +189,7 @@ impl DialogPool {
     /// This sends no request, so any pending messages of the conversation are lost when our side ends. That is correct
     /// for a retired dialog, which the target ended after its last message; for others use
     /// [`on_error`](Self::on_error).
-    pub fn on_end_dialog(&self, conversation: ConversationHandle) -> bool {
+    pub(crate) fn on_end_dialog(&self, conversation: ConversationHandle) -> bool {
         let is_known = self.inner.state().dialogs.peer_ended(conversation);
         if is_known {
             self.inner.ended.notify_waiters();
@@ -246,64 +197,18 @@ impl DialogPool {
         is_known
     }
 
-    /// The dialogs that were retired and that the target has not ended yet.
-    #[must_use]
-    pub fn retiring(&self) -> Vec<ConversationHandle> {
-        self.inner.state().dialogs.retiring().map(|each| each.dialog).collect()
-    }
-
     /// Waits until the target has ended every retired dialog, as far as
     /// [`on_end_dialog`](Self::on_end_dialog) has been called for them. Bound it with a timeout. Dropping the
     /// future changes nothing.
-    pub async fn drained(&self) {
+    pub(crate) async fn drained(&self) {
         loop {
             let ended = self.inner.ended.notified();
             tokio::pin!(ended);
             ended.as_mut().enable();
-            if self.retiring().is_empty() {
+            if self.stats().retiring == 0 {
                 return;
             }
             ended.await;
-        }
-    }
-
-    /// Waits until no message sent on the pool's dialogs is pending any more.
-    ///
-    /// A message is delivered when it is in the target's queue. The server does not report that, so the pool
-    /// polls, at first every 10 ms and later every 500 ms.
-    ///
-    /// # Errors
-    /// [`PendingUnknown`](ErrorKind::PendingUnknown) when this login may not know; `Transient` when messages
-    /// are still pending after `timeout`, naming how many; `Timeout` two seconds later if the server does not answer.
-    /// Dropping the future changes nothing.
-    #[deprecated(
-        since = "0.6.0",
-        note = "use `flush`, and set its time limit with `PoolOptions::close_timeout`"
-    )]
-    #[doc(hidden)]
-    pub async fn drain(&self, timeout: Duration) -> Result<()> {
-        within(timeout, self.poll_until_drained(timeout)).await
-    }
-
-    async fn poll_until_drained(&self, timeout: Duration) -> Result<()> {
-        let started = Instant::now();
-        let mut checks = 0;
-        loop {
-            let pause = PENDING_CHECKS.longest(checks);
-            let dialogs = self.inner.state().dialogs.alive();
-            let pending =
-                delivery_status::count_pending(&mut *self.inner.sessions.get().await?, &dialogs).await?;
-            if pending == 0 {
-                return Ok(());
-            }
-            if started.elapsed() + pause > timeout {
-                return Err(Error::new(
-                    ErrorKind::Transient,
-                    format!("{pending} messages were not delivered within {timeout:?}"),
-                ));
-            }
-            tokio::time::sleep(pause).await;
-            checks += 1;
         }
     }
 
@@ -311,13 +216,6 @@ impl DialogPool {
     #[must_use]
     pub fn stats(&self) -> PoolStats {
         self.inner.state().dialogs.stats(self.inner.options.overdue_after, Instant::now())
-    }
-
-    /// How many dialogs probably stay behind on the server; see [`PoolStats::leaked`].
-    #[must_use]
-    #[deprecated(since = "0.6.0", note = "use `stats().leaked`")]
-    pub fn leaked(&self) -> u64 {
-        self.stats().leaked
     }
 
     /// Closes every dialog without deleting a message. With an end-of-stream message it sends that, and the
@@ -330,9 +228,9 @@ impl DialogPool {
     /// unread replies are not an error. Dialogs to the same destinations that a stopped program left open are closed
     /// too.
     ///
-    /// The pool may be used afterwards. Dialogs stay open while another running pool sends to their destination,
-    /// and so do those of a [shared](PoolOptions::shared) pool. Messages on the next dialog can overtake those that
-    /// the target has not handled yet, so a service that will start again should call [`flush`](Self::flush) instead.
+    /// The pool may be used afterwards. Dialogs stay open while another running pool sends to their destination.
+    /// Messages on the next dialog can overtake those that the target has not handled yet, so a service that will start
+    /// again should call [`flush`](Self::flush) instead.
     /// Only a pool with an end-of-stream message has to be closed at shutdown, because no later pool uses its dialogs.
     ///
     /// After its first poll, this call continues until it finishes or is dropped, so it never leaves a send waiting for
@@ -367,8 +265,7 @@ impl DialogPool {
     }
 
     /// Closes the dialogs on which nothing was sent for `idle`, as [`close`](Self::close) does, for example
-    /// after a peak. It ignores dialogs that are in use, or that another running pool may use. The dialogs of a shared
-    /// pool stay.
+    /// after a peak. It ignores dialogs that are in use, or that another running pool may use.
     ///
     /// # Errors
     /// As [`close`](Self::close), but it repeats its report of unsent messages until `flush` or `close` has reported them.
@@ -407,28 +304,4 @@ impl fmt::Debug for DialogPool {
             .field("stats", &self.stats())
             .finish()
     }
-}
-
-impl Pool {
-    /// Do not call it again while the guard lives, for example within the same expression.
-    fn state(&self) -> MutexGuard<'_, State> {
-        held(&self.state)
-    }
-}
-
-/// Ends a call that waits up to `timeout` for delivery, even if the server is down or silent.
-async fn within<T>(timeout: Duration, waiting: impl Future<Output = Result<T>>) -> Result<T> {
-    let limit = timeout.saturating_add(LAST_CHECK_TIMEOUT);
-    tokio::time::timeout(limit, Box::pin(waiting)).await.unwrap_or_else(|_elapsed| {
-        let text = format!(
-            "checking that the messages are delivered took longer than {limit:?}; the server is unreachable or slow, \
-             or a dialog is locked. No message is lost"
-        );
-        Err(Error::new(ErrorKind::Timeout, text))
-    })
-}
-
-/// Locks a mutex, ignoring poisoning. Hold the guard only for one update or lookup.
-fn held<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

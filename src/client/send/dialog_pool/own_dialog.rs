@@ -4,15 +4,19 @@
 
 use std::sync::Arc;
 
-use super::{Choice, DialogPool, Pool, Route, Sharing};
+use super::DialogPool;
+use super::choice::{Choice, Sharing};
+use super::destination::Route;
+use super::pool::Pool;
+use super::rejection::{Caller, rejection};
 use crate::client::conversation::{self, SendOutcome};
 use crate::client::error::Result;
 use crate::client::send::delivery_status::SeparateStatus;
 use crate::client::send::dialog::{DialogBuilder, rolled_back};
 use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
-use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage, new_lines_group};
+use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage};
 
-const SHARING: Sharing = Sharing::UnlessSeparate;
+const SHARING: Sharing = Sharing::IfShared;
 
 /// A dialog that begins with its first messages. Each send is one transaction, with an outcome for each message.
 pub(crate) struct OwnDialog {
@@ -26,7 +30,7 @@ pub(crate) struct OwnDialog {
 impl OwnDialog {
     /// All dialogs get the options of `dialog`, not those of the pool.
     pub(crate) fn new(pool: DialogPool, dialog: DialogBuilder) -> Result<Self> {
-        let group = new_lines_group();
+        let group = ConversationGroup::random();
         let spec = dialog.in_group(group).into_spec()?;
         Ok(Self { pool: pool.inner, route: Route::of(&spec), spec, group, conversation: None })
     }
@@ -37,12 +41,19 @@ impl OwnDialog {
     }
 
     /// Whether the target needs a dialog for each message. It sends nothing, so it can be repeated after any error.
+    ///
+    /// # Errors
+    /// `Config` if the messages can be sent in neither way.
     pub(crate) async fn must_separate(&self) -> Result<bool> {
         let Self { pool, route, .. } = self;
         if pool.is_rule_old(route) {
             pool.read_rule(&mut *pool.sessions.get().await?, route).await?;
         }
-        Ok(pool.last_choice(route, SHARING) == Choice::Separate)
+        match pool.last_choice(route, SHARING) {
+            Choice::Share => Ok(false),
+            Choice::Separate => Ok(true),
+            Choice::Reject => Err(rejection(Caller::Lines, self.spec.to.as_str(), pool.last_rule(route))),
+        }
     }
 
     /// Sends on the dialog. Returns `None` and sends nothing if the target has become separate.
@@ -52,8 +63,9 @@ impl OwnDialog {
         let answer = conversation::send_unless_locked(
             &mut session,
             Scope::Own,
-            (opening, LockWait::Unlimited),
-            SHARING.check(&self.spec),
+            opening,
+            LockWait::Unlimited,
+            Some(self.pool.rule_check(SHARING, &self.spec)),
             &Vec::from_iter(messages),
         )
         .await;

@@ -7,7 +7,7 @@ use std::task::Poll;
 use tokio::task::unconstrained;
 use tokio::time::{Sleep, sleep};
 
-use super::Pool;
+use super::pool::Pool;
 use crate::client::runtime::Instant;
 
 impl Pool {

@@ -1,23 +1,22 @@
 //! Sends through a slot of the pool. It waits for the slot, prepares its dialog (`slots/in_use.rs`) and sends. If the
 //! dialog has ended or failed, it replaces the dialog and sends the rejected messages again.
 //!
-//! For a local slot, every step is its own transaction. For a slot of a shared pool, all steps join the transaction
-//! that claims the slot.
-//!
 //! A send passes through seven nested loops, and each handles a different failure. From the outside in:
 //!
 //! | Loop | It repeats when | Limit |
 //! |---|---|---|
 //! | `DialogPool::send_in_turn` | the rule for the target has changed while the call waited in a queue | none |
 //! | `send_alone` | an old primary has rejected the call, and nothing was sent | `MAX_ATTEMPTS` |
-//! | `send_in_process` | a failed dialog has unread replies, whose reader may need the slot | `MAX_ATTEMPTS` |
+//! | `send_with_retries` | a failed dialog has unread replies, whose reader may need the slot | `MAX_ATTEMPTS` |
 //! | `send_in_slot`, outer | the dialog is locked, so a message without a key tries another slot | the number of slots |
 //! | `send_in_slot`, inner | the last slot is locked too, so the call waits on a connection outside the pool | once |
 //! | `SlotInUse::send_all` | the dialog has ended or failed, or the transaction has lost a deadlock | `MAX_ATTEMPTS` |
 //! | `SlotInUse::attempt` | the request has found that the target needs separate dialogs, and has sent nothing | none |
 
-use super::slots::UnknownBegin;
-use super::{Destination, Lease, Pool, Route, SeparateSend, SharedTable, SlotInUse, groups};
+use super::destination::{Destination, Route};
+use super::pool::Pool;
+use super::slots::{Lease, SlotInUse, UnknownBegin, groups};
+use super::state::SeparateSend;
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -34,8 +33,6 @@ pub(crate) struct Sent {
     pub(super) outcomes: Vec<SendOutcome>,
     /// Whether the transaction can only be rolled back, or was.
     pub(super) rolled_back: bool,
-    /// Whether a joined transaction was lost with everything in it, and doing it all again may succeed.
-    pub(super) lost: bool,
     /// Present if the messages went on separate dialogs. Hold it until a joined transaction is over.
     pub(super) separate: Option<SeparateSend>,
 }
@@ -50,11 +47,7 @@ impl Pool {
     ) -> Result<Vec<SendOutcome>> {
         let mut attempt = 0;
         loop {
-            let sent =
-                match SharedTable::of(self, destination).filter(|_| !destination.has_dialog_per_message) {
-                    Some(table) => Box::pin(table.send(messages)).await,
-                    None => self.send_in_process(destination, slot, messages).await,
-                };
+            let sent = self.send_with_retries(destination, slot, messages).await;
             if attempt + 1 == MAX_ATTEMPTS || !has_met_old_primary(&sent) {
                 return sent;
             }
@@ -63,8 +56,8 @@ impl Pool {
         }
     }
 
-    /// Sends messages on a dialog of this process.
-    async fn send_in_process(
+    /// Sends through a slot, and tries again while a failed dialog has unread replies.
+    async fn send_with_retries(
         &self,
         destination: &Destination,
         slot: Option<usize>,
@@ -208,7 +201,7 @@ impl SlotInUse<'_> {
             let must_start_over =
                 self.scope != Scope::Own && (lost || outcomes.iter().any(SendOutcome::is_sent));
             if again.is_empty() || is_last || must_start_over {
-                return Ok(Sent { outcomes, rolled_back, lost, separate });
+                return Ok(Sent { outcomes, rolled_back, separate });
             }
 
             pending = again.into_iter().map(|at| pending[at]).collect();
@@ -272,9 +265,10 @@ impl SlotInUse<'_> {
         batch: &[&OutgoingMessage],
         checks_rule: bool,
     ) -> Result<SendAnswer> {
-        let opening = (Opening::Existing(dialog), self.lock_wait);
-        let check = self.sharing.check(self.spec).filter(|_| checks_rule);
-        conversation::send_unless_locked(self.session, self.scope, opening, check, batch).await
+        let opening = Opening::Existing(dialog);
+        let check = checks_rule.then(|| self.pool.rule_check(self.sharing, self.spec));
+        conversation::send_unless_locked(self.session, self.scope, opening, self.lock_wait, check, batch)
+            .await
     }
 
     /// Sends on a new dialog, or on the one that the slot's group has already. The request always checks the rule, because
@@ -285,9 +279,11 @@ impl SlotInUse<'_> {
         let can_leak = self.scope == Scope::Own && !groups::is_of_slot(self.spec);
         let unknown = can_leak.then(|| UnknownBegin::new(self.pool));
         let spec = groups::to_begin(self.spec, self.skips_finished);
-        let check = self.sharing.check(self.spec);
-        let opening = (Opening::Begin(&spec), self.lock_wait);
-        let answer = conversation::send_unless_locked(self.session, self.scope, opening, check, batch).await;
+        let check = Some(self.pool.rule_check(self.sharing, self.spec));
+        let opening = Opening::Begin(&spec);
+        let answer =
+            conversation::send_unless_locked(self.session, self.scope, opening, self.lock_wait, check, batch)
+                .await;
         let answer = match unknown {
             Some(unknown) => unknown.learn(answer)?,
             None => answer?,
@@ -355,7 +351,7 @@ fn refused(mut outcomes: Vec<SendOutcome>, pending: &[usize], error: Error) -> R
     for index in pending {
         outcomes[*index] = SendOutcome::failed(*index, error.clone());
     }
-    Ok(Sent { outcomes, rolled_back: false, lost: false, separate: None })
+    Ok(Sent { outcomes, rolled_back: false, separate: None })
 }
 
 /// The positions that a further attempt may send: those a dead dialog rejected, or all when the transaction

@@ -1,18 +1,34 @@
 //! Sending each message on a dialog of its own, where `choice.rs` says so.
 //!
-//! The pool keeps no record of a separate dialog. The pump ends it, or else the reader of the replies.
+//! The pool keeps no record of a separate dialog. The pump ends it, or else the reader of the replies. The exception is an
+//! unsent message that is resent in a database without the pump.
 
 use std::sync::Arc;
 
-use super::{Pool, Route, SeparateSend};
+use super::DialogPool;
+use super::destination::Route;
+use super::pool::Pool;
+use super::state::SeparateSend;
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{ErrorKind, Result};
+use crate::client::runtime::Instant;
 use crate::client::send::delivery_status::{self, SeparateStatus};
 use crate::client::statements::slots::targets::Counted;
 use crate::client::statements::{DialogSpec, Opening, Scope};
-use crate::client::values::OutgoingMessage;
+use crate::client::values::{ConversationHandle, OutgoingMessage};
+
+impl DialogPool {
+    /// Takes over a dialog whose only message is committed. `flush` and `close` repair it, and `close` ends it. No slot
+    /// reuses it, because it is in no slot's group.
+    pub(crate) fn keep_dialog(&self, dialog: ConversationHandle, spec: &DialogSpec) {
+        let mut state = self.inner.state();
+        state.dialogs.begun(dialog);
+        state.dialogs.keep_for_reuse(dialog, spec, Instant::now());
+        state.note_sent(&Route::of(spec), dialog);
+    }
+}
 
 impl Pool {
     /// Call it before a send on separate dialogs. `flush` reports only the messages that become unsent from then on.

@@ -6,7 +6,8 @@
 //! The trial fails if the contract is missing, or the login may no longer use it. That proves nothing, so it is an error
 //! for a destination with an unconfirmed message of this pool. Any other destination does not depend on a trial.
 
-use super::{Pool, Route};
+use super::destination::Route;
+use super::pool::Pool;
 use crate::client::connect::Session;
 use crate::client::error::Result;
 use crate::client::send::delivery_status::{self, SeparateStatus};

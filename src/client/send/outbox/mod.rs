@@ -69,8 +69,7 @@ impl DialogPool {
     /// others may do so in the other order and wait for each other.
     ///
     /// # Errors
-    /// `Config` for a shared pool, and for a target that `ssbroker.set_target` has made separate; those of beginning a
-    /// dialog. Dropping the future releases the slot.
+    /// `Config` for a target that is not shared; those of beginning a dialog. Dropping the future releases the slot.
     ///
     /// # Examples
     /// ```no_run
@@ -121,19 +120,6 @@ impl Outbox {
         let mut joined = Joined::new(self.slot);
         joined.send(client, messages).await?;
         joined.take_outcomes().into_iter().try_for_each(SendOutcome::into_result)?;
-        Ok(joined)
-    }
-
-    /// Like [`send_checked`](Self::send_checked), but **a rejected message is not an error of this call.** Check
-    /// [`Joined::outcomes`] before you commit.
-    #[deprecated(since = "0.6.0", note = "use `send_checked`, which fails if a message is rejected")]
-    #[doc(hidden)]
-    pub async fn send<S>(self, client: &mut Client<S>, messages: &[OutgoingMessage]) -> Result<Joined>
-    where
-        S: AsyncRead + AsyncWrite + Unpin + Send,
-    {
-        let mut joined = Joined::new(self.slot);
-        joined.send(client, messages).await?;
         Ok(joined)
     }
 }

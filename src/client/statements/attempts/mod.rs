@@ -8,8 +8,7 @@ use super::template::{Template, template};
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, Message, SqlValue};
 
-/// The object ids of the library's message tables, with NULL for a missing table. `jobs` is NULL unless
-/// `ssbroker.work_items` has the columns for jobs.
+/// The object ids of the library's message tables, with NULL for a missing table.
 pub(crate) static MESSAGE_TABLES: &Template = template!("sql/message_tables.sql");
 
 static READ_ATTEMPTS: &Template = template!("sql/read_attempts.sql");
@@ -262,7 +261,8 @@ pub(crate) fn schedule_retry(failed: &Failed, delay: Duration) -> Statement<'_> 
 /// Sets the counts and the next due time of a message that stays in the retries.
 pub(crate) fn defer_retry(
     message: &Message,
-    (attempts, retries): (u32, u32),
+    attempts: u32,
+    retries: u32,
     reason: &str,
     delay: Duration,
 ) -> Statement<'static> {

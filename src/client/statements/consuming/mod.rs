@@ -1,10 +1,11 @@
 //! The delivery engine's queries other than RECEIVE: which messages are waiting, and which conversations are finished.
 
-use super::jobs::{HAS_JOB_COLUMNS, clear_consumer};
+use super::jobs::clear_consumer;
+use super::outdated::IS_OUTDATED;
 use super::receiving::{JOBS, REQUEUED, RETRIES};
 use super::template::{Template, template};
 use super::unsent::INSERT_UNSENT;
-use super::{Argument, ReceiveSpec, Statement, quoted_text};
+use super::{Argument, ReceiveSpec, Statement};
 use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage, QueueName, SqlValue};
 
 /// In how many milliseconds the next row that waits for this queue is due. Returns one row: `retry`,
@@ -20,14 +21,10 @@ pub(crate) fn next_due(
 ) -> Statement<'static> {
     let clear = if is_ordered && !spec.only_replies { clear_consumer(&spec.queue) } else { String::new() };
     let hints = "ROWLOCK, READPAST, READCOMMITTEDLOCK";
-    let next_job = quoted_text(&format!(
-        "SELECT TOP (1) @job = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), due) FROM {} ORDER BY due;",
-        spec.waiting_rows(JOBS, &format!("{hints}, FORCESEEK"))
-    ));
-    Statement::look(template!("sql/next_due.sql", has_job_columns = HAS_JOB_COLUMNS).fill(&[
+    Statement::look(template!("sql/next_due.sql").fill(&[
         ("retries", &spec.waiting_rows(RETRIES, hints)),
         ("requeued", &spec.waiting_rows(REQUEUED, hints)),
-        ("next_job", &next_job),
+        ("jobs", &spec.waiting_rows(JOBS, &format!("{hints}, FORCESEEK"))),
         ("clear_consumer", &clear),
     ]))
     .bind_int("@all", i32::from(searches_all))
@@ -40,7 +37,8 @@ pub(crate) fn next_due(
 pub(crate) fn waiting_units(
     queue: &QueueName,
     within: Option<ConversationGroup>,
-    (most, from_newest): (usize, bool),
+    most: usize,
+    from_newest: bool,
 ) -> Statement<'static> {
     let order = if from_newest {
         "MAX(priority), MIN(queuing_order) DESC"
@@ -62,14 +60,12 @@ pub(crate) fn waiting_units(
 }
 
 /// Reads the facts that a consumer needs at startup. Returns one row: `detects_poison`, which is NULL if this login
-/// cannot see the queue, and `may_count`, which is 1 if it can use `ssbroker.attempts`.
+/// cannot see the queue; `may_count`, which is 1 if it can use `ssbroker.attempts`; and `is_outdated`.
 /// With `records`, it first tells the pump's rule that senders can share their dialogs to this queue.
 pub(crate) fn queue_facts(queue: &QueueName, records: bool) -> Statement<'static> {
-    Statement::look(template!("sql/queue_facts.sql")).bind_int("@records", records.into()).bind(
-        "@queue",
-        "nvarchar(300)",
-        Argument::Value(SqlValue::Text(queue.quoted())),
-    )
+    Statement::look(template!("sql/queue_facts.sql", is_outdated = IS_OUTDATED))
+        .bind_int("@records", records.into())
+        .bind("@queue", "nvarchar(300)", Argument::Value(SqlValue::Text(queue.quoted())))
 }
 
 /// Whether the peer has begun this conversation and has sent exactly one message on it. Returns one row if so.
@@ -92,7 +88,8 @@ pub(crate) fn resume_watch(queue: &QueueName) -> Option<Statement<'static>> {
 pub(crate) fn finished_conversations(
     queue: &QueueName,
     within: Option<ConversationGroup>,
-    (most, skips_jobs): (usize, bool),
+    most: usize,
+    skips_jobs: bool,
 ) -> Statement<'static> {
     let filter = match (within, skips_jobs) {
         (Some(_), _) => "AND e.conversation_group_id = @group",
@@ -137,7 +134,8 @@ pub(super) static KEEP_UNDELIVERED: &Template =
 /// row: `kept`, 0 if it cannot.
 pub(crate) fn keep_undelivered_reply<'a>(
     handle: ConversationHandle,
-    (service, contract): (&'a str, &'a str),
+    service: &'a str,
+    contract: &'a str,
     reply: &'a OutgoingMessage,
     code: Option<i32>,
 ) -> Statement<'a> {

@@ -2,18 +2,16 @@
 
 use super::template::template;
 use super::{Argument, DialogSpec, SEND_SIZES, Statement};
-use crate::client::values::{OutgoingMessage, SqlDateTime, SqlValue};
+use crate::client::values::{OutgoingMessage, SqlValue};
 
 /// How many delayed messages one transaction of the pump takes.
 const DUE_PAGE: usize = 100;
 
-/// When a message is to be sent.
+/// How long after the server's current time a message is to be sent.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Due {
-    /// This long after the server's current time.
-    After { seconds: i32, milliseconds: i32 },
-    /// At this moment, in UTC.
-    At(SqlDateTime),
+pub(crate) struct Due {
+    pub(crate) seconds: i32,
+    pub(crate) milliseconds: i32,
 }
 
 /// A message to store.
@@ -24,9 +22,8 @@ pub(crate) struct DelayedRow<'a> {
     pub(crate) message: &'a OutgoingMessage,
 }
 
-/// The parameters of one row of `sql/delay.sql`. A hundred rows have 1,100, and a request can have 2,100.
-const ROW_PARAMETERS: [(&str, &str); 11] = [
-    ("@due", "datetime2(3)"),
+/// The parameters of one row of `sql/delay.sql`. A hundred rows have 1,000, and a request can have 2,100.
+const ROW_PARAMETERS: [(&str, &str); 10] = [
     ("@seconds", "int"),
     ("@ms", "int"),
     ("@from", "nvarchar(256)"),
@@ -45,15 +42,9 @@ impl DelayedRow<'_> {
     /// The values of [`ROW_PARAMETERS`].
     fn arguments(&self) -> [Argument<'_>; ROW_PARAMETERS.len()] {
         let Self { due, spec, key, message } = self;
-        let (moment, seconds, milliseconds) = match *due {
-            Due::After { seconds, milliseconds } => (SqlValue::Null, seconds, milliseconds),
-            Due::At(moment) => (SqlValue::DateTime(moment), 0, 0),
-        };
-
         [
-            Argument::Value(moment),
-            Argument::Value(SqlValue::I32(seconds)),
-            Argument::Value(SqlValue::I32(milliseconds)),
+            Argument::Value(SqlValue::I32(due.seconds)),
+            Argument::Value(SqlValue::I32(due.milliseconds)),
             Argument::Text(spec.from.as_str()),
             Argument::Text(spec.to.as_str()),
             spec.contract.as_ref().map_or(NULL, |contract| Argument::Text(contract.as_str())),
@@ -71,15 +62,12 @@ impl DelayedRow<'_> {
 }
 
 /// Stores up to 100 messages in order. Unused rows fill the statement up to one of [`SEND_SIZES`], so that it has few plans.
-pub(crate) fn delay<'a>(rows: &'a [DelayedRow<'_>], records_encryption: bool) -> Statement<'a> {
+pub(crate) fn delay<'a>(rows: &'a [DelayedRow<'_>]) -> Statement<'a> {
     let size = SEND_SIZES.into_iter().find(|size| *size >= rows.len()).unwrap_or(rows.len());
     let names = |position: usize| ROW_PARAMETERS.map(|(name, _)| format!("{name}{position}"));
     let values: Vec<String> =
         (0..size).map(|position| format!("({position}, {})", names(position).join(", "))).collect();
-    let text = template!("sql/delay.sql").fill(&[
-        ("rows", &values.join(", ")),
-        ("encryption", if records_encryption { ", requires_encryption" } else { "" }),
-    ]);
+    let text = template!("sql/delay.sql").fill(&[("rows", &values.join(", "))]);
 
     let mut statement = Statement::new(text).bind_length(rows.len());
     for position in 0..size {
@@ -95,7 +83,7 @@ pub(crate) fn delay<'a>(rows: &'a [DelayedRow<'_>], records_encryption: bool) ->
     statement
 }
 
-/// Returns one row: `has_pump` and `records_encryption`.
+/// Returns one row: `has_pump`.
 pub(crate) fn delay_support() -> &'static str {
     template!("sql/delay_support.sql").text()
 }

@@ -7,7 +7,7 @@ use super::slots::LOCK_GROUP;
 use super::template::{Template, template};
 use super::watches::WATCH_SCHEMA;
 use super::{Argument, COMMIT, Statement, quoted_text, rollback_to};
-use crate::client::values::{Body, ConversationHandle, ErrorBody, QueueName, SqlValue};
+use crate::client::values::{Body, ConversationHandle, ErrorBody, GroupMark, QueueName, SqlValue};
 pub(super) use shared_dialogs::REPORT_SHARING;
 use shared_dialogs::{FIND_FAR_DATABASE, KEEP_SHARED_OPEN, check_each_shared, check_shared};
 
@@ -176,14 +176,17 @@ pub(crate) fn end_if_delivered(
     Statement::new(text).bind_handle("@handle", handle)
 }
 
-/// Returns a row if a message that is rejected on this conversation is to become a dead letter too.
+/// Returns a row (`may_store`) if a message that is rejected on this conversation has to be kept.
 pub(crate) fn keeps_rejected(handle: ConversationHandle) -> Statement<'static> {
-    static READ_SEPARATE: &Template = template!("sql/read_separate.sql");
+    static READ_REQUEST: &Template = template!(
+        "sql/read_request.sql",
+        is_for_requests = GroupMark::is_for_requests_in_sql("conversation_group_id")
+    );
     let text = template!(
         "sql/keeps_rejected.sql",
-        read_separate = READ_SEPARATE,
+        read_request = READ_REQUEST,
         find_far_database = FIND_FAR_DATABASE,
-        read_far_separate = quoted_text(READ_SEPARATE.text()),
+        read_far_request = quoted_text(READ_REQUEST.text()),
     );
     Statement::new(text.text()).bind_handle("@handle", handle)
 }

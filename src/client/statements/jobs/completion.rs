@@ -75,7 +75,8 @@ impl Completion {
     /// jobs. With `fails_if_shared`, a shared dialog fails the job. `is_shared` is what the take has found out.
     pub(crate) fn end(
         &mut self,
-        (queue, conversation): (&QueueName, ConversationHandle),
+        queue: &QueueName,
+        conversation: ConversationHandle,
         rule: &EndRule,
         is_shared: Option<bool>,
         fails_if_shared: bool,

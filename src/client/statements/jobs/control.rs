@@ -13,11 +13,9 @@ pub(crate) const MAX_REMOVED: i32 = 1_000;
 /// The objects for jobs that a database has and a consumer may use. Each includes the earlier ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum JobSchema {
-    /// The table of schema version 3.
+    /// Only `ssbroker.work_items`.
     #[default]
-    Version3,
-    /// The columns of version 4: postponements, the start, the host and the first error.
-    Columns,
+    Table,
     /// `ssbroker.job_queues`.
     Settings,
     /// `ssbroker.finished_jobs`.
@@ -28,8 +26,7 @@ impl JobSchema {
     /// Reads the number that `sql/job_schema.sql` returns.
     pub(crate) fn from_number(number: i32) -> Self {
         match number {
-            ..=0 => Self::Version3,
-            1 => Self::Columns,
+            ..=1 => Self::Table,
             2 => Self::Settings,
             _ => Self::History,
         }

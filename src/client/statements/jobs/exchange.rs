@@ -14,6 +14,8 @@ use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, Qu
 
 /// A job that has lost this many leases may be killing its process.
 pub(crate) const SUSPECT_AFTER: u32 = 2;
+/// A job that has lost this many leases gets one last attempt, which runs alone.
+pub(crate) const ALONE_AFTER: u32 = 4;
 /// The most bytes of bodies that one take returns, unless it returns a single body. They have to arrive well within a
 /// lease, also on a slow network.
 pub(crate) const MAX_TAKEN_BYTES: u32 = 1 << 20;
@@ -73,6 +75,18 @@ pub(crate) enum ItemOrder {
     },
 }
 
+/// Whether a take leases one job that has lost [`SUSPECT_AFTER`] leases, and what it does if that has lost [`ALONE_AFTER`].
+/// `sql/take_suspect.sql` has the same numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SuspectRule {
+    TakeNone = 0,
+    SkipLastAttempt = 1,
+    /// The take then leases no job at all.
+    ReportLastAttempt = 2,
+    /// The take then leases no other job.
+    TakeLastAttempt = 3,
+}
+
 /// Where new leases come from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Claim {
@@ -83,8 +97,7 @@ pub(crate) enum Claim {
         /// Whether rows may be due, and whether they rather than new messages get the last lease of an odd number.
         has_rows: bool,
         is_turn_of_rows: bool,
-        /// Whether one row that has lost [`SUSPECT_AFTER`] leases may be taken.
-        takes_suspect: bool,
+        suspects: SuspectRule,
         /// Whether the queue may have messages.
         has_messages: bool,
         /// The only groups to receive from. With `None` it receives nothing if it meets the replies to a requester.
@@ -114,12 +127,14 @@ pub(crate) struct Take {
 ///   milliseconds, and `waits` is 1 for a row that ends a conversation which has other rows. `bytes` is the length of
 ///   the body, which is NULL if it did not fit into the response.
 /// - `checked_handle`: a conversation of the leased rows, and whether it `is_shared`. These follow the leased rows.
-/// - `has_rows`, `has_messages` and `meets_requester`, each 0 or 1, and `wait`, the milliseconds until the next row is
-///   due. `limit_wait` is the milliseconds until the queue's limits may allow another job, or NULL if it has none.
+/// - `has_rows`, `has_messages`, `meets_requester` and `meets_last_attempt`, each 0 or 1, and `wait`, the milliseconds
+///   until the next row is due.
+///   `limit_wait` is the milliseconds until the queue's limits may allow another job, or NULL if it has none.
 ///   `job_schema` is NULL if it was not checked. This row is there only after a take.
 pub(crate) fn exchange(
     queue: &QueueName,
-    (span, rows): (Duration, Rows),
+    span: Duration,
+    rows: Rows,
     changes: &[(LeaseKey, Change)],
     take: Option<&Take>,
 ) -> Statement<'static> {
@@ -174,8 +189,7 @@ fn bind_take(statement: Statement<'static>, take: &Take) -> Statement<'static> {
         .bind_uuid("@lease", take.lease)
         .bind_int("@wanted", int(take.count))
         .bind_int("@max_bytes", int(MAX_TAKEN_BYTES));
-    let Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups, .. } = &take.claim
-    else {
+    let Claim::Jobs { has_rows, is_turn_of_rows, suspects, has_messages, groups, .. } = &take.claim else {
         return statement;
     };
     let groups = groups.as_deref().unwrap_or_default();
@@ -183,7 +197,7 @@ fn bind_take(statement: Statement<'static>, take: &Take) -> Statement<'static> {
         .bind_int("@has_rows", i32::from(*has_rows))
         .bind_int("@is_turn_of_rows", i32::from(*is_turn_of_rows))
         .bind("@process", "bigint", Argument::Value(SqlValue::I64(take.process.into())))
-        .bind_int("@takes_suspect", i32::from(*takes_suspect))
+        .bind_int("@suspects", *suspects as i32)
         .bind_int("@has_messages", i32::from(*has_messages))
         .bind_millis("@horizon", take.horizon)
         .bind_handles(groups.iter().map(|group| ConversationHandle::from_uuid(group.as_uuid())))
@@ -234,23 +248,20 @@ fn read_settings(rows: Rows, is_take: bool) -> String {
 }
 
 fn change_leases(rows: Rows) -> String {
-    const OF_JOBS: &str = ", lost_leases = @lost_leases, first_failed = CASE WHEN @attempts > attempts \
-                           OR @is_excused = 1 THEN ISNULL(first_failed, @now) ELSE first_failed END";
-    const SINCE_VERSION_4: &str = ", postponements = ISNULL(postponements, 0) + @postponed, started = NULL, first_reason = \
-                                   CASE WHEN attempts = 0 AND @attempts > 0 THEN @reason ELSE first_reason END";
+    const RELEASED_JOB: &str = ", lost_leases = @lost_leases, first_failed = CASE WHEN @attempts > attempts \
+        OR @is_excused = 1 THEN ISNULL(first_failed, @now) ELSE first_failed END, \
+        postponements = ISNULL(postponements, 0) + @postponed, started = NULL, \
+        first_reason = CASE WHEN attempts = 0 AND @attempts > 0 THEN @reason ELSE first_reason END";
     let (renewed, released) = match rows {
-        Rows::Items => ("attempts = @interrupted", String::new()),
-        Rows::Jobs(schema) => (
-            "due = @until, lost_leases = @interrupted",
-            format!("{OF_JOBS}{}", if schema >= JobSchema::Columns { SINCE_VERSION_4 } else { "" }),
-        ),
+        Rows::Items => ("attempts = @interrupted", ""),
+        Rows::Jobs(_) => ("due = @until, lost_leases = @interrupted", RELEASED_JOB),
     };
     template!("sql/change_leases.sql").fill(&[
         ("may_record", bit(rows.has(JobSchema::History))),
         ("is_job", bit(rows != Rows::Items)),
         ("delete", &delete_row(rows)),
         ("when_renewed", renewed),
-        ("when_released", &released),
+        ("when_released", released),
     ])
 }
 
@@ -287,8 +298,7 @@ fn take_jobs(queue: &QueueName, rows: Rows, is_by_name: bool, takes_rows: bool) 
         ("is_for_requester", &GroupMark::is_for_requests_in_sql("conversation_group_id")),
     ]);
 
-    let holder: &[_] = if rows.has(JobSchema::Columns) { &HOLDER } else { &[] };
-    let (take_suspect, take_due_jobs) = if takes_rows { take_rows(holder) } else { Default::default() };
+    let (take_suspect, take_due_jobs) = if takes_rows { take_rows() } else { Default::default() };
     let (apply_limits, spend_tokens) =
         if rows.has(JobSchema::Settings) { limits(queue) } else { Default::default() };
 
@@ -298,19 +308,20 @@ fn take_jobs(queue: &QueueName, rows: Rows, is_by_name: bool, takes_rows: bool) 
         ("take_suspect", &take_suspect),
         ("take_due_jobs", &take_due_jobs),
         ("receive", &receive),
-        ("insert_received", &insert_leased(holder)),
+        ("insert_received", &insert_leased(&HOLDER)),
         ("spend_tokens", &spend_tokens),
     ];
     template!("sql/take_jobs.sql").fill(&parts)
 }
 
-/// The steps that lease a suspect job and the other due rows. They also set the columns of `holder`.
-fn take_rows(holder: &[(&str, &str)]) -> (String, String) {
-    let assignments =
-        holder.iter().map(|(column, value)| format!(", {column} = {value}")).collect::<Vec<_>>().concat();
+/// The steps that lease a suspect job and the other due rows. They also set the columns of [`HOLDER`].
+fn take_rows() -> (String, String) {
+    let assignments = HOLDER.map(|(column, value)| format!(", {column} = {value}")).concat();
     let lease_job = template!("sql/lease_job.sql").fill(&[("set_holder", &assignments)]);
     let suspect_after = SUSPECT_AFTER.to_string();
-    let leasing = [("lease_job", &*lease_job), ("suspect_after", &suspect_after)];
+    let alone_after = ALONE_AFTER.to_string();
+    let leasing =
+        [("lease_job", &*lease_job), ("suspect_after", &suspect_after), ("alone_after", &alone_after)];
     (template!("sql/take_suspect.sql").fill(&leasing), template!("sql/take_due_jobs.sql").fill(&leasing))
 }
 
@@ -331,8 +342,8 @@ fn report_items() -> String {
 
 fn report_jobs(rows: Rows, checks_sharing: bool) -> String {
     let columns = format!(
-        "w.lost_leases, {} AS postponements, DATEDIFF_BIG(millisecond, w.first_failed, @now) AS failing_for, {} AS waits",
-        if rows.has(JobSchema::Columns) { "ISNULL(w.postponements, 0)" } else { "CAST(NULL AS int)" },
+        "w.lost_leases, ISNULL(w.postponements, 0) AS postponements, \
+         DATEDIFF_BIG(millisecond, w.first_failed, @now) AS failing_for, {} AS waits",
         waits_for_conversation("w")
     );
     // The index on `due` finds the jobs of this take, so they need no table variable.
@@ -350,7 +361,7 @@ fn report_jobs(rows: Rows, checks_sharing: bool) -> String {
     format!("{report} {next}")
 }
 
-/// Lets a running consumer notice an upgrade.
+/// Lets a running consumer notice a new table or permission.
 pub(super) fn check_schema(rows: Rows) -> &'static str {
     if rows.has(JobSchema::History) { "CAST(NULL AS int)" } else { template!("sql/job_schema.sql").text() }
 }

@@ -26,16 +26,14 @@ pub(super) use control::clear_consumer;
 pub(crate) use control::note_idle_consumers;
 pub(crate) use control::{JobSchema, MAX_REMOVED, note_consumer};
 pub(crate) use exchange::{
-    Change, Claim, ItemOrder, MAX_TAKEN_BYTES, Release, Rows, SUSPECT_AFTER, Take, exchange, missed_changes,
+    ALONE_AFTER, Change, Claim, ItemOrder, MAX_TAKEN_BYTES, Release, Rows, SUSPECT_AFTER, SuspectRule, Take,
+    exchange, missed_changes,
 };
 
 /// A row and the lease on it.
 pub(crate) type LeaseKey = (i64, Uuid);
 
-/// A condition that holds if the table has the columns for jobs, and this login can see it.
-pub(super) const HAS_JOB_COLUMNS: &str = "COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NOT NULL";
-
-/// The columns of schema version 4 that say who runs a job, with their values in a take.
+/// The columns that say who runs a job, with their values in a take.
 const HOLDER: [(&str, &str); 3] = [("started", "@now"), ("host", "HOST_NAME()"), ("process_id", "@process")];
 
 /// The lock timeout of takes. It is set for the session, so that it also covers the compilation of a RECEIVE.
@@ -114,7 +112,8 @@ pub(crate) fn prepare_for_takes() -> String {
 pub(crate) fn wait_for_messages(
     queue: &QueueName,
     schema: JobSchema,
-    (wait, horizon): (Duration, Duration),
+    wait: Duration,
+    horizon: Duration,
     checks: Vec<Statement<'static>>,
 ) -> Statement<'static> {
     let mut statement = Statement::new("").bind_queue(queue).bind_millis("@horizon", horizon);
@@ -185,7 +184,8 @@ pub(crate) fn adopt_waiting_rows(spec: &ReceiveSpec, from_retries: bool) -> Stat
 pub(crate) fn lease_conversation(
     queue: &QueueName,
     conversation: crate::client::values::ConversationHandle,
-    (lease, span): (Uuid, Duration),
+    lease: Uuid,
+    span: Duration,
 ) -> Statement<'static> {
     Statement::new(template!("sql/lease_conversation.sql").fill(&[
         ("received_table", RECEIVED_TABLE.text()),

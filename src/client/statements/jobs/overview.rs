@@ -1,16 +1,7 @@
-//! The queries by which tools show jobs. They take no locks, and return nothing if the table has no columns for jobs.
+//! The queries by which tools show jobs. They take no locks.
 
 use super::super::quoted_text;
 use super::super::template::template;
-
-/// Runs a query only if the table has the columns for jobs. It would not compile otherwise.
-pub(crate) fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> String {
-    format!(
-        "IF COL_LENGTH({}, N'lost_leases') IS NOT NULL EXEC sp_executesql {}{parameters};",
-        quoted_text(table),
-        quoted_text(query)
-    )
-}
 
 /// Its error tells a table of jobs that is missing from one that is hidden, which the catalog cannot.
 pub(crate) const PROBE: &str =
@@ -29,7 +20,8 @@ fn may_read(object: &str) -> String {
 pub(crate) fn counts() -> String {
     const VIEW: &str = "[ssbroker].[job_counts]";
     format!(
-        "IF {} SELECT {COUNTS}, finished_last_minute FROM {VIEW} WITH (NOLOCK); ELSE {}",
+        "IF {} SELECT {COUNTS}, finished_last_minute FROM {VIEW} WITH (NOLOCK); \
+         ELSE IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL BEGIN {} END;",
         may_read(VIEW),
         count_in_table("[ssbroker].[work_items]")
     )
@@ -37,26 +29,21 @@ pub(crate) fn counts() -> String {
 
 /// Like `counts` without `finished_last_minute`, for any database and a login that may lack SELECT permission. If it has
 /// the permission, a row with the single column `has_settings` follows, which is 1 if the view was read.
+///
+/// The activator polls with this in order to launch programs and report outdated objects, so it compiles on any schema.
 pub(crate) fn counts_if_permitted(database: &str) -> String {
     let [view, table] = ["job_counts", "work_items"]
         .map(|name| format!("{}.[ssbroker].[{name}]", crate::client::values::quote(database)));
     format!(
-        "IF {} BEGIN SELECT {COUNTS} FROM {view} WITH (NOLOCK); SELECT 1 AS has_settings; END ELSE IF {} BEGIN {} SELECT 0 AS \
-         has_settings; END;",
+        "IF {} BEGIN SELECT {COUNTS} FROM {view} WITH (NOLOCK); SELECT 1 AS has_settings; END ELSE IF {} BEGIN \
+         IF COL_LENGTH({}, N'postponements') IS NOT NULL EXEC sp_executesql {}; SELECT 0 AS has_settings; END;",
         may_read(&view),
         may_read(&table),
-        count_in_table(&table)
+        quoted_text(&table),
+        quoted_text(&count_in_table(&table))
     )
 }
 
 fn count_in_table(table: &str) -> String {
-    let query = |postponements| {
-        template!("sql/count_jobs.sql").fill(&[("table", table), ("postponements", postponements)])
-    };
-    format!(
-        "IF COL_LENGTH({}, N'postponements') IS NOT NULL EXEC sp_executesql {}; ELSE {}",
-        quoted_text(table),
-        quoted_text(&query("postponements")),
-        if_jobs_exist(table, &query("0"), "")
-    )
+    template!("sql/count_jobs.sql").fill(&[("table", table)])
 }

@@ -115,7 +115,8 @@ pub(crate) fn waiting_error(handle: ConversationHandle) -> Statement<'static> {
 /// Records a message that will not be sent in `ssbroker.unsent`.
 pub(crate) fn note_unsent<'a>(
     spec: &'a DialogSpec,
-    (conversation, sequence): (Option<ConversationHandle>, Option<i64>),
+    conversation: Option<ConversationHandle>,
+    sequence: Option<i64>,
     message: &'a OutgoingMessage,
     code: Option<i32>,
     reason: &'a str,

@@ -1,5 +1,6 @@
 //! Statements that find out whether a message would be rejected. None of them delivers anything.
 
+use super::outdated::IS_OUTDATED;
 use super::sending::bind_dialog;
 use super::template::{Template, template};
 use super::unsent::READ_LAST_UNSENT;
@@ -53,6 +54,7 @@ pub(crate) fn before_first_send(spec: &DialogSpec) -> Statement<'_> {
         "sql/before_first_send.sql",
         read_last_unsent = READ_LAST_UNSENT,
         since = SINCE,
+        is_outdated = IS_OUTDATED,
         check_destination = CHECK_DESTINATION
     );
     bind_contract(bind_services(Statement::look(text), spec), spec.contract.as_ref())

@@ -79,10 +79,19 @@ pub(crate) enum Bodies {
 pub(crate) const HEADER_COLUMNS: &str = "conversation_group_id, conversation_handle, message_sequence_number, \
      service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority";
 
-/// The tables in which messages wait outside their queue, each with the condition that selects them.
-pub(super) const RETRIES: (&str, &str) = ("retries", "");
-pub(super) const REQUEUED: (&str, &str) = ("dead_letters", " AND cause = N'requeued'");
-pub(super) const JOBS: (&str, &str) = ("work_items", " AND lost_leases IS NOT NULL");
+/// The rows of a table that wait for a consumer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct TableRows {
+    table: &'static str,
+    /// What is added to the WHERE clause.
+    condition: &'static str,
+}
+
+pub(super) const RETRIES: TableRows = TableRows { table: "retries", condition: "" };
+pub(super) const REQUEUED: TableRows =
+    TableRows { table: "dead_letters", condition: " AND cause = N'requeued'" };
+pub(super) const JOBS: TableRows =
+    TableRows { table: "work_items", condition: " AND lost_leases IS NOT NULL" };
 
 pub(crate) static RECEIVED_TABLE: &Template = template!("sql/received_table.sql");
 
@@ -165,7 +174,8 @@ impl ReceiveSpec {
         &self,
         text: String,
         units: &[(Uuid, u32)],
-        (messages, groups): (u32, u32),
+        messages: u32,
+        groups: u32,
     ) -> Statement<'static> {
         let int = |number: u32| i32::try_from(number).unwrap_or(i32::MAX);
         Statement::new(text)
@@ -190,7 +200,7 @@ impl ReceiveSpec {
         };
         let units: Vec<_> = ids.into_iter().map(|id| (id, self.max_messages)).collect();
         let groups = if self.bodies == Bodies::Stored { 1 } else { self.max_groups };
-        self.bind_each(text(&self.take_each()), &units, (self.max_messages, groups))
+        self.bind_each(text(&self.take_each()), &units, self.max_messages, groups)
     }
 
     /// Calls `receive` with the columns and the INTO clause to build a RECEIVE, and appends the statements that
@@ -261,20 +271,20 @@ impl ReceiveSpec {
 
     /// Takes one due retry or requeued dead letter.
     fn take_waiting_row(&self) -> String {
-        let (table, due, counts) = match self.selection {
+        let (rows, due, counts) = match self.selection {
             Selection::Requeued => (REQUEUED, "parked", ""),
             _ => (RETRIES, "due", ", deleted.attempts, deleted.retries"),
         };
         let is_requeued =
-            if table == REQUEUED { "cause = N'requeued'" } else { "message_enqueue_time IS NULL" };
+            if rows == REQUEUED { "cause = N'requeued'" } else { "message_enqueue_time IS NULL" };
         let is_stored = self.bodies == Bodies::Stored;
         let output =
-            deleted_columns_of(table) + if is_stored { ", deleted.id INTO @received" } else { counts };
+            deleted_columns_of(rows) + if is_stored { ", deleted.id INTO @received" } else { counts };
         let delete = template!("sql/take_waiting_row.sql").fill(&[
-            ("table", table.0),
+            ("table", rows.table),
             ("due", due),
-            ("rows", &self.waiting_rows(table, "ROWLOCK, READPAST, READCOMMITTEDLOCK")),
-            ("locked_rows", &self.waiting_rows(table, LOCKING)),
+            ("rows", &self.waiting_rows(rows, "ROWLOCK, READPAST, READCOMMITTEDLOCK")),
+            ("locked_rows", &self.waiting_rows(rows, LOCKING)),
             ("is_requeued", is_requeued),
             ("output", &output),
         ]);
@@ -291,7 +301,8 @@ impl ReceiveSpec {
     }
 
     /// The FROM and WHERE clauses for the rows of this queue that wait in a table.
-    pub(super) fn waiting_rows(&self, (table, condition): (&str, &str), hints: &str) -> String {
+    pub(super) fn waiting_rows(&self, rows: TableRows, hints: &str) -> String {
+        let TableRows { table, condition } = rows;
         let replies = match self.only_replies {
             true => format!(" AND {}", GroupMark::is_for_requests_in_sql("conversation_group_id")),
             false => String::new(),
@@ -334,8 +345,8 @@ pub(crate) fn insert_received(queue: &str, due: &str, more: &[(&str, &str)]) -> 
 }
 
 /// The columns of RECEIVE for the OUTPUT clause of a DELETE from one of the tables in which messages wait.
-pub(super) fn deleted_columns_of(table: (&str, &str)) -> String {
-    if table == REQUEUED { REQUEUED_COLUMNS.to_owned() } else { deleted_columns() }
+pub(super) fn deleted_columns_of(rows: TableRows) -> String {
+    if rows == REQUEUED { REQUEUED_COLUMNS.to_owned() } else { deleted_columns() }
 }
 
 fn deleted_columns() -> String {
@@ -420,7 +431,7 @@ pub(crate) fn receive_fewer(spec: &ReceiveSpec, groups: &[(ConversationGroup, u3
     let units: Vec<_> = groups.iter().map(|(group, count)| (id(*group), *count)).collect();
     let text = template!("sql/receive_fewer.sql", roll_back_to_savepoint = rollback_to(BEFORE_RECEIVE))
         .fill(&[("declarations", spec.declarations()), ("take", &spec.take_each())]);
-    spec.bind_each(text, &units, (total, u32::MAX))
+    spec.bind_each(text, &units, total, u32::MAX)
 }
 
 /// Commits. One row: how many transactions are still open, 0 if the commit was the outermost, -1 if there was

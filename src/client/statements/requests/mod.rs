@@ -187,7 +187,9 @@ pub(crate) struct Adoption {
 /// The conversations with waiting messages that a requester takes over, including those in `attached`.
 /// Returns up to 200 rows: `conversation_handle`, `conversation_group_id`.
 pub(crate) fn adoptable_conversations<'a>(
-    (queue, service, own): (&QueueName, &'a ServiceName, ConversationGroup),
+    queue: &QueueName,
+    service: &'a ServiceName,
+    own: ConversationGroup,
     adoption: Adoption,
     attached: &[ConversationHandle],
 ) -> Statement<'a> {

@@ -237,7 +237,8 @@ static MIXED_TEXTS: TextsBySize =
 /// If `wait` runs out, the request fails with error 1222, or its only message does.
 pub(crate) fn send_batch<'a>(
     scope: Scope,
-    (opening, wait): (Opening<'a>, LockWait),
+    opening: Opening<'a>,
+    wait: LockWait,
     messages: &[&'a OutgoingMessage],
 ) -> Statement<'a> {
     if let Opening::Begin(spec @ DialogSpec { relation: Relation::Separate, .. }) = opening {

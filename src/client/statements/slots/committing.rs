@@ -29,7 +29,8 @@ pub(crate) struct DialogSends<'m> {
 /// - `is_committed`, after the rows of a completion. An empty transaction is then open, with the savepoints of a batch
 ///   unless it was a job's.
 pub(crate) fn send_and_commit(
-    (dialogs, checks_dialogs): (&[DialogSends<'_>], bool),
+    dialogs: &[DialogSends<'_>],
+    checks_dialogs: bool,
     wait: Option<Duration>,
     completion: Option<&Completion>,
 ) -> Statement<'static> {

@@ -11,51 +11,81 @@ pub(crate) const SHARING_FORBIDDEN: i32 = 51_001;
 pub(super) static READ_RULE: &Template = template!(
     "sql/read_rule.sql",
     shared = Rule::Shared as i32,
-    unknown = Rule::Unknown as i32,
-    separate = Rule::Separate as i32,
-    set_separate = Rule::SetSeparate as i32,
+    for_now = Rule::SeparateForNow as i32,
+    by_default = Rule::SeparateByDefault as i32,
+    by_procedure = Rule::SeparateByProcedure as i32,
+    by_end = Rule::SeparateByEnd as i32,
+    by_setting = Rule::SeparateBySetting as i32,
+    elsewhere = Rule::Elsewhere as i32,
+    without_pump = Rule::WithoutPump as i32,
 );
 
-/// What a target is. Each variant speaks more strongly against sharing a dialog than the one before.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+/// What the database says about a target. Each variant is one bit, so that a request can check a set of them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Rule {
-    /// Its reader keeps dialogs open, or no pump could close separate ones.
+    /// Its reader keeps dialogs open. Before a pool has read the rule, it assumes this only in a request that checks it.
     #[default]
-    Shared = 0,
-    Unknown = 1,
-    /// It has an activation procedure, or other code has ended one of its dialogs.
-    Separate = 2,
+    Shared = 1,
+    /// Its reader may have changed. An operator or a deployment gives the same signs, so keys still share dialogs.
+    SeparateForNow = 2,
+    /// Nothing is known about its reader.
+    SeparateByDefault = 4,
+    SeparateByProcedure = 8,
+    /// Other code has ended its dialogs.
+    SeparateByEnd = 16,
     /// A user has said so with `ssbroker.set_target`.
-    SetSeparate = 3,
+    SeparateBySetting = 32,
+    /// Nothing is known about its reader, and the pump could not close separate dialogs outside its database.
+    Elsewhere = 64,
+    /// There is no pump, or this login cannot hand dialogs to it.
+    WithoutPump = 128,
 }
 
 impl Rule {
+    const ALL: [Self; 8] = [
+        Self::Shared,
+        Self::SeparateForNow,
+        Self::SeparateByDefault,
+        Self::SeparateByProcedure,
+        Self::SeparateByEnd,
+        Self::SeparateBySetting,
+        Self::Elsewhere,
+        Self::WithoutPump,
+    ];
+
     pub(crate) fn is_in(row: &Row) -> bool {
         row.columns().iter().any(|column| column == "rule_kind")
     }
 
     pub(crate) fn from_row(row: &Row) -> Result<Self> {
         let kind: i32 = row.get("rule_kind")?;
-        let weaker = [Self::Shared, Self::Unknown, Self::Separate];
-        Ok(weaker.into_iter().find(|rule| *rule as i32 == kind).unwrap_or(Self::SetSeparate))
+        Ok(Self::ALL.into_iter().find(|rule| *rule as i32 == kind).unwrap_or(Self::SeparateBySetting))
     }
 }
 
-/// Makes a request read the rule for its target first, and do nothing if that is above `limit`.
+/// Makes a request read the rule for its target first, and do nothing unless that is one of the allowed ones.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RuleCheck<'a> {
-    pub(crate) spec: &'a DialogSpec,
-    pub(crate) limit: Rule,
+    spec: &'a DialogSpec,
+    /// The bits of those rules.
+    allowed: i32,
+}
+
+impl<'a> RuleCheck<'a> {
+    pub(crate) fn new(spec: &'a DialogSpec, is_allowed: impl Fn(Rule) -> bool) -> Self {
+        let allowed = Rule::ALL.into_iter().filter(|rule| is_allowed(*rule)).map(|rule| rule as i32).sum();
+        Self { spec, allowed }
+    }
 }
 
 impl Statement<'_> {
     /// Puts the check, if there is one, before this statement. `sql/check_rule.sql` describes its rows.
     pub(crate) fn after_check(self, check: Option<RuleCheck<'_>>) -> Self {
-        let Some(RuleCheck { spec, limit }) = check else { return self };
+        let Some(RuleCheck { spec, allowed }) = check else { return self };
         let check =
             template!("sql/check_rule.sql", read_rule = READ_RULE, sharing_forbidden = SHARING_FORBIDDEN);
         let text = format!("{check}\n{}", self.text);
-        Self { text: text.into(), ..self }.bind_rule_of(spec).bind_int("@rule_limit", limit as i32)
+        Self { text: text.into(), ..self }.bind_rule_of(spec).bind_int("@allowed_rules", allowed)
     }
 
     pub(super) fn bind_rule_of(self, spec: &DialogSpec) -> Self {
@@ -79,7 +109,7 @@ pub(crate) fn reader_of_service(service: &str, instance: Option<&str>) -> Statem
         .bind_rule(Some(service), instance)
 }
 
-/// A row for each `service` of a queue that is an unknown target. `queue` is quoted, and `received` is the service and the
+/// A row for each `service` of a queue that is separate by default. `queue` is quoted, and `received` is the service and the
 /// conversation of one of its messages.
 pub(crate) fn unknown_targets(queue: &str, received: Option<(String, ConversationHandle)>) -> Statement<'_> {
     let (service, handle) = match received {

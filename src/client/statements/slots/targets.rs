@@ -108,15 +108,10 @@ pub(crate) fn announce_end(conversation: ConversationHandle) -> Statement<'stati
 
 /// The parts of a snapshot that [`state`] returns, in order. The last two need the pump.
 #[cfg(feature = "json")]
-pub(crate) const STATE_PARTS: &[&str] = &["slot_dialogs", "ended_lines", "targets", "pump_pairs"];
+pub(crate) const STATE_PARTS: &[&str] = &["slot_dialogs", "targets", "pump_pairs"];
 
 #[cfg(feature = "json")]
 pub(crate) fn state() -> &'static str {
-    template!(
-        "sql/target_state.sql",
-        read_owner = READ_OWNER,
-        lines_mark = crate::client::values::LINES_GROUP_PREFIX,
-        pool_mark = GroupMark::PoolDialog.sql_prefix()
-    )
-    .text()
+    template!("sql/target_state.sql", read_owner = READ_OWNER, pool_mark = GroupMark::PoolDialog.sql_prefix())
+        .text()
 }

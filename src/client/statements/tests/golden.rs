@@ -32,16 +32,16 @@ fn sending() -> Vec<Example> {
         DialogSpec::new(ServiceName::new("//shop/web").unwrap(), ServiceName::new("//shop/orders").unwrap());
     let slot = Relation::Slot { group: Uuid::nil(), overflow: Uuid::nil(), skips_finished: false };
     let in_slot = DialogSpec { relation: slot, ..dialog.clone() };
-    let existing = (Opening::Existing(handle), LockWait::Commit);
+    let existing = Opening::Existing(handle);
     let sends = DialogSends { dialog: handle, messages: vec![&body], can_move: true };
-    let first = send_batch(Scope::Own, (Opening::Begin(&in_slot), LockWait::Commit), &[&body])
-        .after_check(Some(RuleCheck { spec: &in_slot, limit: Rule::Shared }));
+    let first = send_batch(Scope::Own, Opening::Begin(&in_slot), LockWait::Commit, &[&body])
+        .after_check(Some(RuleCheck::new(&in_slot, |rule| rule == Rule::Shared)));
     vec![
         ("send_first", first.into_owned()),
-        ("send_one", send_batch(Scope::Own, existing, &[&body]).into_owned()),
-        ("send_batch", send_batch(Scope::Own, existing, &[&body; 5]).into_owned()),
+        ("send_one", send_batch(Scope::Own, existing, LockWait::Commit, &[&body]).into_owned()),
+        ("send_batch", send_batch(Scope::Own, existing, LockWait::Commit, &[&body; 5]).into_owned()),
         ("send_concurrently", send_each(Scope::Own, &[(handle, &body)])),
-        ("send_and_commit", send_and_commit((&[sends], true), None, None)),
+        ("send_and_commit", send_and_commit(&[sends], true, None, None)),
         ("request", request(&dialog, &body, None).into_owned()),
     ]
 }
@@ -68,20 +68,20 @@ fn of_jobs() -> Vec<Example> {
     let claim = Claim::Jobs {
         has_rows: true,
         is_turn_of_rows: true,
-        takes_suspect: true,
+        suspects: jobs::SuspectRule::TakeLastAttempt,
         has_messages: true,
         groups: None,
         checks_sharing: false,
     };
     let take = Take { lease: key.1, count: 2, claim, horizon: SPAN, process: 1 };
-    let terms = (SPAN, Rows::Jobs(JobSchema::History));
+    let rows = Rows::Jobs(JobSchema::History);
     let job = received();
     let mut completion = Completion::new(key);
     completion.record(&queue());
     completion.send(&job, &[(job.conversation, &message(b"x"))]);
     vec![
-        ("take_jobs", jobs::exchange(&queue(), terms, &[(key, Change::Delete)], Some(&take))),
-        ("complete_job", send_and_commit((&[], false), None, Some(&completion))),
+        ("take_jobs", jobs::exchange(&queue(), SPAN, rows, &[(key, Change::Delete)], Some(&take))),
+        ("complete_job", send_and_commit(&[], false, None, Some(&completion))),
     ]
 }
 

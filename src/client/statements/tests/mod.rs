@@ -108,7 +108,7 @@ fn the_text_of_a_batch_does_not_depend_on_its_messages() {
         let messages: Vec<_> = owned.iter().collect();
         let text = |count: usize| {
             let statement =
-                send_batch(Scope::Own, (Opening::Existing(handle), LockWait::Unlimited), &messages[..count]);
+                send_batch(Scope::Own, Opening::Existing(handle), LockWait::Unlimited, &messages[..count]);
             assert!(statement.parameters().len() < 2_100);
             (statement.text().to_owned(), statement.declarations())
         };

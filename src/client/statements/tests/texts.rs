@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::super::*;
 use crate::client::values::{
-    Body, ContractName, ConversationGroup, HandlerRun, Message, MessageTypeName, NewHolder, OutgoingMessage,
-    QueueLocation, QueueName, QueueSettings, RouteSettings, SentBy, ServiceName, Validation,
+    Body, ContractName, ConversationGroup, Message, MessageTypeName, OutgoingMessage, QueueLocation,
+    QueueName, QueueSettings, RouteSettings, SentBy, ServiceName, Validation,
 };
 
 pub(super) fn message(body: &[u8]) -> OutgoingMessage {
@@ -87,21 +87,21 @@ pub(super) fn every_text() -> Vec<String> {
         slots::rule::reader_of_service("orders", None),
         slots::targets::separate_status(&plain, slots::targets::Counted::All, 0, None),
         slots::targets::foreign_ends(&[handle], Some(&plain), true),
-        slots::committing::send_and_commit((&[sends], true), None, None),
+        slots::committing::send_and_commit(&[sends], true, None, None),
         deferred::run_deferred(&[&slots::join_senders(1)], Some(&Statement::new(COMMIT))),
         slots::join_senders(1),
         slots::leave_senders(1),
         slots::is_only_sender(1),
-        send_batch(Scope::Own, (Opening::Existing(handle), LockWait::Commit), &many[..1]),
-        send_batch(Scope::Own, (Opening::Begin(&repairing), LockWait::Commit), &[]),
-        send_batch(Scope::Joined, (Opening::Begin(&skipping), LockWait::SeveralCommits), &many[..2]),
+        send_batch(Scope::Own, Opening::Existing(handle), LockWait::Commit, &many[..1]),
+        send_batch(Scope::Own, Opening::Begin(&repairing), LockWait::Commit, &[]),
+        send_batch(Scope::Joined, Opening::Begin(&skipping), LockWait::SeveralCommits, &many[..2]),
     ];
     for scope in [Scope::Own, Scope::Joined, Scope::Guest, Scope::UncheckedGuest] {
         for size in SEND_SIZES {
-            let existing = || (Opening::Existing(handle), LockWait::Unlimited);
-            statements.push(send_batch(scope, existing(), &many[..size]));
-            statements.push(send_batch(scope, (Opening::Begin(&full), LockWait::Unlimited), &many[..size]));
-            statements.push(send_batch(scope, existing(), &mixed[..size]));
+            let batch = |opening, messages| send_batch(scope, opening, LockWait::Unlimited, messages);
+            statements.push(batch(Opening::Existing(handle), &many[..size]));
+            statements.push(batch(Opening::Begin(&full), &many[..size]));
+            statements.push(batch(Opening::Existing(handle), &mixed[..size]));
         }
     }
     let mut texts: Vec<String> = statements.iter().map(|statement| statement.text().to_owned()).collect();
@@ -148,11 +148,11 @@ fn variant_texts() -> Vec<String> {
     let adoption = Adoption { marks: &[crate::client::values::GroupMark::Requests], takes_unmarked: false };
     let of_watch = QueueName::in_schema(watches::WATCH_SCHEMA, "q").unwrap();
     let statements = [
-        send_batch(Scope::Own, (Opening::Existing(handle), LockWait::SeveralCommits), &[&body, &body]),
+        send_batch(Scope::Own, Opening::Existing(handle), LockWait::SeveralCommits, &[&body, &body]),
         guard::end_each_guarded(&queue, &[handle], &guard::EndRule::PeerEnded, None),
         guard::and_commit(guard::end_each_guarded(&queue, &[handle], &guard::EndRule::Requested, None)),
-        consuming::finished_conversations(&of_watch, None, (9, false)),
-        adoptable_conversations((&queue, &service, group), adoption, &[]),
+        consuming::finished_conversations(&of_watch, None, 9, false),
+        adoptable_conversations(&queue, &service, group, adoption, &[]),
         due_messages(DuePage::Newest),
     ];
     let groups = receive(&ReceiveSpec { max_groups: 8, ..ReceiveSpec::new(queue.clone()) }, None);
@@ -307,18 +307,6 @@ fn message_table_texts() -> Vec<String> {
         retries: 1,
         reason: "reason".to_owned(),
     };
-    let new_holder = NewHolder { id: lease, host: "h".to_owned(), lasts: Duration::from_secs(2) };
-    let run = HandlerRun {
-        launch_id: lease,
-        app: "a".to_owned(),
-        host: "h".to_owned(),
-        pid: Some(7),
-        ended: std::time::SystemTime::UNIX_EPOCH.into(),
-        seconds: Some(0.5),
-        exit_code: None,
-        signal: Some(9),
-        stderr_tail: String::new(),
-    };
     let mut statements = vec![
         read_attempts(&message),
         recent_attempts(3),
@@ -332,7 +320,7 @@ fn message_table_texts() -> Vec<String> {
         prune_attempts(1000, second),
         park(&failed, "attempts"),
         schedule_retry(&failed, second),
-        defer_retry(&failed.message, (1, 1), "reason", second),
+        defer_retry(&failed.message, 1, 1, "reason", second),
         defer_requeued(&failed.message, second),
         list_dead_letters(None, 0, 100),
         get_dead_letter(1, true),
@@ -343,12 +331,6 @@ fn message_table_texts() -> Vec<String> {
         release_work_item((1, lease), second, "reason", false),
         note_handled("[dbo].[q]", lease),
         forget_handled("[dbo].[q]", second, 1000),
-        keep_run(&run),
-        forget_runs(second, 1000),
-        see_lease("//n"),
-        take_lease("//n", 7, &new_holder),
-        renew_lease("//n", new_holder.id),
-        release_lease("//n", new_holder.id),
         queue_of(&service),
         queue_in_catalog("[q]"),
     ];
@@ -363,10 +345,8 @@ fn table_texts() -> Vec<String> {
     let (full, plain) = (spec(), plain_spec());
     let body = message(b"x");
     let identified = (uuid::Uuid::from_u128(5), message(b"x"));
-    let key = SlotKey { pool: "pool".into(), route: 7 };
-    let moment = std::time::SystemTime::UNIX_EPOCH.into();
     let no_body = Body::empty();
-    let delayed = [Due::After { seconds: 1, milliseconds: 2 }, Due::At(moment)].map(|due| DelayedRow {
+    let delayed = [Due { seconds: 1, milliseconds: 2 }; 2].map(|due| DelayedRow {
         due,
         spec: spec(),
         key: Some("key"),
@@ -377,27 +357,22 @@ fn table_texts() -> Vec<String> {
         pending_messages(handle, -1),
         pending_messages_lent(handle, -1),
         contract_lent(handle),
+        outdated::is_outdated(),
         waiting_error(handle),
         count_pending(&[handle, handle]),
         endpoint(handle),
-        note_unsent(&full, (Some(handle), Some(3)), &body, Some(-8489), "reason"),
-        note_unsent(&plain, (None, None), &body, None, "reason"),
-        create_slots(&key, &full, 4),
-        claim_slot(&key, 1),
-        claim_free_slot(&key, 4),
-        fill_slot(&key, 1, Some(handle), true, 1, 2),
-        claim_slot_of("pool", handle),
+        note_unsent(&full, Some(handle), Some(3), &body, Some(-8489), "reason"),
+        note_unsent(&plain, None, None, &body, None, "reason"),
         send_once(Scope::Joined, handle, &[&identified]),
         send_once(Scope::Guest, handle, &[&identified]),
         prune_sent(60, 1_000),
-        delay(&delayed, true),
-        delay(&delayed[..1], false),
+        delay(&delayed),
+        delay(&delayed[..1]),
         due_messages(DuePage::Oldest),
         due_messages(DuePage::OldestOf(&plain, Some("key"))),
         delete_delayed(&[1, 2]),
         list_unsent(0, 100),
         get_unsent(1, true),
-        later_unsent(uuid::Uuid::nil().into()),
         guard::keeps_rejected(uuid::Uuid::nil().into()),
         guard::explain_denial(&QueueName::new("dbo.Orders").unwrap(), uuid::Uuid::nil().into()),
         replace_unsent_body(1, &no_body),
@@ -476,17 +451,17 @@ fn consuming_texts() -> Vec<String> {
         consuming::next_due(&ReceiveSpec::new(queue.clone()), true, true, true),
         consuming::queue_facts(&queue, true),
         consuming::has_carried_one_request(message.conversation),
-        consuming::waiting_units(&queue, None, (9, false)),
-        consuming::waiting_units(&queue, Some(group), (9, true)),
-        consuming::finished_conversations(&queue, Some(group), (9, false)),
-        consuming::finished_conversations(&queue, None, (9, true)),
+        consuming::waiting_units(&queue, None, 9, false),
+        consuming::waiting_units(&queue, Some(group), 9, true),
+        consuming::finished_conversations(&queue, Some(group), 9, false),
+        consuming::finished_conversations(&queue, None, 9, true),
         consuming::waits_in_table("retries", handle),
         consuming::has_several_jobs(handle),
-        consuming::keep_undelivered_reply(handle, ("//s", "//c"), &reply, Some(8429)),
+        consuming::keep_undelivered_reply(handle, "//s", "//c", &reply, Some(8429)),
         group_locks::hold_group(group),
         group_locks::is_group_held(group),
         is_remembered(handle),
-        adoptable_conversations((&queue, &service, group), adoption, &[handle]),
+        adoptable_conversations(&queue, &service, group, adoption, &[handle]),
     ];
     statements.iter().map(|statement| statement.text().to_owned()).collect()
 }
@@ -514,7 +489,7 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
     let of_jobs = |has_rows, groups| Claim::Jobs {
         has_rows,
         is_turn_of_rows: true,
-        takes_suspect: true,
+        suspects: jobs::SuspectRule::TakeLastAttempt,
         has_messages: true,
         groups,
         checks_sharing: !has_rows,
@@ -526,40 +501,40 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
         of_jobs(false, None),
     ];
     let takes = claims.map(|claim| Take { lease: key.1, count: 2, claim, horizon: second, process: 1 });
-    let exchange = |rows, take| jobs::exchange(&queue, (second, rows), &[(key, Change::Delete)], take);
+    let exchange = |rows, take| jobs::exchange(&queue, second, rows, &[(key, Change::Delete)], take);
     let mut completion = Completion::new(key);
     completion.dead_letter("refused", "a reason", 1);
     completion.send(received, &[(received.conversation, &message(b"x"))]);
     let rule = guard::EndRule::WithError { code: 1, description: "text".to_owned() };
-    completion.end((&queue, received.conversation), &rule, None, true);
+    completion.end(&queue, received.conversation, &rule, None, true);
     let mut recorded = Completion::new(key);
     recorded.record(&queue);
     let mut through_procedure = Completion::new(key);
     through_procedure.use_finish_job(true);
     let report = || jobs::note_consumer(&queue, JobSchema::History, 1);
     vec![
-        slots::committing::send_and_commit((&[], false), None, Some(&recorded)),
-        slots::committing::send_and_commit((&[], false), None, Some(&through_procedure)),
+        slots::committing::send_and_commit(&[], false, None, Some(&recorded)),
+        slots::committing::send_and_commit(&[], false, None, Some(&through_procedure)),
         report(),
         jobs::note_idle_consumers("it's] db", std::slice::from_ref(&queue)),
         Statement::new(jobs::overview::counts()),
         Statement::new(jobs::overview::PROBE),
         exchange(Rows::Jobs(JobSchema::History), None),
         exchange(Rows::Jobs(JobSchema::History), Some(&takes[0])),
-        exchange(Rows::Jobs(JobSchema::Version3), Some(&takes[1])),
+        exchange(Rows::Jobs(JobSchema::Table), Some(&takes[1])),
         exchange(Rows::Items, Some(&takes[2])),
         exchange(Rows::Jobs(JobSchema::History), Some(&takes[3])),
         Statement::new(jobs::prepare_for_takes()),
         Statement::new(END_LEFT_TRANSACTION),
         Statement::new(delay_support()),
         slots::rule::unknown_targets("[dbo].[q]", None),
-        slots::committing::send_and_commit((&[], false), None, Some(&completion)),
-        jobs::wait_for_messages(&queue, JobSchema::History, (second, second), vec![report()]),
+        slots::committing::send_and_commit(&[], false, None, Some(&completion)),
+        jobs::wait_for_messages(&queue, JobSchema::History, second, second, vec![report()]),
         jobs::release_unanswered(&queue, key.1, Rows::Items),
         jobs::any_work_item(&queue),
-        jobs::wait_for_messages(&queue, JobSchema::Version3, (second, second), Vec::new()),
+        jobs::wait_for_messages(&queue, JobSchema::Table, second, second, Vec::new()),
         jobs::earlier_job(received.conversation, key.0),
-        jobs::lease_conversation(&queue, received.conversation, (key.1, second)),
+        jobs::lease_conversation(&queue, received.conversation, key.1, second),
         jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), true),
         jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), false),
         defer_left_job(received, 1, "a reason", second),

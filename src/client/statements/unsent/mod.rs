@@ -10,7 +10,7 @@ pub(super) static INSERT_UNSENT: &Template = template!("sql/insert_unsent.sql");
 pub(super) static READ_LAST_UNSENT: &Template = template!("sql/read_last_unsent.sql");
 
 /// Starts the reason of a message whose dialog required encryption. It is a stored format, which the pump writes too
-/// (`sql/pump/02-tables.sql`). Unlike a column, it also works with the tables of earlier versions.
+/// (`sql/pump/02-tables.sql`).
 pub(crate) const ENCRYPTION_MARK: &str = "[encryption required] ";
 
 /// A page of unsent messages without their bodies, in the order in which they were recorded.
@@ -21,22 +21,14 @@ pub(crate) fn list_unsent(after: i64, limit: u32) -> Statement<'static> {
 }
 
 /// One unsent message with its body: one row, or none. With `lock`, it stays locked to the end of the transaction.
-/// The row has `broker_instance` only if the table has that column.
 pub(crate) fn get_unsent(id: i64, lock: bool) -> Statement<'static> {
     let hint = if lock { " WITH (UPDLOCK, ROWLOCK)" } else { "" };
     Statement::new(format!(
-        "SELECT *, DATALENGTH(message_body) AS body_length FROM [ssbroker].[unsent]{hint} WHERE id = @id;"
+        "SELECT id, noted, conversation_handle, message_sequence_number, from_service_name, to_service_name, \
+         contract_name, broker_instance, message_type_name, error_code, reason, message_body, \
+         DATALENGTH(message_body) AS body_length FROM [ssbroker].[unsent]{hint} WHERE id = @id;"
     ))
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
-}
-
-/// Returns a row if the conversation has an unsent message after its first one.
-pub(crate) fn later_unsent(conversation: ConversationHandle) -> Statement<'static> {
-    Statement::new(
-        "SELECT TOP (1) id FROM [ssbroker].[unsent] WITH (NOLOCK) \
-         WHERE conversation_handle = @handle AND message_sequence_number > 0;",
-    )
-    .bind_handle("@handle", conversation)
 }
 
 /// One row: `last_unsent`, the last id in the table, or NULL.

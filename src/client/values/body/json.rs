@@ -3,7 +3,7 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Body, Charset, detect};
+use super::{Body, Charset};
 use crate::client::error::{Error, Result};
 
 impl Body {
@@ -36,8 +36,8 @@ impl Body {
         json_text(value).map(|text| Self::utf16(&text))
     }
 
-    /// Reads the body as JSON in any encoding that [`to_text`](Self::to_text) reads, such as the UTF-16 of T-SQL's
-    /// `FOR JSON`. An [`Envelope`](crate::client::Envelope) is unpacked. Feature `json`.
+    /// Reads the body as JSON in UTF-8 or in UTF-16, which T-SQL's `FOR JSON` gives. An
+    /// [`Envelope`](crate::client::Envelope) is unpacked. Feature `json`.
     ///
     /// # Errors
     /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) with the type that was asked
@@ -57,9 +57,11 @@ impl Body {
                 kind::<T>()
             )));
         }
-        let read = detect::read_document(content).ok_or_else(|| {
+        let charset = Charset::shown_by_document(content).unwrap_or(Charset::Utf8);
+        let read = charset.read(content).ok_or_else(|| {
             Error::unreadable(
-                "the body is not json in utf-8, utf-16 or windows-1252; send it as nvarchar or as utf-8",
+                "the body is not json in utf-8 or utf-16; if it is varchar, name its code page with `to_text_in` and parse \
+                 that text, or send it as nvarchar",
             )
         })?;
         serde_json::from_str(&read.text).map_err(|error| {
@@ -83,11 +85,7 @@ impl Serialize for Charset {
 
 impl<'de> Deserialize<'de> for Charset {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let name = String::deserialize(deserializer)?;
-        Self::ALL.into_iter().find(|charset| charset.name() == name).ok_or_else(|| {
-            let known = Self::ALL.map(Self::name).join(", ");
-            serde::de::Error::custom(format_args!("unknown encoding {name:?}; use one of {known}"))
-        })
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
     }
 }
 
@@ -121,15 +119,15 @@ mod tests {
         {
             assert_eq!(Body::text(&text, encoding).to_json::<Order>().unwrap(), order);
         }
-        for charset in Charset::ALL {
+        for charset in [Charset::Utf8, Charset::Utf16, Charset::Utf16Be] {
             let body = Body::text_in(&text, charset).unwrap();
             assert_eq!(body.to_json::<Order>().unwrap(), order, "{charset}");
             assert_eq!(Body::from(Envelope::new(body)).to_json::<Order>().unwrap(), order, "{charset}");
             assert_eq!(Body::text_in("10", charset).unwrap().to_json::<u8>().unwrap(), 10, "{charset}");
         }
         assert_eq!(Body::json_utf16(&order).unwrap(), Body::utf16(&text));
-        let cyrillic = Body::bytes(*b"\"\xcf\xf0\xe8\xe2\xe5\xf2\"");
-        assert!(cyrillic.to_json::<String>().unwrap_err().to_string().contains("nvarchar"));
+        let czech = Body::bytes(*b"\"H\xf8ivna\"");
+        assert!(czech.to_json::<String>().unwrap_err().to_string().contains("`to_text_in`"));
     }
 
     #[test]

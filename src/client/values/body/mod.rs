@@ -18,8 +18,10 @@ use std::fmt;
 
 pub use charset::Charset;
 pub(crate) use charset::Text;
-pub(crate) use declaration::redeclare_encoding;
+pub(crate) use declaration::{declared_charset, redeclare_encoding};
+pub(crate) use text::SentAs;
 pub use text::TextEncoding;
+pub(crate) use well_formed::checked_xml_depth;
 
 /// The body of a message, possibly empty. An empty body is stored as NULL and arrives as an empty one.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -81,7 +83,7 @@ impl From<&[u8]> for Body {
     }
 }
 
-/// Text as UTF-8. Use [`Body::utf16`] if T-SQL reads it.
+/// Text as [UTF-8](Body::utf8). Use [`Body::utf16`] if T-SQL reads it.
 impl From<&str> for Body {
     fn from(text: &str) -> Self {
         Self::utf8(text)

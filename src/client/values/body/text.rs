@@ -22,6 +22,36 @@ pub enum TextEncoding {
     MarkedUtf8,
 }
 
+/// The encoding in which a command or a reply sends text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SentAs {
+    /// The user has named the encoding, so the text never gets a byte order mark.
+    Named(Charset),
+    /// ssbroker has chosen the encoding, so the text gets a mark if it would not read back without one.
+    Chosen(Charset),
+    /// The text always gets a mark, if the encoding has one.
+    Marked(Charset),
+}
+
+impl SentAs {
+    pub(crate) const DEFAULT: Self = Self::Chosen(Charset::Utf16);
+
+    pub(crate) fn charset(self) -> Charset {
+        let (Self::Named(charset) | Self::Chosen(charset) | Self::Marked(charset)) = self;
+        charset
+    }
+
+    /// Fails if the encoding lacks a character of the text.
+    pub(crate) fn encode(self, text: &str) -> Result<Body> {
+        let body = Body::text_in(text, self.charset())?;
+        Ok(match self {
+            Self::Named(_) => body,
+            Self::Chosen(charset) => body.marked_if_needed(charset),
+            Self::Marked(charset) => Body([charset.mark(), &body.0].concat()),
+        })
+    }
+}
+
 impl Body {
     /// Text in this encoding.
     #[must_use]
@@ -34,8 +64,10 @@ impl Body {
         }
     }
 
-    /// Text as T-SQL sends an `nvarchar`: UTF-16LE without a byte order mark.
-    /// `CAST(message_body AS nvarchar(max))` reads it.
+    /// Text as T-SQL sends an `nvarchar`, in UTF-16LE. `CAST(message_body AS nvarchar(max))` reads it.
+    ///
+    /// The rare text that [`to_text`](Self::to_text) would not read back, such as the bare word `你好`, gets a byte order
+    /// mark. T-SQL sees that as a character. [`text_in`](Self::text_in) never adds one.
     ///
     /// # Examples
     /// ```
@@ -43,10 +75,10 @@ impl Body {
     /// ```
     #[must_use]
     pub fn utf16(text: &str) -> Self {
-        Self::text(text, TextEncoding::Utf16)
+        Self(utf16_bytes(text)).marked_if_needed(Charset::Utf16)
     }
 
-    /// Text as UTF-8.
+    /// Text as UTF-8. As with [`utf16`](Self::utf16), it gets a byte order mark only if it would not read back without one.
     ///
     /// # Examples
     /// ```
@@ -54,7 +86,17 @@ impl Body {
     /// ```
     #[must_use]
     pub fn utf8(text: impl Into<String>) -> Self {
-        Self(text.into().into_bytes())
+        Self(text.into().into_bytes()).marked_if_needed(Charset::Utf8)
+    }
+
+    /// Puts a byte order mark before text in `charset`, unless readers find that encoding and the whole text without one.
+    fn marked_if_needed(mut self, charset: Charset) -> Self {
+        let is_found = detect::read(&self.0).is_some_and(|read| read.charset == charset && !read.has_mark);
+        let looks_like_envelope = self.after_headers().len() != self.len();
+        if !self.is_empty() && (!is_found || looks_like_envelope) {
+            self.0.splice(..0, charset.mark().iter().copied());
+        }
+        self
     }
 
     /// Text in this encoding, without a byte order mark. `CAST(message_body AS varchar(max))` reads
@@ -67,32 +109,34 @@ impl Body {
         charset.encode(text).map(Self).map_err(lacks)
     }
 
-    /// Reads the text of any usual sender: `nvarchar`, `xml`, `varchar` with a Latin1 or UTF-8 collation, and
-    /// UTF-8 or UTF-16 with or without a byte order mark. An [`Envelope`](crate::client::Envelope) is unpacked.
+    /// Reads text in UTF-8 or UTF-16, which includes `nvarchar`, `xml` and `varchar` without accents. An
+    /// [`Envelope`](crate::client::Envelope) is unpacked.
     ///
     /// ```
     /// # fn main() -> Result<(), ssbroker::Error> {
     /// use ssbroker::Body;
     ///
     /// assert_eq!(Body::utf16("Привет").to_text()?, "Привет"); // SEND (N'Привет')
-    /// assert_eq!(Body::bytes(*b"K\xf6ln").to_text()?, "Köln"); // SEND ('Köln')
     /// assert_eq!(Body::utf8("你好").to_text()?, "你好");
+    /// assert!(Body::bytes(*b"K\xf6ln").to_text().is_err()); // SEND ('Köln')
     /// assert!(Body::bytes(42_i32.to_be_bytes()).to_text().is_err()); // SEND (42)
     /// # Ok(()) }
     /// ```
     ///
-    /// A message does not say what its encoding is, so this method works it out from the bytes. A few short bodies
-    /// are text in two encodings: `ok` in UTF-8 has the bytes of `歯` in UTF-16, and is read as `ok`. If all senders
-    /// use the same encoding, [`to_text_in`](Self::to_text_in) is exact.
+    /// A message does not say what its encoding is. A byte order mark decides; without one, the body is UTF-8 or
+    /// UTF-16LE, whichever gives ordinary text. A bare `nvarchar` word from a plain SEND can have the bytes of an ASCII
+    /// word, and is then read as that: `歯` as `ok`. If all senders use the same encoding,
+    /// [`to_text_in`](Self::to_text_in) is exact.
     ///
     /// # Errors
-    /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) for binary data, for other code
-    /// pages, if no encoding is clearly the best, and for a damaged envelope.
+    /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) if the body is in neither encoding or could
+    /// be in both, and for a damaged envelope.
     pub fn to_text(&self) -> Result<String> {
         let content = self.content()?;
         detect::read(content).map(|read| read.text.into_owned()).ok_or_else(|| {
             Error::unreadable(format!(
-                "the body ({} bytes) is not text, or its encoding is unclear; name the encoding with `to_text_in`",
+                "the body ({} bytes) is not UTF-8 or UTF-16, or could be both; name its encoding with `to_text_in`, \
+                 such as windows-1252 for varchar or utf-16 for nvarchar",
                 content.len()
             ))
         })
@@ -105,25 +149,23 @@ impl Body {
     /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) if the bytes are invalid in that
     /// encoding, and for a damaged envelope.
     pub fn to_text_in(&self, charset: Charset) -> Result<String> {
-        let read = charset.read(self.content()?).map(|read| read.text.into_owned());
-        read.ok_or_else(|| Error::unreadable(format!("the body is not valid {charset}")))
+        read_in(self.content()?, charset)
     }
 
-    /// Reads the body as UTF-16LE text, skipping a byte order mark.
+    /// Reads the body as UTF-16LE text, skipping a byte order mark. An [`Envelope`](crate::client::Envelope) is unpacked.
     ///
     /// # Errors
-    /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) for an odd number of bytes or
-    /// an unpaired surrogate.
+    /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) for an odd number of bytes, an unpaired
+    /// surrogate or a damaged envelope.
     pub fn to_utf16(&self) -> Result<String> {
-        let bytes = self.0.strip_prefix(UTF16_MARK).unwrap_or(&self.0);
-        decode_utf16(bytes, u16::from_le_bytes)
+        self.to_text_in(Charset::Utf16)
     }
 
-    /// Reads the body as UTF-8 text, skipping a byte order mark.
+    /// Reads the body as UTF-8 text, skipping a byte order mark. An [`Envelope`](crate::client::Envelope) is unpacked.
     ///
     /// # Errors
-    /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) when it is not UTF-8; the text
-    /// gives the position of the first invalid byte.
+    /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) for a damaged envelope, and if the body is
+    /// not UTF-8. The error then gives the position of the first invalid byte.
     ///
     /// # Examples
     /// ```
@@ -132,7 +174,8 @@ impl Body {
     /// # Ok::<_, ssbroker::Error>(())
     /// ```
     pub fn to_utf8(&self) -> Result<&str> {
-        let bytes = self.0.strip_prefix(UTF8_MARK).unwrap_or(&self.0);
+        let content = self.content()?;
+        let bytes = content.strip_prefix(UTF8_MARK).unwrap_or(content);
         str::from_utf8(bytes).map_err(|error| {
             let at = error.valid_up_to();
             Error::unreadable(format!("the body is not utf-8: byte {at} is invalid")).with_cause(error)
@@ -140,15 +183,9 @@ impl Body {
     }
 }
 
-/// Decodes UTF-16 in either byte order, without a mark.
-pub(super) fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String> {
-    if !bytes.len().is_multiple_of(2) {
-        return Err(Error::unreadable(format!("the body is not utf-16: it has {} bytes", bytes.len())));
-    }
-    let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
-    String::from_utf16(&units).map_err(|error| {
-        Error::unreadable("the body is not utf-16: it has an unpaired surrogate").with_cause(error)
-    })
+pub(super) fn read_in(bytes: &[u8], charset: Charset) -> Result<String> {
+    let text = charset.read(bytes).map(|read| read.text.into_owned());
+    text.ok_or_else(|| Error::unreadable(format!("the body ({} bytes) is not valid {charset}", bytes.len())))
 }
 
 fn utf16_bytes(text: &str) -> Vec<u8> {
@@ -177,16 +214,45 @@ mod tests {
     }
 
     #[test]
-    fn text_is_read_from_any_usual_sender_and_out_of_an_envelope() {
-        for charset in Charset::ALL {
-            let body = Body::text_in("Grüße", charset).unwrap();
-            for body in [Envelope::new(body.clone()).into(), body] {
-                assert_eq!(body.to_text().unwrap(), "Grüße", "{charset}");
-                assert_eq!(body.to_text_in(charset).unwrap(), "Grüße", "{charset}");
+    fn every_reader_unpacks_an_envelope() {
+        let packed = |body: Body| Body::from(Envelope::new(body));
+        assert_eq!(packed(Body::utf16("Grüße")).to_text().unwrap(), "Grüße");
+        assert_eq!(packed(Body::utf16("Grüße")).to_utf16().unwrap(), "Grüße");
+        assert_eq!(packed(Body::utf8("Grüße")).to_utf8().unwrap(), "Grüße");
+        assert_eq!(packed(Body::bytes(*b"K\xf6ln")).to_text_in(Charset::Windows1252).unwrap(), "Köln");
+    }
+
+    #[test]
+    fn any_string_reads_back_and_has_a_mark_only_if_it_needs_one() {
+        let mut random = fastrand::Rng::with_seed(1);
+        let ranges =
+            ['\0'..='\u{7f}', ' '..='~', '\0'..='\u{fff}', '\u{4e00}'..='\u{9fff}', '\0'..=char::MAX];
+        let generated = (0..20_000).map(|_| {
+            let chosen = [0; 2].map(|_| &ranges[random.usize(..ranges.len())]);
+            (0..random.usize(..7)).map(|at| random.char(chosen[at / 2 % 2].clone())).collect::<String>()
+        });
+        // The last one begins with the bytes of an envelope.
+        let known = [
+            "",
+            "\0",
+            "歯",
+            "`O}Y",
+            "5\t6\t6\n",
+            "\u{feff}a",
+            "\u{fffe}",
+            "\u{5389}\u{4253}\u{d45}\u{1a0a} a",
+        ];
+        for text in known.map(String::from).into_iter().chain(generated) {
+            assert_eq!(Body::utf8(&text).to_utf8().unwrap(), text);
+            assert_eq!(Body::utf16(&text).to_utf16().unwrap(), text);
+            for (body, charset) in [(Body::from(&text), Charset::Utf8), (Body::utf16(&text), Charset::Utf16)]
+            {
+                assert_eq!(body.to_text().unwrap(), text, "{charset}");
+                let unmarked = Body::text_in(&text, charset).unwrap();
+                let needs_no_mark = unmarked.to_text().is_ok_and(|read| read == text);
+                assert_eq!(body == unmarked, needs_no_mark, "{text:?} in {charset}");
             }
         }
-        assert_eq!(Body::empty().to_text().unwrap(), "");
-        assert_eq!(Body::utf16("歯").to_text_in(Charset::Utf16).unwrap(), "歯");
     }
 
     #[test]
@@ -204,7 +270,7 @@ mod tests {
     fn what_is_not_the_named_encoding_is_refused_with_the_reason() {
         let text = |error: Error| error.to_string();
         assert!(text(Body::bytes(*b"abc").to_utf16().unwrap_err()).contains("3 bytes"));
-        assert!(text(Body::bytes([0x00, 0xd8]).to_utf16().unwrap_err()).contains("surrogate"));
+        assert!(text(Body::bytes([0x00, 0xd8]).to_utf16().unwrap_err()).contains("not valid utf-16"));
         assert!(text(Body::bytes([b'a', 0xff]).to_utf8().unwrap_err()).contains("byte 1"));
     }
 }

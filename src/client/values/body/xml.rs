@@ -5,9 +5,9 @@
 
 use super::Body;
 use super::charset::Charset;
-use super::declaration::declared_encoding;
-use super::text::{TextEncoding, decode_utf16};
-use super::{well_formed, xml_characters};
+use super::declaration::{declared_encoding, declared_in_bytes};
+use super::text::{TextEncoding, read_in};
+use super::{checked_xml_depth, xml_characters};
 use crate::client::error::{Error, Result};
 
 impl Body {
@@ -16,15 +16,16 @@ impl Body {
     /// `utf-16`.
     ///
     /// # Errors
-    /// [`ErrorKind::Value`](crate::client::ErrorKind::Value) when it declares an encoding other than UTF-8,
-    /// UTF-16, US-ASCII, ISO-8859-1 and Windows-1252, or has a character the declared one lacks.
+    /// [`ErrorKind::Value`](crate::client::ErrorKind::Value) when it declares an encoding that [`Charset`] does not
+    /// know, or has a character the declared one lacks.
     pub fn xml(document: &str) -> Result<Self> {
-        let declared = declared_encoding(document);
-        match Declared::named(declared.unwrap_or("utf-8")).map_err(Error::value)? {
-            Declared::Utf8 => Ok(Self::text(document, TextEncoding::Utf8)),
-            Declared::Utf16 => Ok(Self::text(document, TextEncoding::MarkedUtf16)),
-            Declared::Bytes(page) => page.encode(document).map(Self),
+        let charset: Charset = declared_encoding(document).unwrap_or("utf-8").parse()?;
+        if charset.is_utf16() {
+            return Ok(Self::text(document, TextEncoding::MarkedUtf16));
         }
+        charset.encode(document).map(Self).map_err(|character| {
+            Error::value(format!("the document declares {charset}, which has no character '{character}'"))
+        })
     }
 
     /// Reads the body as an XML document. A byte order mark or the first two bytes show UTF-16; otherwise the
@@ -38,13 +39,10 @@ impl Body {
     ///
     /// # Errors
     /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) when the bytes are not in the
-    /// encoding they are declared or seem to be in, for an encoding other than those of [`xml`](Self::xml),
-    /// and for such a character; the text names what is wrong and where.
+    /// encoding they are declared or seem to be in, for an encoding that [`Charset`] does not know,
+    /// and for such a character; the text names what is wrong.
     pub fn to_xml_text(&self) -> Result<String> {
-        let text = match self.unpack()? {
-            (Some(_headers), content) => Self::bytes(content).decode_xml()?,
-            (None, _) => self.decode_xml()?,
-        };
+        let text = decode(self.content()?)?;
         match xml_characters::first_forbidden(&text) {
             Some(forbidden) => Err(Error::unreadable(format!("the body is not xml: {forbidden}"))),
             None => Ok(text),
@@ -52,11 +50,10 @@ impl Body {
     }
 
     /// Why the server would not accept the body as well-formed XML. Returns `None` for a body in an encoding that only
-    /// the server can read.
+    /// the server can read. The server does not unpack an envelope, so neither does this check.
     pub(crate) fn xml_problem(&self) -> Option<String> {
         let is_binary_xml = self.0.starts_with(&[0xdf, 0xff]);
-        if is_binary_xml || declared_encoding(&self.head()).is_some_and(|name| Declared::named(name).is_err())
-        {
+        if is_binary_xml || declared_in_bytes(&self.0).is_some_and(|name| name.parse::<Charset>().is_err()) {
             return None;
         }
 
@@ -65,127 +62,42 @@ impl Body {
             Err(error) => return Some(error.to_string()),
         };
 
-        let is_utf16 = self.0.iter().take(4).any(|byte| *byte == 0);
-        let has_mark = self.0.starts_with(&[0xff, 0xfe]) || self.0.starts_with(&[0xfe, 0xff]);
-        match declared_encoding(text.trim_start_matches('\u{feff}')) {
+        let is_utf16 = Charset::shown_by_document(&self.0).is_some_and(Charset::is_utf16);
+        let has_mark = Charset::marked_in(&self.0).is_some();
+        match declared_encoding(&text) {
             // A parser has no other way to recognise UTF-16.
             _ if is_utf16 && !has_mark && !text.starts_with('<') => {
                 Some("UTF-16 must begin with a byte order mark or with \"<\"".to_owned())
             }
-            Some(name)
-                if is_utf16 && matches!(Declared::named(name), Ok(Declared::Utf8 | Declared::Bytes(_))) =>
-            {
+            Some(name) if is_utf16 && name.parse::<Charset>().is_ok_and(|declared| !declared.is_utf16()) => {
                 Some(format!("the document declares {name} and is written in UTF-16"))
             }
-            _ => well_formed::first_problem(&text),
+            _ => checked_xml_depth(&text).err(),
         }
     }
 
-    /// The first bytes as characters. The declaration is ASCII in every encoding of single bytes.
-    fn head(&self) -> String {
-        self.0.iter().take(256).map(|byte| char::from(*byte)).collect()
-    }
-
-    /// The text of the document, without checking the characters.
+    /// The text of the document, without unpacking an envelope or checking the characters.
     pub(crate) fn decode_xml(&self) -> Result<String> {
-        match self.0.as_slice() {
-            [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes),
-            [0xfe, 0xff, rest @ ..] => decode_utf16(rest, u16::from_be_bytes),
-            [0xef, 0xbb, 0xbf, ..] => self.to_utf8().map(str::to_owned),
-            // A document begins with an ASCII character, which has a zero beside it in UTF-16.
-            [_, 0, ..] => decode_utf16(&self.0, u16::from_le_bytes),
-            [0, _, ..] => decode_utf16(&self.0, u16::from_be_bytes),
-            bytes => self.decode_declared(bytes),
-        }
-    }
-
-    fn decode_declared(&self, bytes: &[u8]) -> Result<String> {
-        match Declared::named(declared_encoding(&self.head()).unwrap_or("utf-8"))
-            .map_err(Error::unreadable)?
-        {
-            Declared::Utf8 => self.to_utf8().map(str::to_owned),
-            Declared::Utf16 => {
-                Err(Error::unreadable("the document declares utf-16 but is written in single bytes"))
-            }
-            Declared::Bytes(page) => page.decode(bytes),
-        }
+        decode(&self.0)
     }
 }
 
-/// An encoding a document may declare.
-enum Declared {
-    Utf8,
-    Utf16,
-    Bytes(Page),
-}
-
-/// An encoding of one byte for each character.
-#[derive(Clone, Copy)]
-enum Page {
-    Ascii,
-    Latin1,
-    Windows1252,
-}
-
-impl Declared {
-    fn named(name: &str) -> Result<Self, String> {
-        match name.to_ascii_lowercase().as_str() {
-            "utf-8" | "utf8" => Ok(Self::Utf8),
-            "utf-16" | "utf-16le" | "utf-16be" | "ucs-2" | "iso-10646-ucs-2" => Ok(Self::Utf16),
-            "us-ascii" | "ascii" => Ok(Self::Bytes(Page::Ascii)),
-            "iso-8859-1" | "latin1" => Ok(Self::Bytes(Page::Latin1)),
-            "windows-1252" | "cp1252" => Ok(Self::Bytes(Page::Windows1252)),
-            _ => Err(format!(
-                "the document declares the encoding '{name}'; known are utf-8, utf-16, us-ascii, iso-8859-1 \
-                 and windows-1252"
-            )),
-        }
+fn decode(bytes: &[u8]) -> Result<String> {
+    if let Some(charset) = Charset::shown_by_document(bytes) {
+        return read_in(bytes, charset);
     }
-}
-
-impl Page {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Ascii => "us-ascii",
-            Self::Latin1 => "iso-8859-1",
-            Self::Windows1252 => "windows-1252",
-        }
+    let declared = declared_in_bytes(bytes).map_or(Ok(Charset::Utf8), |name| name.parse());
+    let charset = declared.map_err(|unknown| Error::unreadable(unknown.to_string()))?;
+    if charset.is_utf16() {
+        return Err(Error::unreadable("the document declares utf-16 but is written in single bytes"));
     }
-
-    fn decode(self, bytes: &[u8]) -> Result<String> {
-        let character = |(at, byte): (usize, &u8)| {
-            self.character(*byte).ok_or_else(|| {
-                Error::unreadable(format!("the body is not {}: byte {at} is {byte:#04x}", self.name()))
-            })
-        };
-        bytes.iter().enumerate().map(character).collect()
-    }
-
-    fn encode(self, text: &str) -> Result<Vec<u8>> {
-        let byte = |character: char| {
-            let found = (0..=255).find(|byte| self.character(*byte) == Some(character));
-            found.ok_or_else(|| {
-                Error::value(format!(
-                    "the document declares {}, which has no character '{character}'",
-                    self.name()
-                ))
-            })
-        };
-        text.chars().map(byte).collect()
-    }
-
-    fn character(self, byte: u8) -> Option<char> {
-        match (self, byte) {
-            (_, 0..0x80) | (Self::Latin1, _) | (Self::Windows1252, 0xa0..) => Some(char::from(byte)),
-            (Self::Windows1252, _) => Charset::Windows1252.decode(&[byte])?.chars().next(),
-            (Self::Ascii, _) => None,
-        }
-    }
+    read_in(bytes, charset)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::values::Envelope;
 
     fn declared(encoding: &str, text: &str) -> String {
         format!("<?xml version=\"1.0\" encoding='{encoding}'?><a>{text}</a>")
@@ -211,7 +123,8 @@ mod tests {
     fn a_document_is_written_in_the_encoding_it_declares_and_read_back() {
         for (encoding, text, bytes) in [
             ("UTF-8", "ö", "ö".as_bytes()),
-            ("iso-8859-1", "ö\u{80}", b"\xf6\x80"),
+            ("iso-8859-1", "ö", b"\xf6"),
+            ("koi8-r", "да", b"\xc4\xc1"),
             ("windows-1252", "ö€Ÿ", b"\xf6\x80\x9f"),
             ("us-ascii", "o", b"o"),
         ] {
@@ -230,9 +143,9 @@ mod tests {
     #[test]
     fn an_encoding_is_a_problem_only_if_the_server_cannot_read_it_either() {
         let valid = [
-            Body::utf16("\u{feff}<a>ö</a>"),
+            Body::text("<a>ö</a>", TextEncoding::MarkedUtf16),
             Body::utf16(&declared("utf-16", "ö")),
-            Body::utf8(declared("koi8-r", "a")),
+            Body::utf8(declared("ibm850", "a")),
         ];
         assert!(valid.iter().all(|body| body.xml_problem().is_none()));
         let invalid = [
@@ -240,6 +153,7 @@ mod tests {
             Body::utf8(declared("utf-16", "a")),
             Body::bytes(*b"<a>\xe4</a>"),
             Body::utf16(" <a/>"),
+            Envelope::new("<a/>").into(),
         ];
         assert!(invalid.iter().all(|body| body.xml_problem().is_some()));
     }
@@ -255,11 +169,11 @@ mod tests {
         let text = |result: Result<String>| result.unwrap_err().to_string();
         let written = |document: &str| text(Body::xml(document).and_then(|body| body.to_xml_text()));
         assert!(written(&declared("us-ascii", "ö")).contains("us-ascii, which has no character 'ö'"));
-        assert!(written(&declared("koi8-r", "a")).contains("'koi8-r'"));
+        assert!(written(&declared("ibm850", "a")).contains("ibm850"));
         let read = |body: Body| text(body.to_xml_text());
         assert!(read(Body::utf8(declared("utf-16", "a"))).contains("single bytes"));
-        assert!(read(Body::utf8(declared("ascii", "ö"))).contains("is 0xc3"));
+        assert!(read(Body::utf8(declared("ascii", "ö"))).contains("not valid us-ascii"));
         let hole = [declared("windows-1252", "").as_bytes(), b"\x81"].concat();
-        assert!(read(Body::bytes(hole)).contains("not windows-1252"));
+        assert!(read(Body::bytes(hole)).contains("not valid windows-1252"));
     }
 }

@@ -72,38 +72,13 @@ fn element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     Some(&text[start..start + length])
 }
 
+/// Resolves the references in an element's text. A text that is not valid XML stays as it is.
 fn unescape(text: &str) -> String {
-    let mut plain = String::with_capacity(text.len());
-    let mut rest = text;
-    while let Some(at) = rest.find('&') {
-        plain.push_str(&rest[..at]);
-        let entity = &rest[at..];
-        let end = entity.find(';').map_or(1, |semicolon| semicolon + 1);
-        match decode_entity(&entity[..end]) {
-            Some(character) => plain.push(character),
-            None => plain.push_str(&entity[..end]),
-        }
-        rest = &entity[end..];
-    }
-    plain.push_str(rest);
-    plain
-}
-
-fn decode_entity(entity: &str) -> Option<char> {
-    match entity {
-        "&lt;" => Some('<'),
-        "&gt;" => Some('>'),
-        "&amp;" => Some('&'),
-        "&quot;" => Some('"'),
-        "&apos;" => Some('\''),
-        _ => {
-            let number = entity.strip_prefix("&#")?.strip_suffix(';')?;
-            let code = match number.strip_prefix('x') {
-                Some(hexadecimal) => u32::from_str_radix(hexadecimal, 16).ok()?,
-                None => number.parse().ok()?,
-            };
-            char::from_u32(code)
-        }
+    // The parser would drop a literal CR, and read a literal "<" as markup.
+    let element = format!("<_>{}</_>", text.replace('\r', "&#13;").replace('<', "&lt;"));
+    match roxmltree::Document::parse(&element) {
+        Ok(document) => document.root_element().text().unwrap_or_default().to_owned(),
+        Err(_) => text.to_owned(),
     }
 }
 
@@ -113,7 +88,7 @@ mod tests {
 
     const XML: &str = "<?xml version=\"1.0\"?><Error \
                        xmlns=\"http://schemas.microsoft.com/SQL/ServiceBroker/Error\"><Code>-8490</Code><Description>no \
-                       &lt;b&gt; &amp; &#39;c&#x27; &bad; here</Description></Error>";
+                       &lt;b&gt; &amp; &#39;c&#x27;\r\nhere</Description></Error>";
 
     #[test]
     fn code_and_description_are_read_from_utf_16_with_a_mark_and_from_utf_8() {
@@ -121,7 +96,7 @@ mod tests {
         for body in [marked, Body::utf16(XML), Body::utf8(XML)] {
             let read = ErrorBody::read(&body);
             assert_eq!(read.code, -8490);
-            assert_eq!(read.description, "no <b> & 'c' &bad; here");
+            assert_eq!(read.description, "no <b> & 'c'\r\nhere");
             assert!(!read.is_from_peer() && !read.is_resendable());
         }
     }
@@ -136,6 +111,12 @@ mod tests {
         assert_eq!((read.code, read.description.as_str()), (-8490, "no such service"));
         let rubbish = ErrorBody::read(&Body::bytes([0xff, 0x00, 0x12]));
         assert_eq!(rubbish.code, 0);
+    }
+
+    #[test]
+    fn a_description_with_an_invalid_reference_is_kept_as_it_is() {
+        let read = ErrorBody::read(&Body::utf8("<Code>7</Code><Description>a &bad; one</Description>"));
+        assert_eq!((read.code, read.description.as_str()), (7, "a &bad; one"));
     }
 
     #[test]

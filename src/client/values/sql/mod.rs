@@ -248,6 +248,7 @@ into_sql_value! {
     &[u8] => Bytes.to_vec;
     Vec<u8> => Bytes;
     Uuid => Uuid;
+    &Uuid => Uuid.to_owned;
     SqlDateTime => DateTime;
     SystemTime => DateTime.into;
 }
@@ -255,6 +256,12 @@ into_sql_value! {
 impl<T: Into<SqlValue>> From<Option<T>> for SqlValue {
     fn from(value: Option<T>) -> Self {
         value.map_or_else(nulls::null_of::<T>, Into::into)
+    }
+}
+
+impl<T: Clone + Into<SqlValue>> From<&Option<T>> for SqlValue {
+    fn from(value: &Option<T>) -> Self {
+        value.clone().into()
     }
 }
 

@@ -81,7 +81,7 @@ pub(super) fn null_of<T>() -> SqlValue {
         I64: u32, i64, u64, isize, usize;
         F64: f32, f64;
         Bytes: Vec<u8>, &[u8];
-        Uuid: Uuid;
+        Uuid: Uuid, &Uuid;
         DateTime: SqlDateTime, SystemTime;
     }
 
@@ -100,4 +100,21 @@ pub(super) fn null_of<T>() -> SqlValue {
     }
 
     SqlValue::Null
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{SqlType, SqlValue, Uuid};
+
+    #[test]
+    fn a_reference_converts_like_its_value_and_keeps_the_type_of_a_null() {
+        let id = Uuid::from_u128(7);
+        assert_eq!(SqlValue::from(&id), SqlValue::Uuid(id));
+        assert_eq!(SqlValue::from(&Some("a".to_owned())), SqlValue::Text("a".to_owned()));
+
+        let absent = None::<Uuid>;
+        for null in [SqlValue::from(&absent), SqlValue::from(absent.as_ref())] {
+            assert!(matches!(null, SqlValue::TypedNull(SqlType::Uuid)), "{null:?}");
+        }
+    }
 }

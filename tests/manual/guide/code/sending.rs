@@ -56,7 +56,7 @@ pub(crate) mod identified {
     use ssbroker::client::sending::Envelope;
     use ssbroker::{Result, Sender};
 
-    pub(crate) async fn place_order(orders: &Sender, id: uuid::Uuid, item: &str) -> Result<()> {
+    pub(crate) async fn order_with_id(orders: &Sender, id: uuid::Uuid, item: &str) -> Result<()> {
         orders.send("DEFAULT", Envelope::new(item).identified(id)).await
     }
 }

@@ -2,7 +2,7 @@
 
 pub(crate) mod service {
     // src/bin/service.rs
-    use ssbroker::{Broker, Delivery, HandlerResult};
+    use ssbroker::{Broker, Delivery, HandlerResult, Table};
 
     pub(crate) async fn ship(delivery: Delivery) -> HandlerResult {
         let item = delivery.message().body.to_text()?;
@@ -16,7 +16,7 @@ pub(crate) mod service {
         tracing_subscriber::fmt().with_env_filter("ssbroker=warn").init();
         let connection = std::env::var("SSBROKER_CONNECTION").map_err(|_| "set SSBROKER_CONNECTION")?;
         let broker = Broker::connect(&connection).await?;
-        broker.install().await?.into_result()?;
+        broker.ensure_tables(&[Table::DeadLetters]).await?.into_result()?;
 
         let worker = broker.worker("dbo.orders_queue", ship);
         worker.run_until(tokio::signal::ctrl_c()).await?;
@@ -60,7 +60,7 @@ pub(crate) mod replies {
         broker.worker("dbo.orders_queue", confirm)
     }
 
-    pub(crate) async fn place_order(broker: &Broker) -> Result<String> {
+    pub(crate) async fn ask_for_teapot(broker: &Broker) -> Result<String> {
         let reply = broker.request("//orders/client", "//orders/service", "DEFAULT", "teapot").await?;
         reply.body.to_text()
     }
@@ -83,18 +83,6 @@ pub(crate) mod types {
         let orders = broker.sender("//orders/client", "//orders/service").contract("//orders/contract");
         orders.key("customer 7").send("DEFAULT", "vase").await?;
         orders.key("customer 7").send("//orders/cancel", "vase").await
-    }
-}
-
-pub(crate) mod concurrency {
-    use ssbroker::{Broker, Handler, Worker};
-
-    pub(crate) fn in_order<H: Handler>(broker: &Broker, ship: H) -> Worker<H> {
-        broker.worker("dbo.orders_queue", ship).readers(4)
-    }
-
-    pub(crate) fn in_any_order<H: Handler>(broker: &Broker, ship: H) -> Worker<H> {
-        broker.worker("dbo.orders_queue", ship).jobs(16)
     }
 }
 
@@ -144,16 +132,6 @@ pub(crate) mod deferred {
 
     pub(crate) fn in_batches(broker: &Broker) -> Worker<impl Handler> {
         broker.worker("dbo.orders_queue", ship_deferred).max_messages(100)
-    }
-}
-
-pub(crate) mod exiting {
-    use std::time::Duration;
-
-    use ssbroker::{Broker, Handler, Worker};
-
-    pub(crate) fn until_empty<H: Handler>(broker: &Broker, ship: H) -> Worker<H> {
-        broker.worker("dbo.orders_queue", ship).drain_then_exit(Duration::from_secs(1))
     }
 }
 

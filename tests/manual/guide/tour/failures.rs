@@ -5,6 +5,8 @@ use crate::manual::guide::blocks::Blocks;
 use crate::manual::guide::desk::Desk;
 use crate::support::until_number;
 
+const COPIES: &str = include_str!("../code/failures.rs");
+
 /// Ends the conversation of the next message with an error, as a hand-written target could.
 const REJECT: &str = "
     DECLARE @handle uniqueidentifier;
@@ -20,11 +22,14 @@ pub(super) async fn follow(desk: &Desk) {
     desk.take_shipments(&["unicorn", "placed", "paid"]).await;
     service.interrupt();
 
+    // `handlers` runs these two.
+    page.next_is_module(COPIES, "idempotent");
+    page.next_is_module(COPIES, "outage");
+
     // No message is failing, and the last line names a message of the reader's choice.
     let commands = page.next("text");
     desk.run(commands.lines().next().unwrap());
 
-    desk.run_sql(&page.next("sql"));
     desk.run_sql(&page.next("sql"));
 
     page.next_ends_file(include_str!("../../error_messages/example.rs"));

@@ -8,6 +8,7 @@ mod launching;
 mod sending;
 mod workers;
 
+use std::fs;
 use std::time::Duration;
 
 use super::blocks::Blocks;
@@ -44,6 +45,24 @@ async fn a_reader_follows_the_guide_with_one_database() {
     desk.run(&stop_emulator);
 }
 
+/// The pages on the library, as they run in production.
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_librarys_pages_work_with_the_printed_grants() {
+    let samples = programs();
+    let mut desk = Desk::start().await;
+    desk.link("ssbroker", root());
+    desk.enter("shop");
+    desk.link("target/debug/sender", &samples.join("first_sender"));
+    desk.link("target/debug/worker", &samples.join("first_worker"));
+    getting_started(&desk).await;
+
+    desk.restrict().await;
+    let waiting = sending::follow(&desk).await;
+    workers::follow(&desk, &waiting).await;
+    worker_options(&desk).await;
+}
+
 /// Returns the page's last block, which stops the emulator after the guide.
 async fn getting_started(desk: &Desk) -> String {
     let mut page = Blocks::of("docs/getting-started.md");
@@ -53,8 +72,16 @@ async fn getting_started(desk: &Desk) -> String {
     page.next_ends_file(include_str!("../../../../samples/getting_started/worker.rs"));
     desk.run(&page.next("sh"));
 
+    let folder = fs::canonicalize(desk.path(".")).unwrap();
+    let written = fs::read_to_string(desk.path("activator.toml")).unwrap();
+    assert_eq!(written.replace(folder.to_str().unwrap(), "/srv/shop"), page.next("toml"));
+
+    // The page shortens the log, and has another process id.
     let activator = desk.open_terminal(&page.next("sh"));
-    activator.expect("shipping cup").await;
+    let log = page.next("text").replace("4711", "…");
+    for part in log.split(['…', '\n']) {
+        activator.expect(part.trim()).await;
+    }
     desk.take_shipments(&["teapot", "cup"]).await;
     until_number(&desk.broker, "SELECT COUNT(*) FROM ssbroker.dead_letters", |count| count == 1).await;
     activator.interrupt();
@@ -99,7 +126,7 @@ async fn other_database(desk: &Desk) {
 
     // The service's new owner may still begin a dialog to its old target.
     let worker = code::workers::replies::confirming(&desk.broker);
-    let ordering = async { code::workers::replies::place_order(&desk.broker).await.unwrap() };
+    let ordering = async { code::workers::replies::ask_for_teapot(&desk.broker).await.unwrap() };
     assert_eq!(workers::run_during(worker, ordering).await, "the teapot is yours");
 }
 

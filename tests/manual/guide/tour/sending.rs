@@ -7,7 +7,6 @@ use uuid::Uuid;
 use crate::manual::guide::blocks::Blocks;
 use crate::manual::guide::code::sending::{identified, later, transaction};
 use crate::manual::guide::desk::Desk;
-use crate::manual::send_once;
 use crate::support::until_number;
 
 const COPIES: &str = include_str!("../code/sending.rs");
@@ -33,19 +32,9 @@ pub(super) async fn follow(desk: &Desk) -> Vec<String> {
     later::order_later(&orders, Duration::from_secs(1)).await.unwrap();
 
     page.next_is_module(COPIES, "identified");
-    identified::place_order(&orders, Uuid::new_v4(), "jug").await.unwrap();
-
-    page.next_ends_file(include_str!("../../send_once/example.rs"));
-    let id = Uuid::new_v4();
-    for _ in 0..2 {
-        send_once::example::place_order(&orders, id, "kettle").await.unwrap();
-    }
+    identified::order_with_id(&orders, Uuid::new_v4(), "jug").await.unwrap();
     page.finish();
 
     let cups = (1..=10).map(|number| format!("cup {number}"));
-    ["teapot", "lid", "tray", "saucer", "tea", "jug", "kettle"]
-        .map(str::to_owned)
-        .into_iter()
-        .chain(cups)
-        .collect()
+    ["teapot", "lid", "tray", "saucer", "tea", "jug"].map(str::to_owned).into_iter().chain(cups).collect()
 }

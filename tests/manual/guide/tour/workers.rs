@@ -1,5 +1,7 @@
 //! "Workers": its service, and a worker for each option.
 
+use std::time::Duration;
+
 use ssbroker::{Body, Handler, StopReason, Worker};
 use uuid::Uuid;
 
@@ -7,8 +9,7 @@ use crate::manual::guide::blocks::Blocks;
 use crate::manual::guide::code::sending::identified;
 use crate::manual::guide::code::workers::service::ship;
 use crate::manual::guide::code::workers::{
-    attempts, concurrency, deferred, duplicates, exiting, health, json, long_work, replies, time_limits,
-    types,
+    attempts, deferred, duplicates, health, json, long_work, replies, time_limits, types,
 };
 use crate::manual::guide::desk::Desk;
 use crate::support::signals::Signal;
@@ -23,6 +24,8 @@ pub(super) async fn follow(desk: &Desk, waiting: &[String]) {
     desk.build("service", "workers::service");
     let service = desk.open_terminal(&page.next("sh"));
     desk.take_shipments(waiting).await;
+    let printed = service.expect("shipping").await;
+    assert!(!printed.contains("WARN"), "{printed}");
     service.interrupt();
 
     handlers(desk, &mut page).await;
@@ -40,10 +43,13 @@ async fn handlers(desk: &Desk, page: &mut Blocks) {
     run_during(json::with_typed_orders(broker, 10), desk.take_shipments(&["2 x cup"])).await;
 
     page.next_is_module(COPIES, "replies");
-    let reply = run_during(replies::confirming(broker), replies::place_order(broker)).await;
+    let reply = run_during(replies::confirming(broker), replies::ask_for_teapot(broker)).await;
     assert_eq!(reply.unwrap(), "the teapot is yours");
 
     desk.run_sql(&page.next("sql"));
+    if desk.is_restricted {
+        desk.run_sql("GRANT REFERENCES ON CONTRACT::[//orders/contract] TO shop;\n");
+    }
     page.next_is_module(COPIES, "types");
     types::order_and_cancel(broker).await.unwrap();
     let orders = broker.sender("//orders/client", "//orders/service").contract("//orders/contract");
@@ -54,9 +60,8 @@ async fn handlers(desk: &Desk, page: &mut Blocks) {
 async fn options(desk: &Desk, page: &mut Blocks) {
     let broker = &desk.broker;
 
-    page.next_is_module(COPIES, "concurrency");
-    ships_an_order(desk, concurrency::in_order(broker, ship)).await;
-    ships_an_order(desk, concurrency::in_any_order(broker, ship)).await;
+    ships_an_order(desk, broker.worker("dbo.orders_queue", ship).readers(4)).await;
+    ships_an_order(desk, broker.worker("dbo.orders_queue", ship).jobs(16)).await;
 
     page.next_is_module(COPIES, "time_limits");
     ships_an_order(desk, time_limits::with_time_limits(broker, ship)).await;
@@ -67,17 +72,17 @@ async fn options(desk: &Desk, page: &mut Blocks) {
     page.next_is_module(COPIES, "duplicates");
     let orders = broker.sender("//orders/client", "//orders/service").key(1);
     let id = Uuid::new_v4();
-    identified::place_order(&orders, id, "jug").await.unwrap();
-    identified::place_order(&orders, id, "jug").await.unwrap();
+    identified::order_with_id(&orders, id, "jug").await.unwrap();
+    identified::order_with_id(&orders, id, "jug").await.unwrap();
     orders.send("DEFAULT", "bowl").await.unwrap();
     run_during(duplicates::without_duplicates(broker, ship), desk.take_shipments(&["jug", "bowl"])).await;
 
     page.next_is_module(COPIES, "deferred");
     ships_an_order(desk, deferred::in_batches(broker)).await;
 
-    page.next_is_module(COPIES, "exiting");
     order(desk, "spoon").await;
-    assert_eq!(within(exiting::until_empty(broker, ship).run_forever()).await.unwrap(), StopReason::Idle);
+    let until_empty = broker.worker("dbo.orders_queue", ship).drain_then_exit(Duration::from_secs(1));
+    assert_eq!(within(until_empty.run_forever()).await.unwrap(), StopReason::Idle);
     desk.take_shipments(&["spoon"]).await;
 }
 

@@ -6,10 +6,10 @@
 mod monitor;
 mod tasks;
 
-pub use monitor::MonitorState;
+pub(crate) use monitor::MonitorState;
 pub(crate) use monitor::{CompletedReceive, Monitor, QueueView};
 pub(crate) use tasks::Tasks;
-pub use tasks::{ActivationRequest, TaskEnd, TaskRow};
+pub(crate) use tasks::{ActivationRequest, TaskEnd, TaskRow};
 
 use super::event_notifications::QUEUE_ACTIVATION;
 use crate::engine::instance::core::Core;
@@ -21,7 +21,7 @@ use crate::value::Timestamp;
 
 /// A row of `sys.dm_broker_queue_monitors` (spec 5.1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MonitorRow {
+pub(crate) struct MonitorRow {
     /// The queue.
     pub queue: QueueKey,
     /// `state`
@@ -36,7 +36,7 @@ pub struct MonitorRow {
 
 impl Core {
     /// The queue monitors, in order of their queues.
-    pub fn monitors(&self) -> Vec<MonitorRow> {
+    pub(crate) fn monitors(&self) -> Vec<MonitorRow> {
         self.broker.monitors.iter().map(|(queue, monitor)| self.monitor_row(*queue, monitor)).collect()
     }
 

@@ -12,7 +12,7 @@ const GROWTH_THRESHOLD: Duration = Duration::from_secs(5);
 
 /// The three states of `sys.dm_broker_queue_monitors`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MonitorState {
+pub(crate) enum MonitorState {
     /// Nothing to receive.
     Inactive,
     /// Subscribers were notified and no session has received since.
@@ -23,7 +23,7 @@ pub enum MonitorState {
 
 impl MonitorState {
     /// The state as the view spells it.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             MonitorState::Inactive => "INACTIVE",
             MonitorState::Notified => "NOTIFIED",

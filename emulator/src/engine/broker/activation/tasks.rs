@@ -21,7 +21,7 @@ const RETRY: Duration = Duration::from_secs(5);
 
 /// A procedure to start for a queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ActivationRequest {
+pub(crate) struct ActivationRequest {
     /// The task; its end is reported under this number.
     pub task: u64,
     /// The queue.
@@ -45,7 +45,7 @@ impl ActivationRequest {
 
 /// How an activated procedure ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TaskEnd {
+pub(crate) enum TaskEnd {
     /// It ran without an error.
     Ran,
     /// It could not be started, or reported an error.
@@ -54,7 +54,7 @@ pub enum TaskEnd {
 
 /// A row of `sys.dm_broker_activated_tasks`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TaskRow {
+pub(crate) struct TaskRow {
     /// `spid`
     pub spid: i16,
     /// The queue.
@@ -96,12 +96,12 @@ impl Tasks {
 
 impl Core {
     /// Returns the procedures to start, each only once. The caller starts them and reports when they end.
-    pub fn take_activations(&mut self) -> Vec<ActivationRequest> {
+    pub(crate) fn take_activations(&mut self) -> Vec<ActivationRequest> {
         std::mem::take(&mut self.broker.tasks.requested)
     }
 
     /// Records the session of a task.
-    pub fn task_started(&mut self, task: u64, session: SessionId) {
+    pub(crate) fn task_started(&mut self, task: u64, session: SessionId) {
         if let Some(task) = self.broker.tasks.running.get_mut(&task) {
             task.session = Some(session);
         }
@@ -109,7 +109,7 @@ impl Core {
 
     /// Records that a task has ended. If messages remain, another task is requested: immediately if this one had issued
     /// a RECEIVE, or after a delay if it failed before doing so (M111, M112).
-    pub fn task_ended(&mut self, task: u64, end: TaskEnd, now: Timestamp) {
+    pub(crate) fn task_ended(&mut self, task: u64, end: TaskEnd, now: Timestamp) {
         let Some(ended) = self.broker.tasks.running.remove(&task) else { return };
         if ended.received {
             self.activate_again(ended.queue);
@@ -119,7 +119,7 @@ impl Core {
     }
 
     /// The activated procedures that are running.
-    pub fn activated_tasks(&self) -> Vec<TaskRow> {
+    pub(crate) fn activated_tasks(&self) -> Vec<TaskRow> {
         let running = self.broker.tasks.running.values();
         let row = |task: &Task| {
             let spid = self.sessions.get(&task.session?)?.info.spid;

@@ -51,7 +51,7 @@ impl Tx<'_> {
 impl Core {
     /// Ends a request of the session and delivers the pending errors that it caused. Returns the state of its
     /// transaction, as [`Core::xact_state`] does.
-    pub fn end_request(&mut self, call: &Call) -> i8 {
+    pub(crate) fn end_request(&mut self, call: &Call) -> i8 {
         self.deliver_errors(call.now, |late| late.session == call.session);
         self.xact_state(call.session)
     }

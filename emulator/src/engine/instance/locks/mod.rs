@@ -12,14 +12,14 @@ mod resource;
 use std::collections::VecDeque;
 
 use foldhash::HashMap;
-pub use mode::LockMode;
-pub use resource::Resource;
+pub(crate) use mode::LockMode;
+pub(crate) use resource::Resource;
 
 use crate::engine::state::ids::TxnId;
 
 /// How long a lock is held.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LockDuration {
+pub(crate) enum LockDuration {
     /// Until the running statement ends or blocks.
     Statement,
     /// Until the transaction ends. A rollback to an earlier savepoint also releases the lock of a table or row.

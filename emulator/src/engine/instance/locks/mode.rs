@@ -2,7 +2,7 @@
 
 /// A lock mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum LockMode {
+pub(crate) enum LockMode {
     /// IS: reads parts of the resource.
     IS,
     /// IX: changes parts of the resource.
@@ -21,7 +21,7 @@ use LockMode::{IS, IX, S, Six, U, X};
 
 impl LockMode {
     /// Whether two owners may hold these modes at a time.
-    pub const fn is_compatible(self, other: LockMode) -> bool {
+    pub(crate) const fn is_compatible(self, other: LockMode) -> bool {
         matches!(
             (self, other),
             (IS, IS | IX | S | U | Six) | (IX, IS | IX) | (S, IS | S | U) | (U, IS | S) | (Six, IS)
@@ -29,7 +29,7 @@ impl LockMode {
     }
 
     /// The weakest mode that covers both.
-    pub const fn join(self, other: LockMode) -> LockMode {
+    pub(crate) const fn join(self, other: LockMode) -> LockMode {
         match (self, other) {
             (X, _) | (_, X) => X,
             (IS, mode) | (mode, IS) => mode,
@@ -43,7 +43,7 @@ impl LockMode {
     }
 
     /// The mode as `sys.dm_tran_locks` spells it.
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             IS => "IS",
             IX => "IX",

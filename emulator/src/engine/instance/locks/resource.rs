@@ -8,7 +8,7 @@ use crate::engine::state::ids::{DatabaseId, ObjectKey, RowId, TableKey, TxnId};
 
 /// A lockable resource.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Resource {
+pub(crate) enum Resource {
     /// A database: X while it is created, altered or dropped.
     Database(DatabaseId),
     /// A table, queue or procedure: IS and IX for users, X for DDL.
@@ -26,7 +26,7 @@ pub enum Resource {
 
 impl Resource {
     /// `resource_type` of `sys.dm_tran_locks`; conversation groups have none of their own there.
-    pub fn type_name(&self) -> &'static str {
+    pub(crate) fn type_name(&self) -> &'static str {
         match self {
             Resource::Database(_) => "DATABASE",
             Resource::Object(_) => "OBJECT",

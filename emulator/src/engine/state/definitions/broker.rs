@@ -12,7 +12,7 @@ use crate::value::Timestamp;
 
 /// How the receiver of a message checks its body (spec 1.2).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Validation {
+pub(crate) enum Validation {
     /// Anything.
     None,
     /// Must be NULL.
@@ -25,7 +25,7 @@ pub enum Validation {
 
 impl Validation {
     /// `validation` of `sys.service_message_types`.
-    pub fn code(&self) -> &'static str {
+    pub(crate) fn code(&self) -> &'static str {
         match self {
             Validation::None => "N ",
             Validation::Empty => "E ",
@@ -34,7 +34,7 @@ impl Validation {
     }
 
     /// `validation_desc`; `BINARY` for NONE as real rows show (U-02).
-    pub fn description(&self) -> &'static str {
+    pub(crate) fn description(&self) -> &'static str {
         match self {
             Validation::None => "BINARY",
             Validation::Empty => "EMPTY",
@@ -45,7 +45,7 @@ impl Validation {
 
 /// A message type.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MessageType {
+pub(crate) struct MessageType {
     /// `message_type_id`; below 65536 for system ones.
     pub id: MessageTypeId,
     /// Name, compared ordinally.
@@ -60,7 +60,7 @@ pub struct MessageType {
 
 /// A message type's entry in a contract; `ANY` sets both.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ContractUsage {
+pub(crate) struct ContractUsage {
     /// The message type.
     pub message_type: MessageTypeId,
     /// The initiator may send it.
@@ -71,7 +71,7 @@ pub struct ContractUsage {
 
 /// A contract.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Contract {
+pub(crate) struct Contract {
     /// `service_contract_id`; below 65536 for system ones.
     pub id: ContractId,
     /// Name, compared ordinally.
@@ -84,7 +84,7 @@ pub struct Contract {
 
 /// A service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Service {
+pub(crate) struct Service {
     /// `service_id`; below 65536 for system ones.
     pub id: ServiceId,
     /// Name, compared ordinally.
@@ -99,7 +99,7 @@ pub struct Service {
 
 /// A route (spec 1.6).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Route {
+pub(crate) struct Route {
     /// `route_id`
     pub id: RouteId,
     /// Name, compared by the default collation.
@@ -120,7 +120,7 @@ pub struct Route {
 
 /// A remote service binding, which names the user whose certificate identifies a remote service (spec 1.7).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RemoteServiceBinding {
+pub(crate) struct RemoteServiceBinding {
     /// `remote_service_binding_id`
     pub id: BindingId,
     /// Name, compared by the default collation.
@@ -137,7 +137,7 @@ pub struct RemoteServiceBinding {
 
 /// A broker priority (spec 1.8); `None` stands for ANY.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BrokerPriority {
+pub(crate) struct BrokerPriority {
     /// `priority_id`
     pub id: PriorityId,
     /// Name, compared by the default collation.
@@ -154,7 +154,7 @@ pub struct BrokerPriority {
 
 /// What an event notification watches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum NotificationScope {
+pub(crate) enum NotificationScope {
     /// ON SERVER; such a notification is kept in msdb.
     Server,
     /// ON DATABASE
@@ -165,7 +165,7 @@ pub enum NotificationScope {
 
 /// An event notification (spec 1.9).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct EventNotification {
+pub(crate) struct EventNotification {
     /// `object_id`
     pub id: ObjectId,
     /// Name, unique in its scope by the default collation.

@@ -10,7 +10,7 @@ use crate::value::Timestamp;
 
 /// The fields of an X.509 certificate, and its encoded bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct X509 {
+pub(crate) struct X509 {
     /// The whole certificate, DER.
     pub encoded: Arc<[u8]>,
     /// `subject`
@@ -29,7 +29,7 @@ pub struct X509 {
 
 /// Whether the private key is here, and what protects it.
 #[derive(Debug, Clone)]
-pub enum PrivateKey {
+pub(crate) enum PrivateKey {
     /// The private key is not stored here.
     Absent,
     /// Protected by the database master key, so the broker can use it.
@@ -40,7 +40,7 @@ pub enum PrivateKey {
 
 /// A certificate of a database (`sys.certificates`).
 #[derive(Debug, Clone)]
-pub struct Certificate {
+pub(crate) struct Certificate {
     /// `certificate_id`
     pub id: CertificateId,
     /// Name, compared by the default collation.

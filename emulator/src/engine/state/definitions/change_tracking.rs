@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// The change tracking of a database (`sys.change_tracking_databases`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ChangeRetention {
+pub(crate) struct ChangeRetention {
     /// `retention_period`
     pub period: u32,
     /// `retention_period_units`
@@ -22,7 +22,7 @@ impl Default for ChangeRetention {
 
 impl ChangeRetention {
     /// The age at which a change may be cleaned up; `None` means never.
-    pub fn age(&self) -> Option<Duration> {
+    pub(crate) fn age(&self) -> Option<Duration> {
         let minutes = match self.unit {
             RetentionUnit::Minutes => 1,
             RetentionUnit::Hours => 60,
@@ -34,7 +34,7 @@ impl ChangeRetention {
 
 /// The unit of a retention period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RetentionUnit {
+pub(crate) enum RetentionUnit {
     /// `MINUTES`
     Minutes,
     /// `HOURS`
@@ -45,7 +45,7 @@ pub enum RetentionUnit {
 
 impl RetentionUnit {
     /// `retention_period_units`
-    pub fn code(self) -> u8 {
+    pub(crate) fn code(self) -> u8 {
         match self {
             RetentionUnit::Minutes => 1,
             RetentionUnit::Hours => 2,
@@ -54,7 +54,7 @@ impl RetentionUnit {
     }
 
     /// `retention_period_units_desc`
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             RetentionUnit::Minutes => "MINUTES",
             RetentionUnit::Hours => "HOURS",

@@ -14,11 +14,9 @@ use crate::value::Timestamp;
 
 /// State of an endpoint (spec 3.1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum EndpointState {
+pub(crate) enum EndpointState {
     /// `SO`
     StartedOutbound,
-    /// `SI`; never seen with local delivery.
-    StartedInbound,
     /// `CO`
     Conversing,
     /// `DI`: the peer ended.
@@ -33,10 +31,9 @@ pub enum EndpointState {
 
 impl EndpointState {
     /// `state` of `sys.conversation_endpoints`.
-    pub fn code(self) -> &'static str {
+    pub(crate) fn code(self) -> &'static str {
         match self {
             EndpointState::StartedOutbound => "SO",
-            EndpointState::StartedInbound => "SI",
             EndpointState::Conversing => "CO",
             EndpointState::DisconnectedInbound => "DI",
             EndpointState::DisconnectedOutbound => "DO",
@@ -46,10 +43,9 @@ impl EndpointState {
     }
 
     /// `state_desc`
-    pub fn description(self) -> &'static str {
+    pub(crate) fn description(self) -> &'static str {
         match self {
             EndpointState::StartedOutbound => "STARTED_OUTBOUND",
-            EndpointState::StartedInbound => "STARTED_INBOUND",
             EndpointState::Conversing => "CONVERSING",
             EndpointState::DisconnectedInbound => "DISCONNECTED_INBOUND",
             EndpointState::DisconnectedOutbound => "DISCONNECTED_OUTBOUND",
@@ -62,7 +58,7 @@ impl EndpointState {
 /// The part of an endpoint that its own application changes. Statements change it under the conversation group's lock,
 /// and it is undone with their transaction.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct OwnSide {
+pub(crate) struct OwnSide {
     /// END CONVERSATION was executed here.
     pub ended: bool,
     /// The endpoint goes away when the transaction commits (WITH CLEANUP, or ended before anything was sent).
@@ -77,7 +73,7 @@ pub struct OwnSide {
 
 /// The state of the other side, as far as this side knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum PeerSide {
+pub(crate) enum PeerSide {
     /// It is conversing, or nothing has arrived from it yet.
     #[default]
     Open,
@@ -101,7 +97,7 @@ pub(crate) enum Reach {
 
 /// One side's security state in a secured dialog. The keys are only identifiers: nothing is encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct DialogSecurity {
+pub(crate) struct DialogSecurity {
     /// `far_principal_id`: the local principal whose certificate represents the other side.
     pub far_principal: PrincipalId,
     /// `outbound_session_key_identifier`
@@ -113,7 +109,7 @@ pub struct DialogSecurity {
 /// The part of an endpoint that changes from outside. Deliveries, timers and lifetimes change it without the group's
 /// lock (spec 2.10), so it is never undone with a transaction of the endpoint's own application.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Inbound {
+pub(crate) struct Inbound {
     /// The other side.
     pub peer: PeerSide,
     /// The EndDialog or Error of this side has reached the peer.
@@ -142,7 +138,7 @@ pub struct Inbound {
 /// One side of a conversation (`sys.conversation_endpoints`, spec 3.4). Columns that never vary here have no
 /// field.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Endpoint {
+pub(crate) struct Endpoint {
     /// `conversation_handle`
     pub handle: Uuid,
     /// `conversation_id`, shared by both sides.
@@ -183,7 +179,7 @@ pub struct Endpoint {
 
 impl Endpoint {
     /// State (spec 3.2), which follows from what both sides have done.
-    pub fn state(&self) -> EndpointState {
+    pub(crate) fn state(&self) -> EndpointState {
         match (self.own.ended, self.inbound.peer) {
             (true, PeerSide::Open) if !self.inbound.acknowledged => EndpointState::DisconnectedOutbound,
             (true, _) => EndpointState::Closed,
@@ -207,7 +203,7 @@ impl Endpoint {
     }
 
     /// The next time this endpoint needs attention: for its timer, its lifetime or its purge.
-    pub fn deadline(&self) -> Option<Timestamp> {
+    pub(crate) fn deadline(&self) -> Option<Timestamp> {
         if self.inbound.overdue {
             return None;
         }
@@ -220,7 +216,7 @@ impl Endpoint {
 
 /// A conversation group (`sys.conversation_groups`). Its members are found through the state's index.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Group {
+pub(crate) struct Group {
     /// `conversation_group_id`
     pub id: Uuid,
     /// Database of its service.
@@ -233,7 +229,7 @@ pub struct Group {
 
 /// `status` of a message in a queue (spec 2.3.1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum MessageStatus {
+pub(crate) enum MessageStatus {
     /// 0: received, kept by RETENTION.
     Received,
     /// 1
@@ -244,7 +240,7 @@ pub enum MessageStatus {
 
 impl MessageStatus {
     /// The catalog's number.
-    pub fn code(self) -> u8 {
+    pub(crate) fn code(self) -> u8 {
         match self {
             MessageStatus::Received => 0,
             MessageStatus::Ready => 1,
@@ -255,7 +251,7 @@ impl MessageStatus {
 
 /// How the broker classifies a message. This is also its rank in RECEIVE order within one conversation (spec 2.3.3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum MessageKind {
+pub(crate) enum MessageKind {
     /// DialogTimer, made locally.
     Timer,
     /// Error, from the peer's application or a broker.
@@ -268,7 +264,7 @@ pub enum MessageKind {
 
 /// A message as a queue stores it. Fields shared by the whole conversation are looked up in the endpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StoredMessage {
+pub(crate) struct StoredMessage {
     /// `status`
     pub status: MessageStatus,
     /// `queuing_order`, unique in the queue; the key of the row.
@@ -295,7 +291,7 @@ pub struct StoredMessage {
 
 /// A message with every column of a queue (spec 2.3.1): what RECEIVE and SELECT return.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct QueuedMessage {
+pub(crate) struct QueuedMessage {
     /// `status`
     pub status: MessageStatus,
     /// `priority` of the endpoint.
@@ -334,7 +330,7 @@ pub struct QueuedMessage {
 
 /// A message that could not be delivered yet (`sys.transmission_queue`, spec 4.2).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TransmissionRow {
+pub(crate) struct TransmissionRow {
     /// Order of arrival across the instance; the key of the row.
     pub order: i64,
     /// The database whose transmission queue holds it: the sender's, or the target's while the target queue is disabled
@@ -379,7 +375,7 @@ pub struct TransmissionRow {
 
 /// Body argument of SEND.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Body {
+pub(crate) enum Body {
     /// No parentheses: stored as NULL.
     Absent,
     /// An expression that gave NULL: error 8433.

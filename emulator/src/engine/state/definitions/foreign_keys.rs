@@ -6,7 +6,7 @@ use crate::engine::state::ids::ObjectId;
 
 /// A foreign key. Columns are named by their ids, which stay when others are dropped.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ForeignKeyDef {
+pub(crate) struct ForeignKeyDef {
     /// Its name.
     pub name: Arc<str>,
     /// Whether the system generated its name.
@@ -29,7 +29,7 @@ pub struct ForeignKeyDef {
 
 /// What happens to referencing rows when their key is deleted or updated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReferentialAction {
+pub(crate) enum ReferentialAction {
     /// The change is rejected.
     NoAction,
     /// The change cascades to the referencing rows.
@@ -42,7 +42,7 @@ pub enum ReferentialAction {
 
 impl ReferentialAction {
     /// Number and name in the catalog.
-    pub fn description(self) -> (u8, &'static str) {
+    pub(crate) fn description(self) -> (u8, &'static str) {
         match self {
             ReferentialAction::NoAction => (0, "NO_ACTION"),
             ReferentialAction::Cascade => (1, "CASCADE"),

@@ -8,7 +8,7 @@ use crate::value::{Timestamp, Value};
 
 /// The options of an index.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct IndexOptions {
+pub(crate) struct IndexOptions {
     pub(crate) clustered: bool,
     /// For each key column, whether it is DESC.
     pub(crate) descending: Vec<bool>,

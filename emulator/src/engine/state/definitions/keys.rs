@@ -13,7 +13,7 @@ use crate::value::Timestamp;
 
 /// The master key of a database (a row of `sys.symmetric_keys`).
 #[derive(Debug, Clone)]
-pub struct MasterKey {
+pub(crate) struct MasterKey {
     /// `symmetric_key_id`
     pub id: KeyId,
     /// `key_guid`; a regenerated key has a new one.
@@ -31,19 +31,19 @@ pub struct MasterKey {
 
 impl MasterKey {
     /// Its id in every database.
-    pub const ID: KeyId = KeyId(101);
+    pub(crate) const ID: KeyId = KeyId(101);
     /// Its name in every database.
-    pub const NAME: &'static str = "##MS_DatabaseMasterKey##";
+    pub(crate) const NAME: &'static str = "##MS_DatabaseMasterKey##";
 
     /// Whether a password opens it.
-    pub fn opens_with(&self, password: &str) -> bool {
+    pub(crate) fn opens_with(&self, password: &str) -> bool {
         self.passwords.iter().any(|known| known.matches(password))
     }
 }
 
 /// A symmetric key that a user has made (a row of `sys.symmetric_keys`).
 #[derive(Debug, Clone)]
-pub struct SymmetricKey {
+pub(crate) struct SymmetricKey {
     /// `symmetric_key_id`
     pub id: KeyId,
     /// `name`
@@ -62,7 +62,7 @@ pub struct SymmetricKey {
 
 /// Bytes of a key, which are not printed.
 #[derive(Clone)]
-pub struct KeyBytes(pub Arc<[u8]>);
+pub(crate) struct KeyBytes(pub Arc<[u8]>);
 
 impl std::fmt::Debug for KeyBytes {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -72,7 +72,7 @@ impl std::fmt::Debug for KeyBytes {
 
 /// A way to open a symmetric key.
 #[derive(Debug, Clone)]
-pub enum KeyProtection {
+pub(crate) enum KeyProtection {
     /// A password.
     Password(Secret),
     /// A certificate. Any principal that can use its private key can open the key.

@@ -20,36 +20,36 @@ mod tcp_endpoints;
 mod triggers;
 mod types;
 
-pub use broker::{
+pub(crate) use broker::{
     BrokerPriority, Contract, ContractUsage, EventNotification, MessageType, NotificationScope,
     RemoteServiceBinding, Route, Service, Validation,
 };
-pub use certificates::{Certificate, PrivateKey, X509};
-pub use change_tracking::{ChangeRetention, RetentionUnit};
+pub(crate) use certificates::{Certificate, PrivateKey, X509};
+pub(crate) use change_tracking::{ChangeRetention, RetentionUnit};
 pub(crate) use conversation::Reach;
-pub use conversation::{
+pub(crate) use conversation::{
     Body, DialogSecurity, Endpoint, EndpointState, Group, Inbound, MessageKind, MessageStatus, OwnSide,
     PeerSide, QueuedMessage, StoredMessage, TransmissionRow,
 };
 pub(crate) use conversation::{Effect, PendingSend};
-pub use foreign_keys::{ForeignKeyDef, ReferentialAction};
-pub use indexes::IndexOptions;
+pub(crate) use foreign_keys::{ForeignKeyDef, ReferentialAction};
+pub(crate) use indexes::IndexOptions;
 pub(crate) use indexes::{ColumnTest, IndexFilter};
-pub use keys::{KeyBytes, KeyProtection, MasterKey, SymmetricKey};
-pub use objects::{
+pub(crate) use keys::{KeyBytes, KeyProtection, MasterKey, SymmetricKey};
+pub(crate) use objects::{
     Activation, ActivationUser, CheckDef, Database, KeyDef, ModuleDef, ModuleKind, ModuleParameter, Object,
     ObjectKind, QueueDef, Schema, TableColumn, TableDef, UserAccess,
 };
 pub(in crate::engine) use objects::{FIRST_USER_DATABASE, READ_COMMITTED_SNAPSHOT};
-pub use principals::{
+pub(crate) use principals::{
     Grant, GrantState, Login, Permission, PermissionKey, Secret, Securable, ServerRole, User, UserKind,
 };
 pub(crate) use properties::{Property, PropertyOwner};
-pub use security_policies::SecurityPolicyDef;
+pub(crate) use security_policies::SecurityPolicyDef;
 pub(crate) use security_policies::{PredicateKind, SecurityPredicate};
-pub use sequences::SequenceDef;
+pub(crate) use sequences::SequenceDef;
 pub(crate) use sequences::SequenceRange;
-pub use synonyms::SynonymDef;
-pub use tcp_endpoints::TcpEndpoint;
-pub use triggers::{RowAction, TriggerDef, TriggerPlace};
-pub use types::{SchemaCollection, TypeReference, UserType, UserTypeKind};
+pub(crate) use synonyms::SynonymDef;
+pub(crate) use tcp_endpoints::TcpEndpoint;
+pub(crate) use triggers::{RowAction, TriggerDef, TriggerPlace};
+pub(crate) use types::{SchemaCollection, TypeReference, UserType, UserTypeKind};

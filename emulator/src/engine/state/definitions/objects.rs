@@ -11,7 +11,7 @@ use crate::value::{Column, NamedCollation, SqlType, Timestamp};
 
 /// Who may access a database (`user_access` of `sys.databases`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum UserAccess {
+pub(crate) enum UserAccess {
     /// `MULTI_USER`
     #[default]
     Multi,
@@ -23,7 +23,7 @@ pub enum UserAccess {
 
 /// A database, without what it contains (`sys.databases`).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Database {
+pub(crate) struct Database {
     /// `database_id`
     pub id: DatabaseId,
     /// Name, compared by the default collation.
@@ -52,12 +52,12 @@ pub struct Database {
 
 impl Database {
     /// Whether it is a system database.
-    pub fn is_system(&self) -> bool {
+    pub(crate) fn is_system(&self) -> bool {
         self.id.0 < FIRST_USER_DATABASE
     }
 
     /// Whether READ COMMITTED reads versions of rows instead of waiting for them (READ_COMMITTED_SNAPSHOT).
-    pub fn reads_versions(&self) -> bool {
+    pub(crate) fn reads_versions(&self) -> bool {
         self.has_option(READ_COMMITTED_SNAPSHOT, "ON")
     }
 
@@ -102,7 +102,7 @@ pub(crate) const READ_COMMITTED_SNAPSHOT: &str = "READ_COMMITTED_SNAPSHOT";
 
 /// A schema (`sys.schemas`).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Schema {
+pub(crate) struct Schema {
     /// `schema_id`
     pub id: SchemaId,
     /// Name, compared by the default collation.
@@ -113,7 +113,7 @@ pub struct Schema {
 
 /// A schema object (`sys.objects`).
 #[derive(Debug, Clone, PartialEq)]
-pub struct Object {
+pub(crate) struct Object {
     /// `object_id`
     pub id: ObjectId,
     /// The schema it lives in.
@@ -134,7 +134,7 @@ pub struct Object {
 
 /// The kinds of schema objects.
 #[derive(Debug, Clone, PartialEq)]
-pub enum ObjectKind {
+pub(crate) enum ObjectKind {
     /// `SQ`
     Queue(QueueDef),
     /// `U`
@@ -153,7 +153,7 @@ pub enum ObjectKind {
 
 impl ObjectKind {
     /// `type` of `sys.objects`.
-    pub fn type_code(&self) -> &'static str {
+    pub(crate) fn type_code(&self) -> &'static str {
         match self {
             ObjectKind::Queue(_) => "SQ",
             ObjectKind::Table(_) => "U",
@@ -166,7 +166,7 @@ impl ObjectKind {
     }
 
     /// What it is called in messages.
-    pub fn title(&self) -> &'static str {
+    pub(crate) fn title(&self) -> &'static str {
         match self {
             ObjectKind::Queue(_) => "queue",
             ObjectKind::Table(_) => "table",
@@ -179,7 +179,7 @@ impl ObjectKind {
     }
 
     /// `type_desc` of `sys.objects`.
-    pub fn type_description(&self) -> &'static str {
+    pub(crate) fn type_description(&self) -> &'static str {
         match self {
             ObjectKind::Queue(_) => "SERVICE_QUEUE",
             ObjectKind::Table(_) => "USER_TABLE",
@@ -194,7 +194,7 @@ impl ObjectKind {
 
 /// A queue's options (spec 1.4).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct QueueDef {
+pub(crate) struct QueueDef {
     /// `is_receive_enabled`
     pub receive_enabled: bool,
     /// `is_enqueue_enabled`
@@ -222,7 +222,7 @@ impl Default for QueueDef {
 
 /// Internal activation of a queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Activation {
+pub(crate) struct Activation {
     /// `is_activation_enabled`
     pub enabled: bool,
     /// Database of the procedure when the DDL named another one (U-51).
@@ -239,7 +239,7 @@ pub struct Activation {
 
 /// EXECUTE AS of an activation clause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ActivationUser {
+pub(crate) enum ActivationUser {
     /// SELF or a named user, resolved when the statement ran.
     User(PrincipalId),
     /// OWNER: the queue's owner at the time of the start (catalog value -2).
@@ -248,7 +248,7 @@ pub enum ActivationUser {
 
 impl ActivationUser {
     /// `execute_as_principal_id`
-    pub fn catalog_value(self) -> i32 {
+    pub(crate) fn catalog_value(self) -> i32 {
         match self {
             ActivationUser::User(user) => user.0,
             ActivationUser::Owner => -2,
@@ -258,7 +258,7 @@ impl ActivationUser {
 
 /// A table's shape.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub struct TableDef {
+pub(crate) struct TableDef {
     /// Columns in order.
     pub columns: Vec<TableColumn>,
     /// Primary key, unique constraints and indexes.
@@ -283,7 +283,7 @@ pub struct TableDef {
 
 /// A CHECK constraint.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CheckDef {
+pub(crate) struct CheckDef {
     /// Its name.
     pub name: Arc<str>,
     /// Text of the condition; the interpreter evaluates it.
@@ -304,12 +304,12 @@ impl TableDef {
     }
 
     /// The primary key.
-    pub fn primary_key(&self) -> Option<&KeyDef> {
+    pub(crate) fn primary_key(&self) -> Option<&KeyDef> {
         self.keys.iter().find(|key| key.primary)
     }
 
     /// Position of the column of that name.
-    pub fn column_index(&self, name: &str) -> Option<usize> {
+    pub(crate) fn column_index(&self, name: &str) -> Option<usize> {
         self.columns.iter().position(|column| crate::engine::state::ids::same_name(&column.column.name, name))
     }
 
@@ -354,14 +354,14 @@ impl TableDef {
     }
 
     /// Position and (seed, increment) of the identity column.
-    pub fn identity(&self) -> Option<(usize, (i64, i64))> {
+    pub(crate) fn identity(&self) -> Option<(usize, (i64, i64))> {
         self.columns.iter().enumerate().find_map(|(index, column)| Some((index, column.identity?)))
     }
 }
 
 /// A column of a table.
 #[derive(Debug, Clone, PartialEq)]
-pub struct TableColumn {
+pub(crate) struct TableColumn {
     /// `column_id`, starting at 1; 0 until the column is added to a table.
     pub id: u16,
     /// Name, type, nullability, collation.
@@ -388,7 +388,7 @@ impl TableColumn {
     }
 
     /// A plain column.
-    pub fn new(column: Column) -> TableColumn {
+    pub(crate) fn new(column: Column) -> TableColumn {
         TableColumn {
             id: 0,
             collation: column.collation.into(),
@@ -404,7 +404,7 @@ impl TableColumn {
 
 /// A primary key, unique constraint or index.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeyDef {
+pub(crate) struct KeyDef {
     /// Name of constraint or index.
     pub name: Arc<str>,
     /// Positions of its columns, in key order.
@@ -423,7 +423,7 @@ pub struct KeyDef {
 
 /// Kinds of modules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ModuleKind {
+pub(crate) enum ModuleKind {
     /// CREATE PROCEDURE
     Procedure,
     /// CREATE VIEW
@@ -440,7 +440,7 @@ pub enum ModuleKind {
 
 impl ModuleKind {
     /// `type` of `sys.objects`.
-    pub fn type_code(self) -> &'static str {
+    pub(crate) fn type_code(self) -> &'static str {
         match self {
             ModuleKind::Procedure => "P",
             ModuleKind::View => "V",
@@ -452,7 +452,7 @@ impl ModuleKind {
     }
 
     /// What it is called in messages.
-    pub fn title(self) -> &'static str {
+    pub(crate) fn title(self) -> &'static str {
         match self {
             ModuleKind::Procedure => "procedure",
             ModuleKind::View => "view",
@@ -463,7 +463,7 @@ impl ModuleKind {
     }
 
     /// `type_desc` of `sys.objects`.
-    pub fn type_description(self) -> &'static str {
+    pub(crate) fn type_description(self) -> &'static str {
         match self {
             ModuleKind::Procedure => "SQL_STORED_PROCEDURE",
             ModuleKind::View => "VIEW",
@@ -477,7 +477,7 @@ impl ModuleKind {
 
 /// A parameter of a module, or the unnamed return value of a scalar function.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ModuleParameter {
+pub(crate) struct ModuleParameter {
     /// Its name with the `@`.
     pub name: Arc<str>,
     /// Its type; `None` for a table.
@@ -490,7 +490,7 @@ pub struct ModuleParameter {
 
 /// A module: its text, which only the interpreter understands.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ModuleDef {
+pub(crate) struct ModuleDef {
     /// What it is.
     pub kind: ModuleKind,
     /// The whole CREATE statement.

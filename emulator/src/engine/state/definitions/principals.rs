@@ -68,7 +68,7 @@ impl std::fmt::Debug for Secret {
 
 /// Fixed server roles the emulator knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ServerRole {
+pub(crate) enum ServerRole {
     /// `sysadmin`: may do everything.
     SysAdmin,
     /// `securityadmin`: logins and their server permissions.
@@ -79,10 +79,11 @@ pub enum ServerRole {
 
 impl ServerRole {
     /// Every role.
-    pub const ALL: [ServerRole; 3] = [ServerRole::SysAdmin, ServerRole::SecurityAdmin, ServerRole::DbCreator];
+    pub(crate) const ALL: [ServerRole; 3] =
+        [ServerRole::SysAdmin, ServerRole::SecurityAdmin, ServerRole::DbCreator];
 
     /// Its name.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             ServerRole::SysAdmin => "sysadmin",
             ServerRole::SecurityAdmin => "securityadmin",
@@ -91,7 +92,7 @@ impl ServerRole {
     }
 
     /// `principal_id` at the server.
-    pub fn id(self) -> LoginId {
+    pub(crate) fn id(self) -> LoginId {
         match self {
             ServerRole::SysAdmin => LoginId(3),
             ServerRole::SecurityAdmin => LoginId(4),
@@ -100,14 +101,14 @@ impl ServerRole {
     }
 
     /// The role of that name.
-    pub fn by_name(name: &str) -> Option<ServerRole> {
+    pub(crate) fn by_name(name: &str) -> Option<ServerRole> {
         ServerRole::ALL.into_iter().find(|role| role.name().eq_ignore_ascii_case(name))
     }
 }
 
 /// A login (`sys.server_principals`, type S).
 #[derive(Debug, Clone)]
-pub struct Login {
+pub(crate) struct Login {
     /// `principal_id`
     pub id: LoginId,
     /// Name, compared by the default collation.
@@ -130,7 +131,7 @@ pub struct Login {
 
 /// Kinds of database principals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum UserKind {
+pub(crate) enum UserKind {
     /// A user for the login, by its sid.
     Login(LoginId),
     /// WITHOUT LOGIN, and the built-in users without one.
@@ -141,7 +142,7 @@ pub enum UserKind {
 
 /// A user or role of a database (`sys.database_principals`).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct User {
+pub(crate) struct User {
     /// `principal_id`
     pub id: PrincipalId,
     /// Name, compared by the default collation.
@@ -162,44 +163,44 @@ pub struct User {
 
 impl User {
     /// `dbo`
-    pub const DBO: PrincipalId = PrincipalId(1);
+    pub(crate) const DBO: PrincipalId = PrincipalId(1);
     /// `guest`
-    pub const GUEST: PrincipalId = PrincipalId(2);
+    pub(crate) const GUEST: PrincipalId = PrincipalId(2);
     /// `public`
-    pub const PUBLIC: PrincipalId = PrincipalId(0);
+    pub(crate) const PUBLIC: PrincipalId = PrincipalId(0);
     /// `db_owner`
-    pub const DB_OWNER: PrincipalId = PrincipalId(16384);
+    pub(crate) const DB_OWNER: PrincipalId = PrincipalId(16384);
     /// `db_accessadmin`
-    pub const DB_ACCESSADMIN: PrincipalId = PrincipalId(16385);
+    pub(crate) const DB_ACCESSADMIN: PrincipalId = PrincipalId(16385);
     /// `db_securityadmin`
-    pub const DB_SECURITYADMIN: PrincipalId = PrincipalId(16386);
+    pub(crate) const DB_SECURITYADMIN: PrincipalId = PrincipalId(16386);
     /// `db_ddladmin`
-    pub const DB_DDLADMIN: PrincipalId = PrincipalId(16387);
+    pub(crate) const DB_DDLADMIN: PrincipalId = PrincipalId(16387);
     /// `db_datareader`
-    pub const DB_DATAREADER: PrincipalId = PrincipalId(16390);
+    pub(crate) const DB_DATAREADER: PrincipalId = PrincipalId(16390);
     /// `db_datawriter`
-    pub const DB_DATAWRITER: PrincipalId = PrincipalId(16391);
+    pub(crate) const DB_DATAWRITER: PrincipalId = PrincipalId(16391);
 }
 
 macro_rules! permissions {
     ($($variant:ident $name:literal $code:literal,)*) => {
         /// A permission that can be granted. The name of each variant is its T-SQL name.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Permission {
+        pub(crate) enum Permission {
             $(#[doc = concat!("`", $name, "`")] $variant,)*
         }
 
         impl Permission {
             /// Every permission.
-            pub const ALL: &'static [Permission] = &[$(Permission::$variant,)*];
+            pub(crate) const ALL: &'static [Permission] = &[$(Permission::$variant,)*];
 
             /// Its T-SQL name, upper case.
-            pub fn name(self) -> &'static str {
+            pub(crate) fn name(self) -> &'static str {
                 match self { $(Permission::$variant => $name,)* }
             }
 
             /// `type` of `sys.database_permissions` and `sys.server_permissions`.
-            pub fn code(self) -> &'static str {
+            pub(crate) fn code(self) -> &'static str {
                 match self { $(Permission::$variant => $code,)* }
             }
         }
@@ -271,14 +272,14 @@ permissions! {
 
 impl Permission {
     /// The permission of that T-SQL name, without regard to case.
-    pub fn by_name(name: &str) -> Option<Permission> {
+    pub(crate) fn by_name(name: &str) -> Option<Permission> {
         Permission::ALL.iter().copied().find(|permission| permission.name().eq_ignore_ascii_case(name))
     }
 }
 
 /// The target of a permission. All except the server, logins and endpoints belong to one database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Securable {
+pub(crate) enum Securable {
     /// The instance.
     Server,
     /// A login.
@@ -313,7 +314,7 @@ pub enum Securable {
 
 impl Securable {
     /// The database it lives in.
-    pub fn database(self) -> Option<DatabaseId> {
+    pub(crate) fn database(self) -> Option<DatabaseId> {
         match self {
             Securable::Server | Securable::Login(_) | Securable::Endpoint(_) => None,
             Securable::Database(database)
@@ -334,7 +335,7 @@ impl Securable {
 
 /// The key of a [`Grant`]: securable, grantee and permission. `grantee` is a login's number for server securables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PermissionKey {
+pub(crate) struct PermissionKey {
     /// The securable that the permission applies to.
     pub securable: Securable,
     /// The principal that it is granted or denied to.
@@ -345,7 +346,7 @@ pub struct PermissionKey {
 
 /// `state` of a permission.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum GrantState {
+pub(crate) enum GrantState {
     /// GRANT
     Grant,
     /// GRANT ... WITH GRANT OPTION
@@ -356,7 +357,7 @@ pub enum GrantState {
 
 /// A permission given or denied (`sys.database_permissions`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Grant {
+pub(crate) struct Grant {
     /// Granted or denied.
     pub state: GrantState,
     /// The principal that granted or denied it.

@@ -6,7 +6,7 @@ use crate::engine::state::ids::ObjectId;
 
 /// A security policy. It is always schema bound.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SecurityPolicyDef {
+pub(crate) struct SecurityPolicyDef {
     /// `is_enabled`
     pub(crate) enabled: bool,
     pub(crate) predicates: Vec<SecurityPredicate>,

@@ -4,7 +4,7 @@ use crate::value::SqlType;
 
 /// A sequence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SequenceDef {
+pub(crate) struct SequenceDef {
     /// Type of its values.
     pub ty: SqlType,
     /// The value that it starts and restarts with.

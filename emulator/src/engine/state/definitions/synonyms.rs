@@ -2,7 +2,7 @@
 
 /// The name of the object that a synonym refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SynonymDef {
+pub(crate) struct SynonymDef {
     /// Its database; `None` is that of the synonym.
     pub database: Option<String>,
     /// Its schema; `None` is the reader's default schema, then `dbo`.

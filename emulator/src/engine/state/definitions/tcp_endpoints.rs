@@ -6,7 +6,7 @@ use crate::engine::state::ids::{CertificateId, LoginId, TcpEndpointId};
 
 /// A TCP endpoint FOR SERVICE_BROKER (`sys.service_broker_endpoints`). The instance keeps it in master.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TcpEndpoint {
+pub(crate) struct TcpEndpoint {
     /// `endpoint_id`
     pub id: TcpEndpointId,
     /// Name, compared by the default collation.
@@ -33,7 +33,7 @@ pub struct TcpEndpoint {
 
 impl TcpEndpoint {
     /// `connection_auth_desc` of `connection_auth` from 1 on.
-    pub const AUTHENTICATIONS: [&'static str; 10] = [
+    pub(crate) const AUTHENTICATIONS: [&'static str; 10] = [
         "NTLM",
         "KERBEROS",
         "NEGOTIATE",

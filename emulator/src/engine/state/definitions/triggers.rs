@@ -5,7 +5,7 @@ use crate::engine::state::ids::ObjectId;
 
 /// An action on rows that fires triggers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RowAction {
+pub(crate) enum RowAction {
     /// `INSERT`
     Insert,
     /// `UPDATE`
@@ -16,10 +16,10 @@ pub enum RowAction {
 
 impl RowAction {
     /// All of them, in the order in which MERGE fires triggers.
-    pub const ALL: [RowAction; 3] = [RowAction::Insert, RowAction::Update, RowAction::Delete];
+    pub(crate) const ALL: [RowAction; 3] = [RowAction::Insert, RowAction::Update, RowAction::Delete];
 
     /// `type` of `sys.trigger_events`.
-    pub fn code(self) -> i32 {
+    pub(crate) fn code(self) -> i32 {
         match self {
             RowAction::Insert => 1,
             RowAction::Update => 2,
@@ -28,7 +28,7 @@ impl RowAction {
     }
 
     /// `type_desc` of `sys.trigger_events`.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             RowAction::Insert => "INSERT",
             RowAction::Update => "UPDATE",
@@ -39,7 +39,7 @@ impl RowAction {
 
 /// A trigger's position among the triggers that fire for the same action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub enum TriggerPlace {
+pub(crate) enum TriggerPlace {
     /// Before all others.
     First,
     /// Between the first and the last, in order of creation.
@@ -51,7 +51,7 @@ pub enum TriggerPlace {
 
 /// A trigger of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TriggerDef {
+pub(crate) struct TriggerDef {
     /// Its text.
     pub module: ModuleDef,
     /// The table.
@@ -68,7 +68,7 @@ pub struct TriggerDef {
 
 impl TriggerDef {
     /// Its position among the triggers of an action; `None` if the action does not fire it.
-    pub fn place(&self, action: RowAction) -> Option<TriggerPlace> {
+    pub(crate) fn place(&self, action: RowAction) -> Option<TriggerPlace> {
         self.events.iter().find(|(event, _)| *event == action).map(|(_, place)| *place)
     }
 }

@@ -9,7 +9,7 @@ use crate::xml::Schemas;
 
 /// A type made by CREATE TYPE (`sys.types`).
 #[derive(Debug, Clone, PartialEq)]
-pub struct UserType {
+pub(crate) struct UserType {
     /// `user_type_id`
     pub id: UserTypeId,
     /// The schema it lives in, whose owner owns it.
@@ -24,7 +24,7 @@ pub struct UserType {
 
 /// The definition of a user-defined type.
 #[derive(Debug, Clone, PartialEq)]
-pub enum UserTypeKind {
+pub(crate) enum UserTypeKind {
     /// `FROM base [NOT NULL]`
     Alias {
         /// The underlying system type.
@@ -38,7 +38,7 @@ pub enum UserTypeKind {
 
 /// An XML schema collection (`sys.xml_schema_collections`).
 #[derive(Debug, Clone, PartialEq)]
-pub struct SchemaCollection {
+pub(crate) struct SchemaCollection {
     /// `xml_collection_id`
     pub id: SchemaCollectionId,
     /// The schema it lives in, whose owner owns it.
@@ -54,7 +54,7 @@ pub struct SchemaCollection {
 
 /// What the type of a column or parameter refers to in its database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TypeReference {
+pub(crate) enum TypeReference {
     /// An alias or table type.
     User(UserTypeId),
     /// `xml(collection)`

@@ -2,7 +2,7 @@
 
 use super::Board;
 use super::app::{Silence, Work};
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::tasks::clock;
 use crate::client::inspect::snapshot::Jobs;
 use std::time::{Duration, Instant};
@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 /// What this activator knows about an application and its queue on one server.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Activity {
-    /// How many messages its feeds have handled or dead-lettered.
+    /// How many messages its feeds and workers have handled or dead-lettered.
     pub(crate) finished: u64,
     /// Whether an operator has paused the application.
     pub(crate) is_paused: bool,
@@ -59,6 +59,7 @@ impl Board {
         let mut attempts: Vec<Attempt> = board.processes.silences().iter().filter_map(attempt).collect();
         let has_batch = board.processes.feeds().any(|feed| feed.is_occupied());
 
+        let counts = board.all_counts();
         let totals = board.totals();
         // A request ends at its timeout, so one in flight is always within it.
         attempts.extend(
@@ -66,7 +67,7 @@ impl Board {
         );
         let cannot_commit = totals.feed_error.is_some() || !totals.unreadable.is_empty();
         Some(Activity {
-            finished: totals.handled + totals.dead_lettered,
+            finished: counts.handled + counts.dead_lettered,
             // An endpoint that answers 410 pauses its application too.
             is_paused: board.handlers.paused && totals.gone.is_none(),
             may_hold_work: has_batch || totals.busy_readers > 0 || cannot_commit || !attempts.is_empty(),
@@ -77,7 +78,7 @@ impl Board {
     }
 
     /// Records the warnings that delivery has stalled, or that its tables cannot be checked.
-    pub(crate) fn set_delivery_warnings(&self, listener: usize, app: &str, found: Vec<Found>) {
+    pub(crate) fn set_delivery_warnings(&self, listener: usize, app: &str, found: Vec<NewWarning>) {
         let mut state = self.lock();
         let Some(place) = state.app(app).and_then(|board| board.places.get_mut(&listener)) else { return };
         let changes = place.delivery_warnings.replace(found, clock::time_of_day());

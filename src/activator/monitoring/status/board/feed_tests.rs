@@ -49,6 +49,14 @@ fn unreadable_dead_letters_suggest_the_role() {
 }
 
 #[test]
+fn an_adopted_process_whose_exit_code_is_unknown_has_not_failed() {
+    let board = board();
+    board.record(&Record::Adopted { launch: LaunchId::from_u128(1), app: "app0".to_owned(), pid: 7 });
+    exit_with(&board, 1, Outcome::Unknown);
+    assert_eq!(board.counts().0[0].failed_exits, 0);
+}
+
+#[test]
 fn a_handler_that_is_stopped_for_a_cancelled_job_has_not_failed() {
     let board = board();
     start(&board, 1).lose_job();
@@ -106,8 +114,9 @@ fn a_pause_is_reported_until_that_feed_resumes() {
 fn the_pause_of_an_ended_feed_is_reported_until_a_success_or_an_empty_queue() {
     let board = board();
     let empty = QueueStatus { depth: Some(0), ..QueueStatus::default() };
-    let endings: [&dyn Fn(); 2] =
-        [&|| start(&board, 2).handled(1), &|| board.look(0, "app0", None, empty.clone(), Vec::new())];
+    let endings: [&dyn Fn(); 2] = [&|| start(&board, 2).handled(1), &|| {
+        board.record_inspection(0, "app0", None, empty.clone(), Vec::new())
+    }];
     for end in endings {
         start(&board, 1).set_paused(Some("no database".to_owned()));
         exit(&board, 1);
@@ -118,21 +127,9 @@ fn the_pause_of_an_ended_feed_is_reported_until_a_success_or_an_empty_queue() {
 }
 
 #[test]
-fn a_blocked_feed_is_reported_until_any_feed_clears_it() {
-    let board = board();
-    start(&board, 1).set_blocked(Some("message 3".to_owned()));
-    exit(&board, 1);
-    let next = start(&board, 2);
-    next.handled(1);
-    assert_eq!(warnings(&board), ["consumer-blocked"]);
-    next.set_blocked(None);
-    assert!(warnings(&board).is_empty());
-}
-
-#[test]
 fn the_table_decides_about_the_dead_letter_warning_where_it_can_be_read() {
     let board = board();
-    board.look(0, "app0", None, QueueStatus::default(), Vec::new());
+    board.record_inspection(0, "app0", None, QueueStatus::default(), Vec::new());
     let texts = || board.status().apps[0].warnings.iter().map(|one| one.text.clone()).collect::<Vec<_>>();
     start(&board, 1).dead_lettered(2, "a bug");
     assert!(matches!(&texts()[..], [text] if text.ends_with("a bug")), "{:?}", texts());

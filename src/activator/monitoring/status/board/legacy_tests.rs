@@ -3,7 +3,7 @@
 use super::Board;
 use crate::activator::launch::{LaunchId, Outcome};
 use crate::activator::monitoring::readiness::judge;
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{ListenerState, QueueStatus, Warning, WarningId};
 use crate::activator::supervisor::Record;
 use crate::activator::supervisor::testing::config;
@@ -62,11 +62,11 @@ fn exit_codes_count_only_while_the_server_answers_and_the_queue_is_enabled() {
     board.lose_sight(0);
     assert!(!warns());
 
-    board.begin_look(0);
-    let disabled = Found { id: WarningId::QueueDisabled, text: String::new(), cure: String::new() };
-    board.look(0, "app0", None, QueueStatus::default(), vec![disabled]);
+    board.begin_full_poll(0);
+    let disabled = NewWarning { id: WarningId::QueueDisabled, text: String::new(), cure: String::new() };
+    board.record_inspection(0, "app0", None, QueueStatus::default(), vec![disabled]);
     assert!(!warns());
 
-    board.look(0, "app0", None, QueueStatus::default(), Vec::new());
+    board.record_inspection(0, "app0", None, QueueStatus::default(), Vec::new());
     assert!(warns());
 }

@@ -2,7 +2,7 @@
 
 use super::super::quotes::Audience;
 use super::super::view::{ListenerState, ListenerStatus, Warning};
-use super::super::warnings::{Changes, Found, Warnings};
+use super::super::warnings::{Changes, NewWarning, Warnings};
 use super::Board;
 use crate::activator::monitoring::status::WarningId;
 use crate::activator::tasks::clock;
@@ -71,7 +71,7 @@ impl ListenerBoard {
 
 impl Board {
     /// Records the warnings about a notification service itself, and the depth of its queue.
-    pub(crate) fn look_at_service(&self, listener: usize, depth: Option<u64>, mut found: Vec<Found>) {
+    pub(crate) fn record_service(&self, listener: usize, depth: Option<u64>, mut found: Vec<NewWarning>) {
         let mut state = self.lock();
         let Some(board) = state.listeners.get_mut(listener) else { return };
         board.depth = depth;
@@ -85,7 +85,7 @@ impl Board {
     }
 
     /// Raises or clears the warning that a listener's queue holds messages for another reader.
-    pub(crate) fn set_shared_queue(&self, listener: usize, found: Option<Found>) {
+    pub(crate) fn set_shared_queue(&self, listener: usize, found: Option<NewWarning>) {
         let mut state = self.lock();
         let Some(board) = state.listeners.get_mut(listener) else { return };
         let changes = board.shared_queue.replace(found.into_iter().collect(), clock::time_of_day());
@@ -133,7 +133,7 @@ impl Board {
 
     /// Records that a full poll has reached this listener's server. Returns whether that was unreachable at any time since
     /// the previous one began.
-    pub(crate) fn begin_look(&self, index: usize) -> bool {
+    pub(crate) fn begin_full_poll(&self, index: usize) -> bool {
         let mut state = self.lock();
         let listener = state.listeners.get_mut(index);
         let was_unreachable = listener.is_some_and(|listener| std::mem::take(&mut listener.is_out_of_sight));
@@ -145,7 +145,7 @@ impl Board {
 
     /// Whether the server of this listener needs an early poll, because it was unreachable and the listener is not
     /// reconnecting.
-    pub(crate) fn wants_look(&self, index: usize) -> bool {
+    pub(crate) fn wants_full_poll(&self, index: usize) -> bool {
         let state = self.lock();
         let listener = state.listeners.get(index);
         listener.is_some_and(|one| one.is_out_of_sight && one.state != ListenerState::Reconnecting)
@@ -191,8 +191,9 @@ mod tests {
     fn old_notifications_raise_a_warning_only_after_the_listener_had_time_to_receive_them() {
         let board = Board::new(&config(&[""]), &["x".to_owned()], SystemTime::now() - CATCHING_UP);
         let warns = || {
-            let found = Found { id: WarningId::NotificationsWait, text: String::new(), cure: String::new() };
-            board.look_at_service(0, Some(1), vec![found]);
+            let found =
+                NewWarning { id: WarningId::NotificationsWait, text: String::new(), cure: String::new() };
+            board.record_service(0, Some(1), vec![found]);
             !board.lock().listeners[0].warnings.list().is_empty()
         };
 

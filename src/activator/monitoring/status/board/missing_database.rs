@@ -8,7 +8,7 @@ use super::{Board, State};
 use crate::activator::config::Application;
 use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::view::ListenerState;
-use crate::activator::monitoring::status::warnings::{Changes, Found};
+use crate::activator::monitoring::status::warnings::{Changes, NewWarning};
 use crate::activator::tasks::clock;
 
 impl Board {
@@ -49,13 +49,13 @@ impl State {
     }
 }
 
-fn missing(app: &Application) -> Found {
+fn missing(app: &Application) -> NewWarning {
     let required_server = app.on.server.as_ref().filter(|_| app.strict_server);
     let (named, keys) = match required_server {
         Some(server) => (format!(" named {server}"), "`on.server` or `on.database`"),
         None => (String::new(), "`on.database`"),
     };
-    Found {
+    NewWarning {
         id: WarningId::DatabaseMissing,
         text: format!("no server{named} has a database {} that the login can see", app.on.database),
         cure: format!("correct {keys}, restore the database, or add the notification service of its server"),
@@ -82,7 +82,7 @@ mod tests {
         assert!(board.lacks_database(2, "app0"));
         assert_eq!(warnings(), ["database-missing"]);
 
-        board.look(2, "app0", None, QueueStatus::default(), Vec::new());
+        board.record_inspection(2, "app0", None, QueueStatus::default(), Vec::new());
         assert!(!board.lacks_database(0, "app0"));
         assert_eq!(warnings(), [""; 0]);
     }

@@ -520,7 +520,7 @@ mod two_server_tests;
 mod tests {
     use super::Board;
     use crate::activator::launch::Target;
-    use crate::activator::monitoring::status::warnings::Found;
+    use crate::activator::monitoring::status::warnings::NewWarning;
     use crate::activator::monitoring::status::{ListenerState, QueueStatus, WarningId};
     use crate::activator::notification::Notice;
     use crate::activator::supervisor::testing::{config, notice};
@@ -530,8 +530,8 @@ mod tests {
     fn what_was_seen_by_a_listener_that_is_switched_off_is_shown_and_used_no_more() {
         let board = Board::new(&config(&[""]), &["x".to_owned()], SystemTime::now());
         let seen: Notice = notice("S", "q0");
-        let found = Found { id: WarningId::QueueUnseen, text: "no".to_owned(), cure: "yes".to_owned() };
-        board.look(0, "app0", Some(Target::from(&seen)), QueueStatus::default(), vec![found]);
+        let found = NewWarning { id: WarningId::QueueUnseen, text: "no".to_owned(), cure: "yes".to_owned() };
+        board.record_inspection(0, "app0", Some(Target::from(&seen)), QueueStatus::default(), vec![found]);
         assert_eq!(board.place("app0"), Some((0, Target::from(&seen))));
         assert_eq!(board.status().apps[0].warnings.len(), 1);
         board.listener(0, ListenerState::Disabled, None);
@@ -554,10 +554,10 @@ mod tests {
         let seen: Notice = notice("S", "q0");
         let numbers = QueueStatus { depth: Some(7), oldest: Some(3), ..QueueStatus::default() };
         board.listener(0, ListenerState::Listening, None);
-        assert!(!board.begin_look(0));
-        board.look(0, "app0", Some(Target::from(&seen)), numbers, Vec::new());
-        board.look_at_service(0, Some(2), Vec::new());
-        assert_eq!((board.status().apps[0].depth, board.wants_look(0)), (Some(7), false));
+        assert!(!board.begin_full_poll(0));
+        board.record_inspection(0, "app0", Some(Target::from(&seen)), numbers, Vec::new());
+        board.record_service(0, Some(2), Vec::new());
+        assert_eq!((board.status().apps[0].depth, board.wants_full_poll(0)), (Some(7), false));
         board.listener(0, ListenerState::Reconnecting, Some("it is away".to_owned()));
         let status = board.status();
         assert_eq!(
@@ -565,10 +565,10 @@ mod tests {
             (None, None, None)
         );
         assert_eq!(board.place("app0"), Some((0, Target::from(&seen))), "a person can still kick it");
-        assert!(!board.wants_look(0));
+        assert!(!board.wants_full_poll(0));
         board.listener(0, ListenerState::Listening, None);
-        assert!(board.wants_look(0));
-        assert!(board.begin_look(0));
-        assert!(!board.wants_look(0));
+        assert!(board.wants_full_poll(0));
+        assert!(board.begin_full_poll(0));
+        assert!(!board.wants_full_poll(0));
     }
 }

@@ -4,7 +4,7 @@ use super::Board;
 use super::app::AppBoard;
 use crate::activator::launch::Target;
 use crate::activator::monitoring::status::view::{QueueStatus, Warning};
-use crate::activator::monitoring::status::warnings::{Changes, Found};
+use crate::activator::monitoring::status::warnings::{Changes, NewWarning};
 use crate::activator::tasks::clock;
 use crate::activator::text::address::Address;
 use crate::client::inspect::snapshot::Jobs;
@@ -13,13 +13,13 @@ use crate::client::runtime::HashMap;
 impl Board {
     /// Records the result of polling an application's queue on a listener's server. `target` is `None` if the queue is
     /// not there.
-    pub(crate) fn look(
+    pub(crate) fn record_inspection(
         &self,
         listener: usize,
         app: &str,
         target: Option<Target>,
         queue: QueueStatus,
-        found: Vec<Found>,
+        found: Vec<NewWarning>,
     ) {
         let mut state = self.lock();
         let Some(board) = state.app(app) else { return };

@@ -3,7 +3,7 @@
 use super::Board;
 use crate::activator::launch::{LaunchId, Outcome};
 use crate::activator::monitoring::readiness::Problem;
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{FeedProgress, QueueStatus, Status, WarningId};
 use crate::activator::supervisor::Record;
 use crate::activator::supervisor::testing::config;
@@ -42,11 +42,12 @@ fn assert_hidden(board: &Board, expected_marks: usize) {
 
 #[test]
 fn a_warning_that_may_quote_is_hidden_wherever_it_is_raised() {
-    let found = || Found { id: WarningId::MessagesRejected, text: MARK.to_owned(), cure: MARK.to_owned() };
+    let found =
+        || NewWarning { id: WarningId::MessagesRejected, text: MARK.to_owned(), cure: MARK.to_owned() };
     let board = board("");
-    board.look(0, "app0", None, QueueStatus::default(), vec![found()]);
+    board.record_inspection(0, "app0", None, QueueStatus::default(), vec![found()]);
     board.set_delivery_warnings(0, "app0", vec![found()]);
-    board.look_at_service(0, None, vec![found()]);
+    board.record_service(0, None, vec![found()]);
     board.set_shared_queue(0, Some(found()));
     board.set_config_warning(Some(found()));
     assert_hidden(&board, 10);
@@ -71,7 +72,7 @@ fn the_errors_that_the_database_has_stored_are_hidden() {
     });
     let snapshot: Snapshot = serde_json::from_value(snapshot).unwrap();
     let findings = Watcher::default().check_application(&snapshot).into_iter();
-    let found: Vec<Found> = findings.filter_map(Found::of_finding).collect();
+    let found: Vec<NewWarning> = findings.filter_map(NewWarning::of_finding).collect();
     for id in [
         "messages-rejected",
         "schedule-failing",
@@ -87,7 +88,7 @@ fn the_errors_that_the_database_has_stored_are_hidden() {
     }
 
     let board = board("");
-    board.look(0, "app0", None, QueueStatus::default(), found);
+    board.record_inspection(0, "app0", None, QueueStatus::default(), found);
     assert_hidden(&board, 6);
 }
 
@@ -102,13 +103,12 @@ fn the_reasons_of_feeds_and_endpoints_are_hidden() {
 
             feed.dead_lettered(1, reason);
             feed.set_paused(Some(reason.to_owned()));
-            feed.set_blocked(Some(reason.to_owned()));
             feed.set_gone(Some(reason.to_owned()));
             feed.set_feed_error(Some(reason.to_owned()));
-            assert_hidden(&board, 4);
+            assert_hidden(&board, 3);
 
             feed.set_unreadable(Some(reason.to_owned()));
-            assert_hidden(&board, 4);
+            assert_hidden(&board, 3);
         }
     }
 }

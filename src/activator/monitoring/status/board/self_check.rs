@@ -5,12 +5,12 @@ use crate::activator::monitoring::log_lines::log_failure;
 use crate::activator::monitoring::readiness::{Facts, Problem};
 use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::quotes::public_substitute;
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::tasks::clock;
 
 impl Board {
     /// Raises or clears the warning about a rejected configuration. The reload logs the errors itself.
-    pub(crate) fn set_config_warning(&self, found: Option<Found>) {
+    pub(crate) fn set_config_warning(&self, found: Option<NewWarning>) {
         drop(self.lock().warnings.replace(found.into_iter().collect(), clock::time_of_day()));
     }
 
@@ -46,7 +46,7 @@ impl Board {
     }
 }
 
-pub(super) fn unwritable_log() -> Option<Found> {
+pub(super) fn unwritable_log() -> Option<NewWarning> {
     let cure = "free space on the disk of `log.file`, or fix its permissions; messages are still handled";
-    log_failure().map(|text| Found { id: WarningId::LogUnwritable, text, cure: cure.to_owned() })
+    log_failure().map(|text| NewWarning { id: WarningId::LogUnwritable, text, cure: cure.to_owned() })
 }

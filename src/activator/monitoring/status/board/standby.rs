@@ -9,7 +9,7 @@ use super::{Board, State};
 use crate::activator::config::Config;
 use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::view::{ListenerState, PairRole, PairStatus};
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::tasks::clock;
 use crate::activator::text::moments::rfc3339;
 use std::time::SystemTime;
@@ -65,8 +65,8 @@ impl State {
     }
 }
 
-fn lease_unseen(error: &str) -> Found {
-    Found {
+fn lease_unseen(error: &str) -> NewWarning {
+    NewWarning {
         id: WarningId::NotListening,
         text: format!("this activator launches nothing, and cannot tell whether its peer does: {error}"),
         cure: "check that the server of `pair.lease` is running, and that the login has SELECT, INSERT and UPDATE on \
@@ -91,10 +91,10 @@ mod tests {
 
     /// Raises a warning in each place that has some.
     fn report_trouble(board: &Board) {
-        let found = |id| vec![Found { id, text: String::new(), cure: String::new() }];
+        let found = |id| vec![NewWarning { id, text: String::new(), cure: String::new() }];
         board.listener(0, ListenerState::Failing, Some("no answer".to_owned()));
-        board.look_at_service(0, None, found(WarningId::ScanFailing));
-        board.look(0, "app0", None, QueueStatus::default(), found(WarningId::QueueDisabled));
+        board.record_service(0, None, found(WarningId::ScanFailing));
+        board.record_inspection(0, "app0", None, QueueStatus::default(), found(WarningId::QueueDisabled));
         board.lock().with("app0", |app| {
             app.set_obstacle(Some("no program".to_owned()), SystemTime::now());
             app.totals().set_paused(LaunchId::from_u128(1), Some("an outage"));

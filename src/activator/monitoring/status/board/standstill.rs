@@ -30,7 +30,7 @@ pub(super) struct Standstill {
 
 impl Standstill {
     /// Records a poll, and returns whether work is overdue while no job has started.
-    pub(super) fn see(&mut self, seen: &Observation<'_>, now: Instant) -> bool {
+    pub(super) fn observe(&mut self, seen: &Observation<'_>, now: Instant) -> bool {
         let has_worked = std::mem::replace(&mut self.attempts, seen.attempts) != seen.attempts;
         let may_wait =
             |jobs: &Jobs| jobs.running > 0 || jobs.paused_seconds.is_some() || jobs.rate_count.is_some();
@@ -54,8 +54,8 @@ mod tests {
             let start = Instant::now();
             let mut standstill = Standstill::default();
             let first = Observation { jobs: Some(&jobs), oldest, attempts: 0, has_known_cause: false };
-            assert!(!standstill.see(&first, start));
-            standstill.see(&Observation { attempts, ..first }, start + GRACE)
+            assert!(!standstill.observe(&first, start));
+            standstill.observe(&Observation { attempts, ..first }, start + GRACE)
         };
         assert!(stands_still(Jobs::default(), Some(60), 0));
         assert!(stands_still(Jobs { due: 1, due_seconds: 60, ..Jobs::default() }, None, 0));

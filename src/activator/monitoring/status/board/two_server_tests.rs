@@ -4,7 +4,7 @@ use super::Board;
 use crate::activator::config::Config;
 use crate::activator::launch::{LaunchId, Outcome, Target};
 use crate::activator::monitoring::readiness::judge;
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{ListenerState, QueueStatus, WarningId};
 use crate::activator::supervisor::Record;
 use crate::activator::supervisor::testing::{config, notice};
@@ -22,8 +22,14 @@ fn board() -> Board {
 }
 
 fn poll(board: &Board, listener: usize, ids: &[WarningId]) {
-    let found = ids.iter().map(|&id| Found { id, text: String::new(), cure: String::new() }).collect();
-    board.look(listener, "app0", Some(Target::from(&notice("S", "q0"))), QueueStatus::default(), found);
+    let found = ids.iter().map(|&id| NewWarning { id, text: String::new(), cure: String::new() }).collect();
+    board.record_inspection(
+        listener,
+        "app0",
+        Some(Target::from(&notice("S", "q0"))),
+        QueueStatus::default(),
+        found,
+    );
 }
 
 /// Whether five crashes of processes for this listener's server raise a warning.

@@ -17,20 +17,23 @@ const REASON_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) struct WorkerNews {
     /// Whether it has called a handler.
     pub(crate) has_called: bool,
+    /// Whether it has had no message in flight, as while it is paused, limited or waiting for a retry.
+    pub(crate) is_waiting: bool,
     /// The time of its latest success.
     pub(crate) handled: Option<u64>,
     /// The failures after that.
     pub(crate) failures: Vec<ReportedFailure>,
+    /// Its latest failure, even if a success has followed.
+    pub(crate) latest_failure: Option<ReportedFailure>,
     /// Its notices about slow handlers, which are safe to print.
     pub(crate) notices: Vec<String>,
     /// The latest state of one of its readers, with its time.
     pub(crate) reader: Option<(u64, ReaderState)>,
-    /// How much its counts have risen. `None` if it has none, like a worker of 0.11.0.
+    /// How much its counts have risen. `None` if its report has none.
     pub(crate) counts: Option<MessageCounts>,
 }
 
-/// The messages of an application's workers since the activator started. They are only shown, whereas the totals of
-/// feeds also decide warnings.
+/// The messages of an application's workers since the activator started.
 #[derive(Debug, Default)]
 pub(super) struct WorkerCounts {
     total: MessageCounts,
@@ -41,7 +44,7 @@ pub(super) struct WorkerCounts {
 impl WorkerNews {
     /// Whether it shows that the worker does not hang, even if no message leaves the queue.
     pub(crate) fn shows_work(&self) -> bool {
-        self.has_called || !self.failures.is_empty() || self.reader.is_some()
+        self.has_called || self.is_waiting || !self.failures.is_empty() || self.reader.is_some()
     }
 }
 
@@ -74,17 +77,21 @@ impl Board {
 }
 
 impl AppBoard {
-    /// The messages of its feeds and its workers, so that no count falls if a reload changes its kind. `None` if its
-    /// program does not count them.
+    /// The counts to show. `None` if its program does not count its messages.
     pub(super) fn message_counts(&self) -> Option<MessageCounts> {
+        let are_known = self.app.kind.feed().is_some() || self.worker_counts.are_current;
+        are_known.then(|| self.all_counts())
+    }
+
+    /// The messages of its feeds and its workers, so that no count falls if a reload changes its kind.
+    pub(super) fn all_counts(&self) -> MessageCounts {
         let totals = self.totals();
         let of_feeds = MessageCounts {
             handled: totals.handled,
             retried: totals.retried,
             dead_lettered: totals.dead_lettered,
         };
-        let are_known = self.app.kind.feed().is_some() || self.worker_counts.are_current;
-        are_known.then(|| of_feeds.plus(self.worker_counts.total))
+        of_feeds.plus(self.worker_counts.total)
     }
 
     /// `at` is the same moment as `now`.
@@ -217,7 +224,13 @@ mod tests {
         let warnings = |running, oldest, retries| {
             let board = after_failures(board(), 5);
             board.lock().with("app0", |app| app.handlers.running = running);
-            board.look(0, "app0", None, QueueStatus { oldest, ..QueueStatus::default() }, Vec::new());
+            board.record_inspection(
+                0,
+                "app0",
+                None,
+                QueueStatus { oldest, ..QueueStatus::default() },
+                Vec::new(),
+            );
             board.set_stored_retries(0, "app0", Some(retries));
             board.set_jobs(0, "app0", None);
             board.status().apps[0].warnings.len()
@@ -230,7 +243,7 @@ mod tests {
     #[test]
     fn failures_are_kept_while_it_is_unknown_whether_anything_waits() {
         let board = after_failures(board(), 5);
-        board.look(0, "app0", None, QueueStatus::default(), Vec::new());
+        board.record_inspection(0, "app0", None, QueueStatus::default(), Vec::new());
 
         for (may_hide_work, warnings) in [(true, 1), (false, 0)] {
             board.set_hidden_work(0, "app0", may_hide_work);
@@ -271,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn the_counts_of_workers_add_up_and_are_only_shown() {
+    fn the_counts_of_workers_add_up_apart_from_those_of_feeds() {
         let counts = Some(MessageCounts { handled: 5, retried: 2, dead_lettered: 1 });
         let board = after_counts(after_counts(board(), counts), counts);
         board.lock().with("app0", |app| app.stand_by(SystemTime::now()));
@@ -283,6 +296,13 @@ mod tests {
             assert!(metrics(&board).contains(&sample), "{}", metrics(&board));
         }
         board.lock().with("app0", |app| assert_eq!(app.totals().handled, 0));
+    }
+
+    #[test]
+    fn the_messages_that_a_worker_has_finished_are_progress() {
+        let board = after_counts(board(), Some(MessageCounts { handled: 5, retried: 2, dead_lettered: 1 }));
+        board.record_inspection(0, "app0", None, QueueStatus::default(), Vec::new());
+        assert_eq!(board.activity(0, "app0").unwrap().finished, 6);
     }
 
     #[test]

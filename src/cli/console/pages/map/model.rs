@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::super::{applications, queue, watches};
-use crate::cli::console::problems::Health;
+use crate::cli::console::problems::{Health, WatchHealth};
 use crate::cli::console::visit::Visit;
 use crate::client::counted;
 
@@ -54,7 +54,7 @@ impl Map {
 
         for watch in seen.watches.iter().flatten() {
             let address = watches::address(visit, &watch.name);
-            let health = watches::health(watch);
+            let WatchHealth { health, state } = seen.health_of_watch(watch);
             let name = watch.table.clone();
             let caption = format!("watch {}", watch.name);
             let from =
@@ -63,7 +63,7 @@ impl Map {
                 std::iter::once(&watch.backlog).chain(watch.subscribers.iter().map(|it| &it.backlog))
             {
                 let Some(&to) = backlog.service.as_deref().and_then(|it| services.get(it)) else { continue };
-                let description = watch.state.clone();
+                let description = state.to_owned();
                 let address = address.clone();
                 map.edges.push(Edge {
                     from,
@@ -76,9 +76,10 @@ impl Map {
             }
         }
 
-        for app in visit.polled.activator.iter().flatten().flat_map(|status| &status.apps) {
+        let Some(status) = visit.polled.status() else { return map };
+        for app in &status.apps {
             let Some(queue) = seen.queue_of_application(&app.queue) else { continue };
-            let (health, state) = applications::state(app);
+            let (health, state) = applications::state(visit, status, app);
             let address = applications::address(visit, app);
             let name = app.name.clone();
             let caption = format!("application, {}", state.to_lowercase());

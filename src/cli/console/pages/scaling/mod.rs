@@ -13,30 +13,35 @@ use std::time::Duration;
 use maud::{Markup, html};
 
 use super::parts::{PAGE, and_more, elapsed, number, table};
-use crate::activator::status::AppStatus;
 use crate::cli::console::timelines::Sample;
 use crate::cli::console::visit::Visit;
-use plot::{Line, Scale, TimeAxis};
+use plot::{Line, Scale, TimeAxis, Value};
 
 /// The labels of `min` and `max` move apart if their lines are closer than this percentage of the panel's height.
 const CLOSE_LIMITS: f64 = 16.0;
 
-pub(super) fn chart(visit: &Visit, app: &AppStatus) -> Markup {
+/// Nothing if the activator has never reported this application.
+pub(super) fn chart(visit: &Visit, app: &str) -> Markup {
+    let Some(timeline) = visit.poll.history().timelines.of(app).cloned() else { return html! {} };
     let now = visit.poll.uptime();
-    let samples = visit.poll.history().timelines.of(&app.name, now);
+    let samples = timeline.samples(now);
     let time = TimeAxis::covering(&samples, now);
 
-    // An endpoint has no processes.
-    let running = if app.requests.is_some() { "Running deliveries" } else { "Running processes" };
-    let running_text = words::course(running, &known_values(&samples, |sample| sample.running));
-    let waiting_text = words::waiting(&known_values(&samples, |sample| sample.waiting), app, visit.seen());
+    let running = if timeline.is_endpoint { "Running deliveries" } else { "Running processes" };
+    let mut running_text = words::course(running, &known_values(&samples, |sample| sample.running));
+    if samples.last().is_some_and(|sample| sample.running.is_none()) {
+        running_text.push_str(" At present, the activator does not answer.");
+    }
+    let depths = known_values(&samples, |sample| sample.waiting);
+    let waiting_text = words::waiting(&depths, &timeline.queue, visit.seen());
 
     html! {
+        h2 { "Scaling" }
         figure.scaling {
             h3 { "Waiting messages" }
             (waiting_panel(&samples, time, &waiting_text))
             h3 { (running) }
-            (running_panel(&samples, time, app, &running_text))
+            (running_panel(&samples, time, &running_text))
             (time_labels(time))
             figcaption {
                 p { (waiting_text) " " (running_text) }
@@ -46,7 +51,7 @@ pub(super) fn chart(visit: &Visit, app: &AppStatus) -> Markup {
     }
 }
 
-fn known_values(samples: &[Sample], value: fn(&Sample) -> Option<u64>) -> Vec<u64> {
+fn known_values(samples: &[Sample], value: Value) -> Vec<u64> {
     samples.iter().filter_map(value).collect()
 }
 
@@ -60,22 +65,29 @@ fn waiting_panel(samples: &[Sample], time: TimeAxis, text: &str) -> Markup {
     }
 }
 
-fn running_panel(samples: &[Sample], time: TimeAxis, app: &AppStatus, text: &str) -> Markup {
+fn running_panel(samples: &[Sample], time: TimeAxis, text: &str) -> Markup {
     // After `max` was lowered, more processes can still be running.
-    let peak = samples.iter().filter_map(|sample| sample.running).max();
-    let scale = Scale::exact(peak.unwrap_or(0).max(app.max.into()));
-    let line = Line::stepped(samples, |sample| sample.running, time, scale);
+    let top = samples.iter().filter_map(|sample| sample.running.max(sample.max)).max();
+    let scale = Scale::exact(top.unwrap_or(0));
+    let line = |value: Value| Line::stepped(samples, value, time, scale);
 
-    let min = app.requests.is_none().then_some(app.min);
-    let are_close = min.is_some_and(|min| scale.y(min.into()) - scale.y(app.max.into()) < CLOSE_LIMITS);
+    // The labels are those of the latest limits.
+    let min = samples.iter().rev().find_map(|sample| sample.min);
+    let max = samples.iter().rev().find_map(|sample| sample.max);
+    let are_close = min.zip(max).is_some_and(|(min, max)| scale.y(min) - scale.y(max) < CLOSE_LIMITS);
+    let max_text = max.map(|max| format!(" The application's max is {max}.")).unwrap_or_default();
     let min_text = min.map(|min| format!(" Its min is {min}.")).unwrap_or_default();
 
     html! {
-        svg.panel.running role="img" aria-label={ (text) " The application's max is " (app.max) "." (min_text) } {
+        svg.panel.running role="img" aria-label={ (text) (max_text) (min_text) } {
             (grid(time, scale))
-            (limit("max", app.max, scale, if are_close { "-.15em" } else { ".35em" }))
-            @if let Some(min) = min { (limit("min", min, scale, if are_close { ".85em" } else { ".35em" })) }
-            (curve(&line))
+            svg viewBox="0 0 100 100" preserveAspectRatio="none" {
+                path.limit d=(line(|sample| sample.max).stroke) {}
+                path.limit d=(line(|sample| sample.min).stroke) {}
+            }
+            @if let Some(max) = max { (limit_label("max", max, scale, if are_close { "-.15em" } else { ".35em" })) }
+            @if let Some(min) = min { (limit_label("min", min, scale, if are_close { ".85em" } else { ".35em" })) }
+            (curve(&line(|sample| sample.running)))
         }
     }
 }
@@ -93,15 +105,9 @@ fn grid(time: TimeAxis, scale: Scale) -> Markup {
     }
 }
 
-/// The dashed line of `min` or `max`. `shift` moves its label down.
-fn limit(name: &str, value: u32, scale: Scale, shift: &str) -> Markup {
-    let y = percent(scale.y(value.into()));
-    html! {
-        g.limit {
-            line x1="0" x2="100%" y1=(y) y2=(y) {}
-            text x="100%" dx="8" y=(y) dy=(shift) { (name) " " (value) }
-        }
-    }
+/// The label of `min` or `max`, at the end of its dashed line. `shift` moves it down.
+fn limit_label(name: &str, value: u64, scale: Scale, shift: &str) -> Markup {
+    html! { text.limit x="100%" dx="8" y=(percent(scale.y(value))) dy=(shift) { (name) " " (value) } }
 }
 
 fn curve(line: &Line) -> Markup {

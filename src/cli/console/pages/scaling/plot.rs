@@ -95,7 +95,7 @@ pub(super) struct Line {
     pub(super) area: String,
 }
 
-type Value = fn(&Sample) -> Option<u64>;
+pub(super) type Value = fn(&Sample) -> Option<u64>;
 
 impl Line {
     /// Joins the samples directly.
@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     fn sample(second: u64, running: Option<u64>) -> Sample {
-        Sample { at: Duration::from_secs(second), waiting: None, running }
+        Sample { at: Duration::from_secs(second), waiting: None, running, min: None, max: None }
     }
 
     fn labels(ticks: impl Iterator<Item = (f64, String)>) -> String {

@@ -1,6 +1,5 @@
 //! The chart's text alternative. Pure.
 
-use crate::activator::status::AppStatus;
 use crate::cli::console::observation::Observation;
 use crate::cli::console::pages::parts::number;
 
@@ -8,16 +7,15 @@ use crate::cli::console::pages::parts::number;
 const MOVEMENTS: usize = 4;
 
 /// Describes the known depths of an application's queue, or says why there are none.
-pub(super) fn waiting(depths: &[u64], app: &AppStatus, seen: &Observation) -> String {
+pub(super) fn waiting(depths: &[u64], queue: &str, seen: &Observation) -> String {
     match depths.iter().max() {
         Some(0) => "No poll found a waiting message.".to_owned(),
         Some(peak) => format!("Waiting messages peaked at {}.", number(peak)),
-        None if seen.queue_of_application(&app.queue).is_some() => {
+        None if seen.queue_of_application(queue).is_some() => {
             "Waiting messages are not visible to this login.".to_owned()
         }
         None => format!(
-            "Waiting messages are unknown, because the console does not see {} in the database {}.",
-            app.queue,
+            "Waiting messages are unknown, because the console does not see {queue} in the database {}.",
             seen.snapshot.database()
         ),
     }

@@ -21,9 +21,10 @@ mod tunnel;
 use std::io;
 use std::sync::LazyLock;
 
+use futures_util::future::BoxFuture;
 use tiberius::{Client, Config};
-use tokio::io::{AsyncWrite, AsyncWriteExt};
-use tokio_util::compat::TokioAsyncWriteCompatExt;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
 use tracing::Dispatch;
 use tracing::instrument::WithSubscriber;
 use tracing::subscriber::NoSubscriber;
@@ -55,7 +56,7 @@ pub(super) struct Target<'a> {
 /// Exchanges PRELOGIN and sets up TLS. The returned stream replays the server's PRELOGIN response to the driver.
 pub(super) async fn prepare(target: &Target<'_>, config: Config, socket: Socket) -> Result<Stream> {
     let (prelogin, _) = rehearse(config).await.map_err(broken)?;
-    let (carrier, greeting) = greet(target, socket, prelogin).await?;
+    let (carrier, greeting) = Box::pin(greet(target, socket, prelogin)).await?;
     let stream = Stream::new(carrier);
     stream.replay(packets(ANSWER, &messages::greeting_for_driver(&greeting)));
     Ok(stream)
@@ -70,7 +71,7 @@ pub(super) async fn send_login(
     amend: impl FnOnce(Vec<u8>, &[u8]) -> Result<Vec<u8>>,
 ) -> Result<Carrier> {
     let (prelogin, login) = rehearse(config).await.map_err(broken)?;
-    let (mut carrier, greeting) = greet(target, socket, prelogin).await?;
+    let (mut carrier, greeting) = Box::pin(greet(target, socket, prelogin)).await?;
     send(&mut carrier, LOGIN, &amend(login, &greeting)?).await?;
     Ok(carrier)
 }
@@ -90,10 +91,20 @@ static SILENT: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber:
 pub(super) async fn hand_over(stream: Stream, config: Config) -> tiberius::Result<Driver> {
     // Without a limit, the driver would buffer an endless response in memory.
     stream.allow(Some(LONGEST_MESSAGE));
-    let driver = Client::connect(config, stream.clone().compat_write());
-    let driver = driver.with_subscriber(SILENT.clone()).await;
+    let driver = driver_login(config, stream.clone()).await;
     stream.allow(None);
     driver
+}
+
+/// The driver's login, without its log.
+///
+/// This future is large, and an unoptimised build would keep several copies of it in the frame of each caller. Those
+/// would fill most of the 1 MiB of stack that Windows gives the main thread.
+fn driver_login<S>(config: Config, stream: S) -> BoxFuture<'static, tiberius::Result<Client<Compat<S>>>>
+where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
+    Box::pin(Client::connect(config, stream.compat_write()).with_subscriber(SILENT.clone()))
 }
 
 /// Captures the driver's PRELOGIN and LOGIN7 messages by running its login against an in-memory stream.
@@ -102,7 +113,7 @@ async fn rehearse(config: Config) -> io::Result<(Vec<u8>, Vec<u8>)> {
     server.write_all(&packets(ANSWER, &PRELOGIN_WITHOUT_ENCRYPTION).concat()).await?;
     server.shutdown().await?;
     // It fails, since its login gets no response. The error matters only if it has not written the login.
-    let failure = Client::connect(config, driver.compat_write()).with_subscriber(SILENT.clone()).await.err();
+    let failure = driver_login(config, driver).await.err();
     let (_, prelogin) = read_message(&mut server).await?;
     let (_, login) = read_message(&mut server).await.map_err(|end| failure.map_or(end, io::Error::other))?;
     Ok((prelogin, login))

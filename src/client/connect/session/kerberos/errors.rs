@@ -3,7 +3,7 @@
 
 use ssbroker_kerberos::{Cause, Failure};
 
-use super::super::platform::IS_WINDOWS;
+use super::super::platform::{IS_MACOS, IS_WINDOWS};
 use crate::client::error::server_codes::{LOGIN_FAILED, LOGIN_UNTRUSTED};
 use crate::client::error::{Error, ErrorKind};
 
@@ -32,6 +32,9 @@ fn of_library(failure: Failure) -> Error {
         Cause::StaticProgram => {
             "this program is linked statically and cannot load Kerberos' library: use another build"
                 .to_owned()
+        }
+        Cause::LibraryMissing if IS_MACOS => {
+            "ssbroker has no Windows logins on macOS: use a SQL login or Microsoft Entra ID".to_owned()
         }
         Cause::LibraryMissing => {
             "the Kerberos library libgssapi_krb5.so.2 is not installed: install the package libgssapi-krb5-2 \
@@ -150,7 +153,11 @@ mod tests {
     #[test]
     fn each_cause_has_its_cure_and_only_a_silent_domain_is_tried_again() {
         for (cause, kind, cure) in [
-            (Cause::LibraryMissing, ErrorKind::Unsupported, "libgssapi-krb5-2"),
+            (
+                Cause::LibraryMissing,
+                ErrorKind::Unsupported,
+                if IS_MACOS { "macOS" } else { "libgssapi-krb5-2" },
+            ),
             (Cause::StaticProgram, ErrorKind::Unsupported, "linked statically"),
             (Cause::NoTicket, ErrorKind::LoginFailed, "kinit"),
             (Cause::TicketExpired, ErrorKind::LoginFailed, "KRB5_CLIENT_KTNAME"),

@@ -21,6 +21,9 @@ pub(crate) use system::{kill_tree, spawn_tree};
 /// Whether the system has named pipes and SSPI.
 pub(crate) const IS_WINDOWS: bool = cfg!(windows);
 
+/// Whether the system is macOS, which lacks the library of MIT Kerberos.
+pub(super) const IS_MACOS: bool = cfg!(target_os = "macos");
+
 /// Whether a host is `localhost`, a loopback address or, on Windows, a name of this computer. It does not ask DNS,
 /// because the address of a listener or a cluster is local only until the next failover.
 pub(crate) fn is_this_machine(host: &str) -> bool {

@@ -32,7 +32,7 @@ impl FailureState {
             self.failed.entry(key).met_restart = met_restart;
         }
         // The row has no count for this attempt, so only this process can include it in `attempt()`.
-        if !(verdict.is_counted || (failure.is_postponement() && history.counts_postponements)) {
+        if !(verdict.is_counted || failure.is_postponement()) {
             self.failed.record(key, &facts, &verdict, &failure.reason, now);
         }
         if failure.is_postponement() || failure.kind == FailureKind::Refused {

@@ -8,12 +8,14 @@
 //! | `attempts.rs` | how often a message has failed, here and in other processes |
 //! | `outcomes.rs` | that a message of a batch has failed, has succeeded or was committed |
 //! | `jobs.rs` | that a job has failed or succeeded |
+//! | `kept.rs` | that a message stays because no dead letter can be stored |
 //!
 //! This file has the state, and its description for logs and health checks.
 
 mod admission;
 mod attempts;
 mod jobs;
+mod kept;
 mod outcomes;
 #[cfg(test)]
 mod tests;

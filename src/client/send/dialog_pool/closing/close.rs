@@ -11,14 +11,15 @@ use std::time::Duration;
 use super::dialog::{is_ended, needs_work};
 use super::moved::MovedSearch;
 use super::undelivered::{SEE_PENDING, Undelivered};
+use super::{PENDING_CHECKS, within};
 use crate::client::error::Result;
 use crate::client::runtime::{HashMap, HashSet, Instant, continue_in_task};
 use crate::client::send::delivery_status::DialogStatus;
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::pool::Pool;
 use crate::client::send::dialog_pool::repair::Ends;
-use crate::client::send::dialog_pool::state::{Report, SetAside};
-use crate::client::send::dialog_pool::{
-    AsideReason, HiddenServices, PENDING_CHECKS, Pool, Route, Slot, SlotInUse, groups, within,
-};
+use crate::client::send::dialog_pool::slots::{HiddenServices, Slot, SlotInUse, groups};
+use crate::client::send::dialog_pool::state::{AsideReason, Report, SetAside};
 use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::statements::DialogSpec;
 use crate::client::values::{ConversationHandle, ConversationState};
@@ -316,10 +317,6 @@ impl<'a> Closing<'a> {
         let pool = self.pool;
         let only = self.selection.route();
         let mut remaining = Vec::new();
-        if !matches!(self.selection, Selection::Idle(_)) {
-            remaining.extend(pool.state().dialogs.claimed(only.map(Route::number)));
-        }
-
         let routes = pool.state().routes.select(only);
         for (route, _, slots) in routes {
             for index in 0..slots.width() {
@@ -379,8 +376,7 @@ impl<'a> Closing<'a> {
                 // The process that ended our side has already dealt with the dialog's pending messages.
                 status.pending = if is_ended(self.pool, &status) { Some(0) } else { not_arrived };
             }
-            let stays_open = self.goal == Goal::Deliver || self.pool.options.shared.is_some();
-            if stays_open && status.pending == Some(0) {
+            if self.goal == Goal::Deliver && status.pending == Some(0) {
                 self.delivered.insert(dialog);
             }
             if status.pending == Some(0) && status.state == Some(ConversationState::Conversing) {

@@ -3,7 +3,10 @@
 use super::Goal;
 use crate::client::conversation::guard::{self, Ending};
 use crate::client::error::{ErrorKind, Result};
-use crate::client::send::dialog_pool::{AsideReason, Pool, Route, SlotInUse, groups};
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::slots::{SlotInUse, groups};
+use crate::client::send::dialog_pool::state::AsideReason;
 use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::values::ConversationHandle;
 

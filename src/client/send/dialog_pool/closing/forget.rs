@@ -3,13 +3,15 @@
 //! Their dialogs stay open, and the next send finds them as a new process would. A pool with an end-of-stream message
 //! could not find them again, so it retires them.
 
+use super::LAST_CHECK_TIMEOUT;
 use super::moved::MovedSearch;
 use crate::client::connect::Session;
 use crate::client::error::{ErrorKind, Result};
 use crate::client::send::delivery_status;
-use crate::client::send::dialog_pool::{
-    AsideReason, Dialogs, LAST_CHECK_TIMEOUT, Lease, Pool, Route, Slot, SlotInUse, State,
-};
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::slots::{Lease, Slot, SlotInUse};
+use crate::client::send::dialog_pool::state::{AsideReason, Dialogs, State};
 use crate::client::values::ConversationHandle;
 
 /// A route that is about to be forgotten. No call can use its slots meanwhile.
@@ -76,7 +78,7 @@ async fn check_delivery(pool: &Pool, session: &mut Session, unused: &[Unused]) -
 
 /// Retires the open dialogs of these routes, if no process would find them again.
 async fn retire_dialogs(pool: &Pool, session: &mut Session, unused: &[Unused]) -> Result<()> {
-    if pool.end_of_stream.is_none() || pool.options.shared.is_some() {
+    if pool.end_of_stream.is_none() {
         return Ok(());
     }
     for each in unused {
@@ -99,7 +101,7 @@ impl Unused {
         let aside = known
             .all_aside()
             .filter(|it| it.reason != AsideReason::Retiring && self.route.describes(&it.spec));
-        in_slots.chain(aside.map(|it| it.dialog)).chain(known.claimed(Some(self.route.number()))).collect()
+        in_slots.chain(aside.map(|it| it.dialog)).collect()
     }
 
     /// Forgets the route and returns its destination hash, unless a call has started to use it meanwhile.
@@ -110,7 +112,6 @@ impl Unused {
         for dialog in self.dialogs(&state.dialogs) {
             state.dialogs.forget(dialog);
         }
-        state.dialogs.forget_claimed(self.route.number());
         let has_sent_separately = state.routes.target(&self.route, |target| target.last_unsent.is_some());
         state.reports.forgotten += u64::from(!is_delivered || has_sent_separately);
         state.routes.forget(&self.route)

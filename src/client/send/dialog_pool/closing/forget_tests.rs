@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use ssbroker_emulator::Emulator;
 
-use crate::client::send::dialog_pool::{Destination, DialogPool, PoolOptions};
-use crate::client::{Broker, ErrorKind, Table};
+use crate::client::send::dialog_pool::DialogPool;
+use crate::client::send::dialog_pool::destination::{Destination, PoolOptions};
+use crate::client::{Broker, ConversationHandle, ErrorKind, Table};
 
 const LIMIT: usize = 6;
 const TENANTS: usize = 30;
@@ -18,7 +19,9 @@ async fn database_with_tenants() -> (Emulator, Broker) {
         (0..TENANTS).map(|n| format!("CREATE SERVICE t{n} ON QUEUE inbox ([DEFAULT]);")).collect();
     let objects = "CREATE QUEUE inbox; CREATE QUEUE replies; CREATE SERVICE web ON QUEUE replies;";
     broker.batch(&format!("{objects} {tenants}")).await.unwrap();
-    broker.ensure_tables(&[Table::SharedPool]).await.unwrap().into_result().unwrap();
+    for service in (0..TENANTS).map(|n| format!("t{n}")).chain(["web", "nowhere"].map(String::from)) {
+        broker.share_dialogs(&service);
+    }
     (emulator, broker)
 }
 
@@ -39,11 +42,15 @@ async fn send_in_turn(broker: &Broker, pool: &DialogPool, tenants: Range<usize>)
 }
 
 /// The entries in the maps that grow with the destinations.
-fn entries(pool: &DialogPool) -> [usize; 4] {
+fn entries(pool: &DialogPool) -> [usize; 3] {
     let open = pool.stats().open as usize;
     let present = pool.inner.presence.entries();
     let state = pool.inner.state();
-    [state.routes.len(), state.dialogs.claimed(None).count(), open, present]
+    [state.routes.len(), open, present]
+}
+
+fn dialog_in_slot(pool: &DialogPool) -> ConversationHandle {
+    pool.inner.state().dialogs.in_slots().next().unwrap().0
 }
 
 async fn count(broker: &Broker, from: &str) -> i32 {
@@ -52,10 +59,9 @@ async fn count(broker: &Broker, from: &str) -> i32 {
 }
 
 #[tokio::test]
-#[expect(deprecated, reason = "it covers the pool in a table")]
 async fn every_kind_of_pool_stops_growing() {
     let retiring = PoolOptions::default().try_end_of_stream("DEFAULT").unwrap();
-    for options in [PoolOptions::default(), retiring, PoolOptions::default().shared("tenants")] {
+    for options in [PoolOptions::default(), retiring] {
         let (_emulator, broker) = database_with_tenants().await;
         let pool = small(&broker, options);
         send_in_turn(&broker, &pool, 0..10).await;
@@ -99,7 +105,7 @@ async fn flush_does_not_report_delivery_for_a_forgotten_destination_whose_messag
     let (emulator, broker) = database_with_tenants().await;
     let pool = small(&broker, PoolOptions::default());
     pool.sender("web", "nowhere").key(1).send("DEFAULT", "pending").await.unwrap();
-    let dialog = pool.inner.state().dialogs.alive()[0];
+    let dialog = dialog_in_slot(&pool);
     emulator.fail_conversation(dialog.as_uuid(), 8489, "expired");
     let other = small(&broker, PoolOptions::default());
     other.sender("web", "nowhere").key(1).send("DEFAULT", "repairs").await.unwrap();
@@ -116,7 +122,7 @@ async fn flush_does_not_report_delivery_for_a_retired_dialog_that_fails_after_it
         let options = PoolOptions::default().try_end_of_stream("DEFAULT").unwrap();
         let pool = small(&broker, options.close_timeout(Duration::ZERO));
         pool.sender("web", "nowhere").send("DEFAULT", "pending").await.unwrap();
-        let dialog = pool.inner.state().dialogs.alive()[0];
+        let dialog = dialog_in_slot(&pool);
         if is_retired_first {
             pool.retire_idle(Duration::ZERO).await.unwrap_err();
         }

@@ -16,7 +16,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::random_fraction;
-use crate::client::send::dialog_pool::held;
+use crate::client::send::dialog_pool::pool::held;
 use crate::client::statements::{self, slots};
 use crate::client::values::Backoff;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::send::DeliveryStatus;
 use crate::client::send::dialog_pool::state::MovedMessages;
+use crate::client::values::counted;
 
 /// How a login gets to see pending messages.
 pub(crate) const SEE_PENDING: &str = "create ssbroker.count_pending with sql/07-sending.sql and sql/18-roles.sql, and \
@@ -57,24 +58,33 @@ impl Undelivered {
         let MovedMessages { known: unsent, possible } = self.unsent;
 
         let reason = if self.reason.is_empty() { String::new() } else { format!(" ({})", self.reason) };
-        let still_waiting = format!("are still in the transmission queue after {timeout:?}{reason}");
+        let still_waiting = format!("still in the transmission queue after {timeout:?}{reason}");
+        let moved = |count: u64| match count {
+            1 => "1 message was moved to ssbroker.unsent".to_owned(),
+            _ => format!("{count} messages were moved to ssbroker.unsent"),
+        };
+        let are = if waiting == 1 { "is" } else { "are" };
+        let stay = if stuck == 1 { "of a failed dialog stays" } else { "of failed dialogs stay" };
+
         let parts = [
-            (waiting, format!("{waiting} messages {still_waiting}")),
-            (hidden, format!("messages of {hidden} dialogs {still_waiting}")),
-            (unsent, format!("{unsent} messages were moved to ssbroker.unsent; see `ssbroker unsent list`")),
+            (waiting, format!("{} {are} {still_waiting}", counted(waiting, "message"))),
+            (hidden, format!("messages of {} are {still_waiting}", counted(hidden, "dialog"))),
+            (unsent, format!("{}; see `ssbroker unsent list`", moved(unsent))),
             (
                 possible,
                 format!(
-                    "{possible} messages were moved to ssbroker.unsent from other dialogs to the same destination, \
-                     on which another process may have resent this pool's messages; see `ssbroker unsent list`"
+                    "{} from other dialogs to the same destination, \
+                     on which another process may have resent this pool's messages; see `ssbroker unsent list`",
+                    moved(possible)
                 ),
             ),
             (
                 stuck,
                 format!(
-                    "{stuck} messages of failed dialogs stay in the transmission queue; create ssbroker.unsent \
+                    "{} {stay} in the transmission queue; create ssbroker.unsent \
                      with sql/07-sending.sql or {CREATE_TABLES} to keep them; if that table exists, add the login's user \
-                     to the role ssbroker_sender"
+                     to the role ssbroker_sender",
+                    counted(stuck, "message")
                 ),
             ),
         ];

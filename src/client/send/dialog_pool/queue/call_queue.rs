@@ -14,11 +14,14 @@ use super::shared_request;
 use super::waiting_calls::{Call, WaitingCalls};
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::{Instant, random_below};
-use crate::client::send::dialog_pool::{
-    Destination, Pool, Route, SendContinuation, held, slots::slot_of_key,
-};
+use crate::client::runtime::{Continuation, Instant, random_below};
+use crate::client::send::dialog_pool::destination::{Destination, Route};
+use crate::client::send::dialog_pool::pool::{Pool, held};
+use crate::client::send::dialog_pool::slots::slot_of_key;
 use crate::client::values::OutgoingMessage;
+
+/// Controls the task in which a send continues.
+pub(crate) type SendContinuation = Continuation<Result<Vec<SendOutcome>>>;
 
 /// The largest body that shares a request.
 const MAX_SHARED_BODY: usize = 64 << 10;

@@ -4,4 +4,5 @@ mod call_queue;
 mod shared_request;
 mod waiting_calls;
 
+pub(crate) use call_queue::SendContinuation;
 pub(super) use call_queue::{Admission, CallQueue, admit};

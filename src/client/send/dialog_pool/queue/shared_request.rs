@@ -22,8 +22,9 @@ use crate::client::conversation;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, Result};
 use crate::client::runtime::{AsCaller, Instant};
-use crate::client::send::dialog_pool::slots::{Decision, Room};
-use crate::client::send::dialog_pool::{Choice, Lease, Pool, Sharing};
+use crate::client::send::dialog_pool::choice::{Choice, Sharing};
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::slots::{Decision, Lease, Room};
 use crate::client::statements::Scope;
 
 /// After this long, the calls for other dialogs no longer wait for a request.
@@ -158,8 +159,7 @@ impl QueueTask {
             }
         }
         // Each call then gets a turn, in which it fails.
-        let rule = self.pool.state().routes.target(route, |target| target.rule);
-        if Sharing::Required.choose(rule) == Choice::Reject {
+        if self.pool.choose(route, Sharing::Required, self.pool.last_rule(route)) == Choice::Reject {
             return without_leases(SlotState::NeedsDialog);
         }
 
@@ -253,8 +253,10 @@ impl QueueTask {
         }
 
         let dialogs = &mut self.pool.state().dialogs;
-        for _ in answers.iter().filter(|_| !self.queue.is_separate) {
-            dialogs.reused();
+        if !self.queue.is_separate {
+            for _ in &answers {
+                dialogs.reused();
+            }
         }
         answers
     }
@@ -278,7 +280,7 @@ impl QueueTask {
             let Some(sends) = sends else { return Ok(Reply::Failed) };
             let has_unordered = calls.iter().any(|(.., call)| call.slot.is_none());
             let sharing = if has_unordered { pool.sharing_without_key() } else { Sharing::Required };
-            let check = sharing.check(&spec).filter(|_| pool.needs_check(route, sharing));
+            let check = pool.needs_check(route, sharing).then(|| pool.rule_check(sharing, &spec));
             let answer = conversation::send_each(session, Scope::Own, check, &sends).await;
             pool.note_check(session, route, answer).await
         };

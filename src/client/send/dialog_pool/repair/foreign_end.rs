@@ -8,7 +8,9 @@ use std::time::Duration;
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::Result;
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::{Pool, Route, SlotInUse};
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::slots::SlotInUse;
 use crate::client::statements::DialogSpec;
 use crate::client::statements::slots::rule::Rule;
 use crate::client::statements::slots::targets;
@@ -57,15 +59,8 @@ impl Pool {
             if may_have_lost(row)? && self.may_warn_of_loss(spec) {
                 warn_of_loss(row.get("dialog")?, spec.to.as_str());
             }
-            if stays_at_risk(row)? && self.may_warn_of_risk(spec) {
-                warn_of_risk(row.get("dialog")?, spec.to.as_str());
-            }
         }
         ends.first().map_or(Ok(false), |row| row.get("is_learned"))
-    }
-
-    fn may_warn_of_risk(&self, spec: &DialogSpec) -> bool {
-        !self.state().routes.target(&Route::of(spec), |it| std::mem::replace(&mut it.has_warned_of_end, true))
     }
 
     fn may_warn_of_loss(&self, spec: &DialogSpec) -> bool {
@@ -115,8 +110,6 @@ pub(crate) async fn report_received_ends(sessions: &SessionPool, messages: &[Mes
             let Some(row) = results.first_row() else { continue };
             if may_have_lost(row)? {
                 warn_of_loss(message.conversation, &row.get::<String>("target")?);
-            } else if stays_at_risk(row)? {
-                warn_of_risk(message.conversation, &row.get::<String>("target")?);
             }
         }
     }
@@ -131,19 +124,7 @@ fn warn_of_loss(dialog: ConversationHandle, service: &str) {
     tracing::warn!(
         %dialog, %service,
         "messages may be lost, because a peer has ended a shared dialog, which deletes its unread messages; if this \
-         target needs a dialog for each message, use ssbroker.set_target or `Sender::dialog_per_message`"
-    );
-}
-
-/// Whether this end has deleted nothing, but senders go on sharing because no pump has learned of it.
-fn stays_at_risk(row: &Row) -> Result<bool> {
-    Ok(row.get::<Option<bool>>("may_have_lost")? == Some(false) && !row.get::<bool>("is_learned")?)
-}
-
-fn warn_of_risk(dialog: ConversationHandle, service: &str) {
-    tracing::warn!(
-        %dialog, %service,
-        "a peer has ended a shared dialog after one message; with a backlog, the dialog's other messages would be lost, \
-         so use `Sender::dialog_per_message`, or install the pump and make this target separate with ssbroker.set_target"
+         target needs a dialog for each message, make it separate with ssbroker.set_target, or replace \
+         `Broker::share_dialogs` by `Sender::dialog_per_message`"
     );
 }

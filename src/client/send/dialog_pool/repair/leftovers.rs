@@ -7,9 +7,10 @@
 
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::Result;
-use crate::client::send::dialog_pool::{
-    HiddenServices, Pool, Route, Slot, SlotInUse, closing::forget_unused_routes, groups,
-};
+use crate::client::send::dialog_pool::closing::forget_unused_routes;
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::slots::{HiddenServices, Slot, SlotInUse, groups};
 use crate::client::statements::slots::rule::Rule;
 use crate::client::statements::{DialogSpec, slots};
 use crate::client::values::{ConversationHandle, ConversationState};
@@ -40,8 +41,12 @@ impl Pool {
     /// Call it before a send. It asks the server only for a route that is new, or was closed.
     ///
     /// # Errors
-    /// Only those of getting a connection from `sessions`.
+    /// Those of getting a connection from `sessions`, and `ObjectMissing` if ssbroker's objects are outdated.
     pub(crate) async fn start_using(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
+        if self.state().has_outdated_objects {
+            Box::pin(self.check_objects_again(sessions)).await?;
+        }
+
         let known = self.state().routes.reuse(route);
         match known {
             Some(destination) if self.options.shares_slots() => self.presence.join(destination).await,
@@ -69,6 +74,7 @@ impl Pool {
             self.check_once(&mut session, route).await;
         };
         scanned.get_or_init(prepare).await;
+        self.require_current_objects(&session)?;
         self.clean_up_found(&mut session, leftovers, &mut HiddenServices::default()).await;
         drop(session);
 

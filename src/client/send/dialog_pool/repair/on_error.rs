@@ -14,9 +14,11 @@ use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
-use crate::client::send::dialog_pool::{
-    AsideReason, DialogPool, Lease, Pool, Route, groups, slots::ClaimedSlot, state::InSlot,
-};
+use crate::client::send::dialog_pool::DialogPool;
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::slots::{Lease, groups};
+use crate::client::send::dialog_pool::state::{AsideReason, InSlot};
 use crate::client::statements::{DialogSpec, Scope};
 use crate::client::values::{ConversationHandle, Message, MessageKind, PoolGroup, QueueName};
 
@@ -213,15 +215,7 @@ async fn end_received(
     let Some(mut spec) = spec.or(endpoint.map(|endpoint| endpoint.spec)) else {
         return Ok(Repaired::Unchanged(Repair::NotOurs));
     };
-    let claimed = match &pool.options.shared {
-        Some(name) => ClaimedSlot::of_dialog(session, name, dialog).await?,
-        None => Ok(None),
-    };
-    let Ok(claimed) = claimed else { return Ok(Repaired::Unchanged(Repair::Busy)) };
     if !is_known {
-        if let Some(claimed) = &claimed {
-            Route::restore_names(claimed.number().0, &mut spec);
-        }
         let group = delivery_status::group_of(session, dialog).await?;
         let is_pooled = group.and_then(PoolGroup::of).is_some();
         if !is_pooled {
@@ -252,7 +246,7 @@ async fn end_received(
         }
         replaced => replaced?,
     };
-    let mut ended = match replaced {
+    let ended = match replaced {
         Replaced::Ended(ended) => ended,
         Replaced::Stuck(cause, why) => return Ok(Repaired::Stuck(cause, why, spec)),
         // The dialog keeps its slot, so that a send waits a moment for the repair.
@@ -260,10 +254,7 @@ async fn end_received(
             return Ok(Repaired::Unchanged(Repair::LeftOpen));
         }
     };
-    if let Some(claimed) = claimed {
-        claimed.fill(session, ended.successor, ended.resent).await?;
-        ended.row = Some(claimed.number());
-    } else if let (Some(successor), Some(last)) = (ended.successor, &pool.end_of_stream)
+    if let (Some(successor), Some(last)) = (ended.successor, &pool.end_of_stream)
         && !(has_slot || ended.ends_stream(pool))
     {
         // The successor of a retired or foreign dialog only carries the resent messages, so it is retired at once.
@@ -290,12 +281,10 @@ fn committed(
     } else if let Some(successor) = ended.successor {
         pool.note_open(successor, ended.origin);
         let dialogs = &mut pool.state().dialogs;
-        match ended.row {
-            Some(row) => dialogs.note_claimed(row, Some(successor)),
-            None if pool.end_of_stream.is_some() && pool.options.shared.is_none() => {
-                dialogs.retired(successor, spec, Instant::now());
-            }
-            None => dialogs.keep_for_reuse(successor, spec, Instant::now()),
+        if pool.end_of_stream.is_some() {
+            dialogs.retired(successor, spec, Instant::now());
+        } else {
+            dialogs.keep_for_reuse(successor, spec, Instant::now());
         }
     }
 

@@ -15,9 +15,11 @@ use crate::client::conversation::pending::Access;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
-use crate::client::send::dialog_pool::{
-    AsideReason, Dialogs, MAX_ATTEMPTS, Pool, Route, SeparateSend, Slot, SlotInUse, groups, pause,
-};
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::send::{MAX_ATTEMPTS, pause};
+use crate::client::send::dialog_pool::slots::{Slot, SlotInUse, groups};
+use crate::client::send::dialog_pool::state::{AsideReason, Dialogs, SeparateSend};
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, Opening, Scope};
 use crate::client::values::{
@@ -58,8 +60,6 @@ pub(crate) struct EndedDialog {
     pub(crate) code: Option<i32>,
     pub(crate) resent: u64,
     pub(crate) unsent: u64,
-    /// Its row in the table of a shared pool, by route and slot, if it has one.
-    pub(crate) row: Option<(i64, i32)>,
     /// The type of the last pending message, which shows whether that was the end-of-stream message.
     pub(crate) ends_with: Option<MessageTypeName>,
     /// The sends on separate dialogs, which are held until the transaction is over.
@@ -117,8 +117,10 @@ impl SlotInUse<'_> {
                 self.pool.state().unsent.confirm_ended(dialog);
                 self.vacate(dialog, &ended);
                 // A joined transaction goes on after this call.
-                for send in ended.separate.iter().filter(|_| self.scope != Scope::Own) {
-                    send.lose_track();
+                if self.scope != Scope::Own {
+                    for send in &ended.separate {
+                        send.lose_track();
+                    }
                 }
             }
             Replaced::Unread(_) if self.waits_for_reader && self.has_pending(dialog).await? => {
@@ -441,7 +443,7 @@ async fn end_dialog(
 
         ended.unsent += refused.len() as u64;
         for ((sequence, message), code, reason) in refused {
-            let note = statements::note_unsent(spec, (Some(dialog), Some(*sequence)), message, code, &reason);
+            let note = statements::note_unsent(spec, Some(dialog), Some(*sequence), message, code, &reason);
             session.execute(&note).await?;
         }
     }

@@ -12,9 +12,13 @@ use super::lease::Lease;
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::{
-    Choice, Destination, DialogPool, MAX_ATTEMPTS, Pool, Route, SeparateSend, Sharing,
-};
+use crate::client::send::dialog_pool::DialogPool;
+use crate::client::send::dialog_pool::choice::{Choice, Sharing};
+use crate::client::send::dialog_pool::destination::{Destination, Route};
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::send::MAX_ATTEMPTS;
+use crate::client::send::dialog_pool::state::SeparateSend;
+use crate::client::statements::slots::rule::Rule;
 use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
@@ -42,29 +46,21 @@ impl DialogPool {
     /// Borrows a slot with an open dialog.
     ///
     /// # Errors
-    /// `Config` for a shared pool, whose claims end with each call; otherwise as for sending.
+    /// As for sending.
     pub(crate) async fn borrow_slot(&self, destination: &Destination) -> Result<BorrowedSlot> {
-        self.borrow_using(self.inner.sessions.clone(), destination, Sharing::Required).await
+        self.borrow_using(self.inner.sessions.clone(), destination, Sharing::Outbox).await
     }
 
-    /// Borrows a slot for messages that keep their order unless the target is separate.
+    /// Borrows a slot for messages that keep their order if the target is shared.
     pub(crate) async fn borrow_in_order(&self, destination: &Destination) -> Result<BorrowedSlot> {
-        let sharing = self.inner.sharing(destination).max(Sharing::UnlessSeparate);
+        let sharing = self.inner.sharing(destination);
         self.borrow_using(self.inner.sessions.clone(), destination, sharing).await
     }
 
     /// Like [`borrow_in_order`](Self::borrow_in_order), but a width of 1 only asks for the order here. An unsent message has
-    /// lost its place anyway. One that `was_alone` on its conversation shares only where that is known to be safe.
-    pub(crate) async fn borrow_for_resend(
-        &self,
-        destination: &Destination,
-        was_alone: bool,
-    ) -> Result<BorrowedSlot> {
-        let sharing = match self.inner.end_of_stream {
-            Some(_) => Sharing::Required,
-            None if was_alone => Sharing::IfShared,
-            None => Sharing::UnlessSeparate,
-        };
+    /// lost its place anyway.
+    pub(crate) async fn borrow_for_resend(&self, destination: &Destination) -> Result<BorrowedSlot> {
+        let sharing = if self.inner.end_of_stream.is_some() { Sharing::Required } else { Sharing::Resent };
         self.borrow_using(self.inner.sessions.clone(), destination, sharing).await
     }
 
@@ -93,11 +89,26 @@ impl DialogPool {
     /// Borrows a slot for delayed messages. Returns `None` instead of waiting long for the dialog of a key, and if only the
     /// pump can keep their order to this target.
     pub(crate) async fn borrow_for_delayed(&self, destination: &Destination) -> Result<Option<BorrowedSlot>> {
-        let sharing = self.inner.sharing(destination);
-        let is_rejected = || self.inner.last_choice(&destination.route, sharing) == Choice::Reject;
+        let route = &destination.route;
+        let sharing = self.inner.sharing(destination).max(Sharing::Accepted);
+        let is_rejected = || self.inner.last_choice(route, sharing) == Choice::Reject;
         match self.borrow_if_free(destination, sharing).await {
-            Err(error) if error.kind() == ErrorKind::Config && is_rejected() => Ok(None),
+            Err(error) if error.kind() == ErrorKind::Config && is_rejected() => {
+                self.warn_of_held_delays(route, &error);
+                Ok(None)
+            }
             slot => slot,
+        }
+    }
+
+    /// Without the pump, nothing else sends these messages.
+    fn warn_of_held_delays(&self, route: &Route, error: &Error) {
+        let is_news = self.inner.state().routes.target(route, |target| {
+            target.rule == Rule::WithoutPump
+                && !std::mem::replace(&mut target.has_warned_of_held_delays, true)
+        });
+        if is_news {
+            tracing::warn!(%error, "delayed messages are due, and stay in their table");
         }
     }
 
@@ -127,12 +138,6 @@ impl DialogPool {
         destination: &Destination,
         sharing: Sharing,
     ) -> Result<()> {
-        if self.inner.options.shared.is_some() {
-            return Err(Error::config(
-                "a shared pool lends a dialog for one call only: use a pool of this process in a transaction \
-                 of your own",
-            ));
-        }
         self.inner.last_choice(&destination.route, sharing);
         self.inner.start_using(&destination.route, sessions).await
     }
@@ -194,6 +199,11 @@ impl BorrowedSlot {
             Some(spec) => Ok(Opening::Begin(spec)),
             None => self.dialog().map(Opening::Existing),
         }
+    }
+
+    /// Whether the caller has to begin an ordinary dialog for its message, and pass it to [`DialogPool::keep_dialog`].
+    pub(crate) fn needs_kept_dialog(&self) -> bool {
+        self.separate.is_some() && self.inner.keeps_separate_dialog(&Route::of(&self.spec), self.sharing)
     }
 
     /// Whether nothing has been tried on the dialog since it was borrowed.

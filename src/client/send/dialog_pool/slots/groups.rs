@@ -7,15 +7,15 @@
 //! target is.
 
 use super::slot::stable_hash;
-use crate::client::send::dialog_pool::{PoolOptions, Route};
+use crate::client::send::dialog_pool::destination::{PoolOptions, Route};
 use crate::client::statements::{DialogSpec, Relation};
 use crate::client::values::{ContractName, ConversationGroup, GroupMark, PoolGroup};
 
 impl PoolOptions {
-    /// Whether the pool finds its dialogs by their groups. A shared pool has a table for that, and the catalog does not
-    /// show whether an end-of-stream message was sent on a dialog.
+    /// Whether the pool finds its dialogs by their groups. The catalog does not show whether an end-of-stream message was
+    /// sent on a dialog.
     pub(crate) fn shares_slots(&self) -> bool {
-        self.shared.is_none() && self.end_of_stream.is_none()
+        self.end_of_stream.is_none()
     }
 
     /// The spec for beginning the dialog of a slot.
@@ -33,7 +33,10 @@ impl PoolOptions {
     ) -> DialogSpec {
         spec.encryption = self.encryption;
         spec.lifetime_seconds = self.lifetime_seconds;
-        let Some(group) = group.and_then(PoolGroup::of).filter(|_| self.shares_slots()) else { return spec };
+        if !self.shares_slots() {
+            return spec;
+        }
+        let Some(group) = group.and_then(PoolGroup::of) else { return spec };
         // The endpoint shows the id of a broker instance even if the destination named none.
         for broker_instance in [spec.broker_instance.clone(), None, Some("CURRENT DATABASE".to_owned())] {
             let spec = DialogSpec { broker_instance, ..spec.clone() };
@@ -59,7 +62,8 @@ impl DialogOptions {
     /// `None` for a dialog with a lifetime, and for one that belongs to no slot.
     pub(crate) fn of_group(
         group: ConversationGroup,
-        (from, to): (&crate::client::values::ServiceName, &crate::client::values::ServiceName),
+        from: &crate::client::values::ServiceName,
+        to: &crate::client::values::ServiceName,
         contract: &ContractName,
         broker: Option<&str>,
     ) -> Option<Self> {

@@ -10,7 +10,10 @@ use crate::client::conversation;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
-use crate::client::send::dialog_pool::{MAX_ATTEMPTS, Pool, Route, Sharing};
+use crate::client::send::dialog_pool::choice::Sharing;
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::send::MAX_ATTEMPTS;
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, LockWait, Scope};
 use crate::client::values::{ConversationHandle, ConversationState};
@@ -19,7 +22,7 @@ use crate::client::values::{ConversationHandle, ConversationState};
 pub(crate) struct SlotInUse<'a> {
     pub(crate) pool: &'a Pool,
     pub(crate) session: &'a mut Session,
-    /// Whether each step is a transaction of its own, or joins the one that claimed the slot.
+    /// Whether each step is a transaction of its own, or joins the caller's.
     pub(crate) scope: Scope,
     pub(crate) slot: &'a mut Slot,
     /// The spec for beginning the dialogs of this slot.
@@ -41,7 +44,7 @@ pub(crate) struct SlotInUse<'a> {
 }
 
 impl<'a> SlotInUse<'a> {
-    /// A slot of this process, where each step is a transaction of its own.
+    /// A slot where each step is a transaction of its own.
     pub(crate) fn new(
         pool: &'a Pool,
         session: &'a mut Session,
@@ -89,7 +92,7 @@ impl<'a> SlotInUse<'a> {
 
     /// Fills the empty slot with a reusable open dialog, if there is one.
     async fn take_reusable(&mut self) -> Result<Option<ConversationHandle>> {
-        // The slots of a shared pool hold only what its table says, and a transaction has no slot.
+        // A transaction has no slot.
         if self.scope != Scope::Own {
             return Ok(None);
         }
@@ -124,7 +127,9 @@ impl<'a> SlotInUse<'a> {
             }
         }
         self.check_enabled().await?;
-        self.pool.prepare_separate(self.session, &route).await?;
+        if !self.pool.keeps_separate_dialog(&route, self.sharing) {
+            self.pool.prepare_separate(self.session, &route).await?;
+        }
         Ok(false)
     }
 

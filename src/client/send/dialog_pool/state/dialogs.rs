@@ -1,11 +1,10 @@
 //! One record for each dialog of a pool, and the pool's counters. The time is passed in.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::client::runtime::{HashMap, Instant};
-use crate::client::send::dialog_pool::{Lease, SlotLock, groups};
+use crate::client::send::dialog_pool::slots::{Lease, SlotLock, groups};
 use crate::client::statements::DialogSpec;
 use crate::client::telemetry::{self, DialogEvent};
 use crate::client::values::ConversationHandle;
@@ -49,14 +48,13 @@ pub struct PoolStats {
 /// does not report their end.
 pub(crate) const MAX_RETIRING: usize = 10_000;
 
-/// The maximum number of dialogs that the pool still checks for pending messages after other processes have replaced or
-/// retired them.
-const MAX_OTHERS: usize = 1_000;
+/// The maximum number of dead dialogs that the pool tracks in addition.
+const MAX_LEFT_OPEN: usize = 1_000;
 
 /// Where a dialog is. The pool has no record of a dialog that our side has ended.
 #[derive(Debug)]
 enum Record {
-    /// It is open, and either in a shared pool's table or with the call that has just begun or found it.
+    /// It is open, and with the call that has just begun or found it.
     InUse,
     /// It is open, and in a slot.
     InSlot(InSlot),
@@ -121,11 +119,6 @@ impl Record {
 #[derive(Debug, Default)]
 pub(crate) struct Dialogs {
     records: HashMap<ConversationHandle, Record>,
-    /// The dialog that each row of a shared pool's table had when this process last claimed it, by route number and slot.
-    claimed: HashMap<(i64, i32), ConversationHandle>,
-    /// Dialogs that other processes have replaced or retired, oldest first. Messages that this pool sent on them may
-    /// still be pending.
-    others: VecDeque<ConversationHandle>,
     /// Its `leaked` leaves out the overdue dialogs.
     pub(crate) counts: PoolStats,
 }
@@ -204,19 +197,6 @@ impl Dialogs {
         self.all_aside().filter(|each| each.reason == AsideReason::Retiring)
     }
 
-    /// The dialogs that may still have pending messages, in no order: open ones, retired ones, and those that other
-    /// processes have replaced or retired.
-    pub(crate) fn alive(&self) -> Vec<ConversationHandle> {
-        let alive = self.records.iter().filter(|(_, record)| record.is_alive());
-        alive.map(|(dialog, _)| dialog).chain(&self.others).copied().collect()
-    }
-
-    /// The dialogs in a shared pool's table, for one route number or for all.
-    pub(crate) fn claimed(&self, only: Option<i64>) -> impl Iterator<Item = ConversationHandle> {
-        let rows = self.claimed.iter().filter(move |((route, _), _)| only.is_none_or(|only| only == *route));
-        rows.map(|(_, dialog)| *dialog)
-    }
-
     pub(crate) fn stats(&self, overdue_after: Duration, now: Instant) -> PoolStats {
         let overdue = self.retiring().filter(|it| now.saturating_duration_since(it.since) >= overdue_after);
         PoolStats { leaked: self.counts.leaked + overdue.count() as u64, ..self.counts }
@@ -281,32 +261,6 @@ impl Dialogs {
         {
             *since = now;
         }
-    }
-
-    /// Records the dialog in a row of a shared pool's table. If the row had a different one before, another process has
-    /// replaced or retired that one.
-    pub(crate) fn note_claimed(&mut self, row: (i64, i32), dialog: Option<ConversationHandle>) {
-        let earlier = match dialog {
-            Some(dialog) => self.claimed.insert(row, dialog),
-            None => self.claimed.remove(&row),
-        };
-        if let Some(gone) = earlier.filter(|earlier| Some(*earlier) != dialog && self.is_open(*earlier)) {
-            self.forget(gone);
-            if self.others.len() == MAX_OTHERS {
-                self.others.pop_front();
-            }
-            self.others.push_back(gone);
-        }
-        // A row has such a dialog if the transaction that retired or replaced it was rolled back.
-        let is_restored =
-            |record: &Record| record.is(AsideReason::Retiring) || record.is(AsideReason::Unread);
-        if let Some(dialog) = dialog.filter(|it| self.records.get(it).is_none_or(is_restored)) {
-            self.set(dialog, Some(Record::InUse));
-        }
-    }
-
-    pub(crate) fn forget_claimed(&mut self, route: i64) {
-        self.claimed.retain(|(other, _), _| *other != route);
     }
 
     /// Stops tracking a dialog, which stays as it is on the server.
@@ -379,7 +333,7 @@ impl Dialogs {
         self.died(dialog);
         self.counts.leaked += u64::from(is_new && reason == AsideReason::Stuck);
         // The number of destinations limits the open dialogs.
-        if self.records.len() - (self.counts.open as usize) < MAX_RETIRING + MAX_OTHERS {
+        if self.records.len() - (self.counts.open as usize) < MAX_RETIRING + MAX_LEFT_OPEN {
             self.set_aside(dialog, spec, reason, now);
         }
         is_new
@@ -436,11 +390,6 @@ mod tests {
     fn the_books_do_not_grow_with_dialogs_that_others_end() {
         let mut dialogs = Dialogs::default();
         let now = Instant::now();
-        for number in 0..20_000 {
-            dialogs.note_claimed((0, 0), Some(handle(number)));
-            dialogs.note_claimed((0, 0), None);
-        }
-        assert_eq!((dialogs.stats(Duration::MAX, now).open, dialogs.alive().len()), (0, MAX_OTHERS));
         for number in 0..MAX_RETIRING as u128 + 2 {
             dialogs.begun(handle(number));
             dialogs.retired(handle(number), &spec(), now + Duration::from_nanos(number as u64));

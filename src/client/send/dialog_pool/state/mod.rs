@@ -18,7 +18,8 @@ pub(super) use unsent::SendNumber;
 
 use std::sync::Arc;
 
-use super::{Lease, PoolOptions, Route, groups};
+use super::destination::{PoolOptions, Route};
+use super::slots::{Lease, groups};
 use crate::client::runtime::Instant;
 use crate::client::statements::DialogSpec;
 use crate::client::values::{ConversationHandle, MessageTypeName, QueueName, ServiceName, SqlDateTime};
@@ -36,6 +37,8 @@ pub(crate) struct State {
     /// A time of the server shortly before the pool's first send, if it is known. Older messages cannot be the pool's.
     pub(crate) since: Option<SqlDateTime>,
     pub(crate) may_have_sent: bool,
+    /// Whether the last check has found that ssbroker's objects are too old. The pool then sends nothing.
+    pub(crate) has_outdated_objects: bool,
     /// The routes whose destination has been checked.
     pub(crate) checked: Cache<Route, ()>,
     /// The dialogs that this pool may have ended, because its request was dropped or got no response.
@@ -45,14 +48,14 @@ pub(crate) struct State {
     pub(crate) queues: Cache<ServiceName, QueueName>,
     /// The message types that each route is known to accept.
     pub(crate) accepted_types: Cache<Route, Vec<MessageTypeName>>,
-    /// The routes whose rows are known to exist in a shared pool's table.
-    pub(crate) routes_with_rows: Cache<Route, ()>,
     /// Whether the catalog hides the state of its dialogs from this login.
     pub(crate) hides_dialogs: bool,
     pub(crate) has_warned_of_pending: bool,
     pub(crate) has_warned_of_lifetime: bool,
     /// Whether the pool has checked how its delayed messages will be sent, so that it warns only once.
     pub(crate) has_checked_delays: bool,
+    /// Whether that check has found the pump.
+    pub(crate) has_found_pump: bool,
     /// Whether this pool sends them itself.
     pub(crate) sends_delayed: bool,
 }

@@ -6,7 +6,9 @@ use tokio::sync::OnceCell;
 
 use super::SeparateSends;
 use crate::client::runtime::{HashMap, HashSet, Instant};
-use crate::client::send::dialog_pool::{CallQueue, Route, Slots};
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::queue::CallQueue;
+use crate::client::send::dialog_pool::slots::Slots;
 use crate::client::statements::slots::rule::Rule;
 use crate::client::values::ConversationHandle;
 
@@ -53,8 +55,7 @@ pub(crate) struct Target {
     pub(crate) needs_order: bool,
     /// Whether a send has begun to check the destination.
     pub(crate) has_begun_check: bool,
-    pub(crate) has_warned_of_sharing: bool,
-    pub(crate) has_warned_of_end: bool,
+    pub(crate) has_warned_of_held_delays: bool,
     pub(crate) warned_of_loss: Option<Instant>,
 }
 

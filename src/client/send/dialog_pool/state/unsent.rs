@@ -107,7 +107,10 @@ impl Unsent {
 
         // The other routes were checked when the pool forgot them.
         for UsedDialog { route, last_send, unconfirmed_after, .. } in old {
-            let Some(after) = unconfirmed_after.filter(|_| routes.contains(&route)) else { continue };
+            if !routes.contains(&route) {
+                continue;
+            }
+            let Some(after) = unconfirmed_after else { continue };
             let handle = ConversationHandle::from_uuid(Uuid::from_u64_pair(0, route.cast_unsigned()));
             let stand_in =
                 self.dialogs.entry(handle).or_insert(UsedDialog { route, ..UsedDialog::default() });

@@ -6,10 +6,10 @@
 //! the pool may remember a dialog that does not exist, which the next send replaces.
 //!
 //! A pool with an end-of-stream message lends its slot instead, because no message may follow the end-of-stream
-//! message. A shared pool claims a row.
+//! message.
 //!
-//! The dialog stays locked between requests, so a frozen process delays the other senders on it. Those two kinds of pool
-//! always send this way. Other commits do so if, for example, their dialog has to be repaired in the transaction, or
+//! The dialog stays locked between requests, so a frozen process delays the other senders on it. That kind of pool
+//! always sends this way. Other commits do so if, for example, their dialog has to be repaired in the transaction, or
 //! their bodies exceed `conversation::MOST_BYTES`.
 
 use std::sync::Arc;
@@ -20,13 +20,15 @@ use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, MOST_BYTES};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{AsCaller, Instant};
-use crate::client::send::dialog_pool::send::is_over;
-use crate::client::send::dialog_pool::slots::{slot_of_key, stable_hash};
-use crate::client::send::dialog_pool::state::InSlot;
-use crate::client::send::dialog_pool::{
-    BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS, Pool, SeparateSend, SharedTable, Sharing, Slot,
-    SlotInUse, groups,
+use crate::client::send::dialog_pool::DialogPool;
+use crate::client::send::dialog_pool::choice::Sharing;
+use crate::client::send::dialog_pool::destination::Destination;
+use crate::client::send::dialog_pool::pool::Pool;
+use crate::client::send::dialog_pool::send::{MAX_ATTEMPTS, is_over};
+use crate::client::send::dialog_pool::slots::{
+    BorrowedSlot, Slot, SlotInUse, groups, slot_of_key, stable_hash,
 };
+use crate::client::send::dialog_pool::state::{InSlot, SeparateSend};
 use crate::client::statements::jobs::Completion;
 use crate::client::statements::{LockWait, Opening, SEND_SIZES, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
@@ -99,7 +101,7 @@ impl LockOrder {
 
 /// The dialog that a transaction has sent on. Hold it until the transaction is over.
 pub(crate) struct DialogHold {
-    /// `None` for a shared pool, whose claim ends with the transaction.
+    /// `None` if the slot has no dialog, as after a send on separate dialogs.
     dialog: Option<ConversationHandle>,
     borrowed: Option<Box<BorrowedSlot>>,
     /// Present if the target has turned out to need separate dialogs.
@@ -146,11 +148,6 @@ impl DialogPool {
         let inner = &self.inner;
         inner.start_using(&destination.route, &inner.sessions.beside_transactions()).await?;
 
-        if let Some(table) = SharedTable::of(inner, destination) {
-            let sent = table.send_in(transaction.session(), messages, false).await?;
-            all_sent(sent.outcomes, sent.rolled_back, 0)?;
-            return Ok(DialogHold { dialog: None, borrowed: None, _separate: sent.separate });
-        }
         if !inner.options.shares_slots() {
             return self.send_on_borrowed(transaction.session(), destination, messages, locked).await;
         }

@@ -13,7 +13,10 @@ use crate::client::connect::Session;
 use crate::client::conversation::{self, CommitAttempt};
 use crate::client::error::{Error, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::{Choice, Destination, DialogPool, Sharing, Slot, SlotInUse};
+use crate::client::send::dialog_pool::DialogPool;
+use crate::client::send::dialog_pool::choice::{Choice, Sharing};
+use crate::client::send::dialog_pool::destination::Destination;
+use crate::client::send::dialog_pool::slots::{Slot, SlotInUse};
 use crate::client::statements::slots::committing::DialogSends;
 use crate::client::statements::slots::rule::Rule;
 use crate::client::statements::{LockWait, slots};
@@ -167,15 +170,14 @@ pub(crate) async fn commit_with<T: TransactionSession>(
             return Ok(false);
         }
         let spec = checked.map(|part| part.pool.spec_of(part.destination));
-        let check = checked.zip(spec.as_ref()).and_then(|(part, spec)| part.sharing.check(spec));
+        let check =
+            checked.zip(spec.as_ref()).map(|(part, spec)| part.pool.inner.rule_check(part.sharing, spec));
 
         let wait = if waits_long { longest_wait } else { Some(POOLED_WAIT) };
         let sees_dialogs = parts.iter().all(|part| !part.pool.inner.state().hides_dialogs);
         let session = transaction.session();
         let completion = completion.as_deref();
-        match conversation::send_and_commit(session, (&dialogs, sees_dialogs), wait, completion, check)
-            .await?
-        {
+        match conversation::send_and_commit(session, &dialogs, sees_dialogs, wait, completion, check).await? {
             CommitAttempt::Committed(mut rows) => {
                 if let Some((part, Ok(rule))) = checked.zip(rows.first().map(Rule::from_row)) {
                     part.pool.inner.note_rule(&part.destination.route, rule);

@@ -8,7 +8,8 @@ use futures_util::FutureExt as _;
 
 use crate::client::conversation::{self, validation};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
-use crate::client::send::dialog_pool::{Destination, DialogPool, SharedTable};
+use crate::client::send::dialog_pool::DialogPool;
+use crate::client::send::dialog_pool::destination::Destination;
 use crate::client::values::{MessageTypeName, OutgoingMessage};
 
 /// The errors of a SEND whose message type does not exist, or is not one that the initiator may send.
@@ -74,12 +75,11 @@ impl DialogPool {
             }
             tried => tried?,
         };
-        if let Some(table) = SharedTable::of(inner, &destination) {
-            table.create_rows(&mut session).await?;
-        }
 
         // If the check fails, the message is sent, and the next one is checked again.
-        let Some(check) = inner.check(&mut session, route).await else { return Ok(None) };
+        let check = inner.check(&mut session, route).await;
+        inner.require_current_objects(&session)?;
+        let Some(check) = check else { return Ok(None) };
         if let Some(refusal) = check.refusal {
             return Err(Error::new(ErrorKind::MessageRefused, refusal));
         }

@@ -5,7 +5,8 @@
 
 use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::send::dialog_pool::{BorrowedSlot, MAX_ATTEMPTS, pause};
+use crate::client::send::dialog_pool::send::{MAX_ATTEMPTS, pause};
+use crate::client::send::dialog_pool::slots::BorrowedSlot;
 
 /// The content of the transaction.
 pub(crate) trait RowWork: Sync {

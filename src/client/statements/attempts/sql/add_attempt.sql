@@ -6,15 +6,8 @@ $(name_queue)
 $(update_attempts)
 IF @@ROWCOUNT = 0
 BEGIN TRY
-    IF @queue_id IS NULL
-        INSERT INTO [ssbroker].[attempts] (conversation_handle, message_sequence_number, attempts, last_reason, last_attempt)
-        VALUES (@handle, @sequence, SIGN(@limit), @reason, SYSUTCDATETIME());
-    ELSE
-        EXEC sp_executesql N'INSERT INTO [ssbroker].[attempts]
-                (conversation_handle, message_sequence_number, attempts, last_reason, last_attempt, queue_id)
-            VALUES (@handle, @sequence, SIGN(@limit), @reason, SYSUTCDATETIME(), @queue_id);',
-            N'@handle uniqueidentifier, @sequence bigint, @limit int, @reason nvarchar(2000), @queue_id int',
-            @handle, @sequence, @limit, @reason, @queue_id;
+    INSERT INTO [ssbroker].[attempts] (conversation_handle, message_sequence_number, attempts, last_reason, last_attempt, queue_id)
+    VALUES (@handle, @sequence, SIGN(@limit), @reason, SYSUTCDATETIME(), @queue_id);
 END TRY
 BEGIN CATCH
     -- A reader that counts after a rollback holds no lock on the message, so another reader may have inserted the row

@@ -4,6 +4,4 @@ SELECT
     OBJECT_ID(N'ssbroker.dead_letters', N'U') AS dead_letters,
     OBJECT_ID(N'ssbroker.retries', N'U') AS retries,
     OBJECT_ID(N'ssbroker.work_items', N'U') AS work_items,
-    OBJECT_ID(N'ssbroker.handled_messages', N'U') AS handled_messages,
-    -- NULL unless the work items have the columns for jobs
-    CAST(COL_LENGTH(N'ssbroker.work_items', N'lost_leases') AS int) AS jobs;
+    OBJECT_ID(N'ssbroker.handled_messages', N'U') AS handled_messages;

@@ -4,7 +4,7 @@
 -- @all: 1 to search the dead letters even if ssbroker.retries exists.
 -- @finds_jobs: 1 to search ssbroker.work_items too.
 -- $(retries), $(requeued): the table WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK), and a WHERE clause for the rows of the queue.
--- $(has_job_columns): the condition that ssbroker.work_items has the column lost_leases.
+-- $(jobs): the same with FORCESEEK.
 DECLARE @retry bigint, @requeued bigint, @job bigint;
 
 IF HAS_PERMS_BY_NAME(N'ssbroker.retries', N'OBJECT', N'DELETE') = 1
@@ -16,10 +16,8 @@ ELSE
 IF @all = 1 AND HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'DELETE') = 1
     SELECT @requeued = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(parked)) FROM $(requeued);
 
--- An older table lacks a column of this query, so it is compiled only if it runs:
--- SELECT TOP (1) @job = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), due) FROM the jobs of the queue ORDER BY due;
-IF @finds_jobs = 1 AND $(has_job_columns) AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'DELETE') = 1
-    EXEC sp_executesql $(next_job), N'@job bigint OUTPUT', @job OUTPUT;
+IF @finds_jobs = 1 AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'DELETE') = 1
+    SELECT TOP (1) @job = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), due) FROM $(jobs) ORDER BY due;
 
 -- An ordered consumer records in ssbroker.job_queues that the queue is no longer one of jobs. Doing so each time outlasts
 -- a consumer of jobs that stops later.

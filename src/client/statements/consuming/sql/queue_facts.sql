@@ -27,4 +27,6 @@ SELECT
             AND HAS_PERMS_BY_NAME(N'ssbroker.attempts', N'OBJECT', N'DELETE') = 1
         THEN 1 ELSE 0
     END AS may_count,
-    @record_error AS record_error;
+    @record_error AS record_error,
+    -- sql/is_outdated.sql in the parent folder
+    $(is_outdated) AS is_outdated;

@@ -1,4 +1,4 @@
--- Returns one row that says whether the pump sends delayed messages, and whether their table can record their encryption.
+-- Returns one row that says whether the pump sends delayed messages.
 SELECT
     -- A login may see only the procedure or only the trigger, and DENY VIEW DEFINITION hides both.
     CASE
@@ -6,10 +6,4 @@ SELECT
             AND OBJECT_ID(N'ssbroker.delayed_messages_wake_pump', N'TR') IS NULL
             AND ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.send', N'OBJECT', N'EXECUTE'), 0) = 0
         THEN 0 ELSE 1
-    END AS has_pump,
-    -- The column is from schema version 7. A table that is hidden from this login is assumed to have it.
-    CASE
-        WHEN OBJECT_ID(N'ssbroker.delayed_messages', N'U') IS NOT NULL
-            AND COL_LENGTH(N'ssbroker.delayed_messages', N'requires_encryption') IS NULL
-        THEN 0 ELSE 1
-    END AS records_encryption;
+    END AS has_pump;

@@ -15,7 +15,7 @@ SELECT @are_initiators = is_initiator, @far_broker = UPPER(far_broker_instance)
 FROM sys.conversation_endpoints WITH (NOLOCK)
 WHERE conversation_handle = CAST(SUBSTRING(@handles, 1, 16) AS uniqueidentifier);
 
--- The procedure of sql/16-send.sql has the same queries. It is missing before schema version 8.
+-- The procedure of sql/16-send.sql has the same queries.
 IF @asks_procedure = 1 AND HAS_PERMS_BY_NAME(N'ssbroker_internal.check_sharing', N'OBJECT', N'EXECUTE') = 1
     INSERT INTO @checked (handle, is_shared)
     EXEC [ssbroker_internal].[check_sharing] @handles, @count;

@@ -13,7 +13,7 @@ WHERE conversation_handle = @handle;
 IF $(needs_check)
 BEGIN
     -- This procedure of sql/07-sending.sql has the same rule, for a login that cannot see the initiator or the pump's
-    -- table. Before schema version 8 it always returns 0.
+    -- table.
     IF @asks_procedure = 1
         EXEC @is_found = [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
 

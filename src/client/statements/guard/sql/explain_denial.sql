@@ -11,7 +11,7 @@ SELECT @owner = USER_NAME(principal_id)
 FROM sys.services WITH (NOLOCK)
 WHERE service_id = @service;
 
--- Only the pump sends to the queue of a watch. The procedure is missing before schema version 9.
+-- Only the pump sends to the queue of a watch.
 IF @is_watch = 1
     SET @is_of_pump = 1;
 ELSE IF HAS_PERMS_BY_NAME(N'ssbroker_internal.is_pump_dialog', N'OBJECT', N'EXECUTE') = 1

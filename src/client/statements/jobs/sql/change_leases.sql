@@ -60,7 +60,7 @@ BEGIN
             due = @due,
             attempts = @attempts,
             last_reason = ISNULL(@reason, last_reason)
-            -- A job also sets lost_leases, first_failed, and the columns of schema version 4.
+            -- A job also sets lost_leases, first_failed, postponements, started and first_reason.
             $(when_released)
         FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
         WHERE id = @id AND lease = @held;

@@ -6,8 +6,7 @@ SELECT queue_name AS queue,
     SUM(CAST(CASE WHEN due <= @now AND (lease IS NULL OR leased_until <= @now) THEN 1 ELSE 0 END AS bigint)) AS due,
     -- A job counts as failing once it has failed again and its first failure is an hour old.
     SUM(CAST(CASE WHEN attempts > 1 AND first_failed <= DATEADD(hour, -1, @now) THEN 1 ELSE 0 END AS bigint)) AS failing,
-    -- The column postponements is replaced by 0 in a table of schema version 3.
-    SUM(CAST(CASE WHEN $(postponements) > 0 AND attempts + $(postponements) >= 100 THEN 1 ELSE 0 END AS bigint)) AS postponed,
+    SUM(CAST(CASE WHEN postponements > 0 AND attempts + postponements >= 100 THEN 1 ELSE 0 END AS bigint)) AS postponed,
     DATEDIFF_BIG(second,
         MIN(CASE WHEN due <= @now AND (lease IS NULL OR leased_until <= @now) THEN due ELSE @now END), @now) AS due_seconds
 FROM $(table) WITH (NOLOCK)

@@ -1,5 +1,5 @@
--- Fragment: removes old rows of @dead_queue from ssbroker.dead_jobs if their dead letters are gone. Older programs and users
--- delete dead letters too, so the rows cannot go with them. It checks more rows than the $(added) that were just added, which
+-- Fragment: removes old rows of @dead_queue from ssbroker.dead_jobs if their dead letters are gone. Users
+-- delete dead letters with SQL too, so the rows cannot go with them. It checks more rows than the $(added) that were just added, which
 -- limits the size of the table. It waits for no locked row.
 IF HAS_PERMS_BY_NAME(N'ssbroker.dead_jobs', N'OBJECT', N'SELECT') + HAS_PERMS_BY_NAME(N'ssbroker.dead_jobs', N'OBJECT', N'UPDATE')
     + HAS_PERMS_BY_NAME(N'ssbroker.dead_jobs', N'OBJECT', N'DELETE')

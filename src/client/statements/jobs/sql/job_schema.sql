@@ -1,6 +1,5 @@
 -- Which objects for jobs the database has and this login may use, as a number of JobSchema.
 CASE
-    WHEN COL_LENGTH(N'ssbroker.work_items', N'postponements') IS NULL THEN 0
     WHEN ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.job_queues', N'OBJECT', N'SELECT')
         + HAS_PERMS_BY_NAME(N'ssbroker.job_queues', N'OBJECT', N'INSERT')
         + HAS_PERMS_BY_NAME(N'ssbroker.job_queues', N'OBJECT', N'UPDATE'), 0) < 3 THEN 1

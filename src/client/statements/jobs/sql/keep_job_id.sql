@@ -1,5 +1,5 @@
 -- Fragment: records that the job @id has become the dead letter that was just inserted, and sets @dead_queue to its queue.
--- The table is missing before schema version 6, and a dead letter does not depend on it.
+-- A dead letter does not depend on that record.
 IF HAS_PERMS_BY_NAME(N'ssbroker.dead_jobs', N'OBJECT', N'INSERT') = 1
 BEGIN
     SELECT @dead_queue = queue_name FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK) WHERE id = @id;

@@ -6,5 +6,5 @@ last_reason = CASE WHEN lease IS NULL OR lost_leases < 0 THEN last_reason
 lease = @lease,
 leased_until = @until,
 due = @until
--- Since schema version 4: the start, the host and the process.
+-- The start, the host and the process.
 $(set_holder)

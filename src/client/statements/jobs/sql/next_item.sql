@@ -11,4 +11,4 @@ IF @left > 0
             WHERE e.conversation_group_id = w.conversation_group_id AND e.queue_name = w.queue_name AND e.id < w.id
         );
 SELECT CASE WHEN @left = 0 THEN 1 ELSE 0 END AS has_rows, 0 AS has_messages, 0 AS meets_requester, @wait AS wait,
-    CAST(NULL AS int) AS limit_wait, CAST(NULL AS int) AS job_schema;
+    0 AS meets_last_attempt, CAST(NULL AS int) AS limit_wait, CAST(NULL AS int) AS job_schema;

@@ -4,7 +4,7 @@
 --
 -- @has_rows and @has_messages say where jobs may be, and become 0 when that place has no more.
 $(received_table)
-DECLARE @left int, @take int, @meets_requester int = 0, @handle uniqueidentifier, @limit_wait int;
+DECLARE @left int, @take int, @meets_requester int = 0, @meets_last_attempt int = 0, @handle uniqueidentifier, @limit_wait int;
 -- apply_limits.sql or nothing
 $(apply_limits)
 SET @left = @wanted;

@@ -11,6 +11,8 @@ BEGIN
     IF @@TRANCOUNT = 0
     BEGIN
         BEGIN TRANSACTION;
+        IF @@TRANCOUNT = 0
+            RETURN;
         SAVE TRANSACTION ssb_before_receive;
         $(take);
         $(further_groups)

@@ -9,6 +9,9 @@
 $(declarations)
 IF @@TRANCOUNT = 0
     BEGIN TRANSACTION;
+-- If that has failed, RECEIVE would remove its messages for good.
+IF @@TRANCOUNT = 0
+    RETURN;
 -- A rollback to this savepoint returns the messages, and does not count towards the five that disable a queue.
 SAVE TRANSACTION ssb_before_receive;
 $(take);

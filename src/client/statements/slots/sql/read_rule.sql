@@ -1,19 +1,14 @@
 -- Fragment: reads the pump's rule for the service @rule_service at the broker instance @rule_instance, which may be NULL.
 --
--- It sets @rule to a text such as 'separate by procedure', or to NULL without the pump. @rule_kind is what a sender needs
--- to know: $(shared), $(unknown), $(separate) or $(set_separate), which are 0 to 3.
+-- It sets @rule to a text such as 'separate by procedure', or to NULL without the pump. @rule_kind is the same as a number,
+-- which is a value of `Rule`.
 --
 -- OBJECT_ID cannot tell whether the procedures exist, because DENY VIEW DEFINITION hides them from a login that may call them.
 -- Assumed: HAS_PERMS_BY_NAME still returns 1 for such a procedure.
-DECLARE @rule varchar(30), @rule_kind int, @may_adopt bit = 0, @is_version_6 bit = 0;
+DECLARE @rule varchar(30), @rule_kind int, @may_adopt bit = 0;
 BEGIN TRY
     IF HAS_PERMS_BY_NAME(N'ssbroker_internal.read_rule', N'OBJECT', N'EXECUTE') = 1
-    BEGIN
-        SET @is_version_6 = 1;
         EXEC [ssbroker_internal].[read_rule] @rule_service, @rule_instance, @rule OUTPUT;
-    END
-    ELSE IF HAS_PERMS_BY_NAME(N'ssbroker_internal.read_target', N'OBJECT', N'EXECUTE') = 1
-        EXEC [ssbroker_internal].[read_target] @rule_service, @rule OUTPUT;
 END TRY
 BEGIN CATCH
     -- Some errors would end only the procedure, and the request would then send without the rule.
@@ -22,9 +17,13 @@ END CATCH;
 IF @rule IS NOT NULL AND HAS_PERMS_BY_NAME(N'ssbroker_internal.adopt_separate', N'OBJECT', N'EXECUTE') = 1
     SET @may_adopt = 1;
 SET @rule_kind = CASE
-    WHEN @rule = 'separate by setting' THEN $(set_separate)
-    WHEN @rule LIKE 'separate%' THEN $(separate)
+    WHEN @rule IN ('shared by setting', 'shared by record', 'shared by upgrade') THEN $(shared)
+    WHEN @rule = 'separate for now' THEN $(for_now)
+    WHEN @rule = 'separate by procedure' THEN $(by_procedure)
+    WHEN @rule = 'separate by end' THEN $(by_end)
+    WHEN @rule LIKE 'separate%' THEN $(by_setting)
     -- Nobody would close dialogs that this login cannot hand to the pump.
-    WHEN @rule = 'unknown' AND @may_adopt = 1 THEN $(unknown)
-    ELSE $(shared)
+    WHEN @may_adopt = 0 THEN $(without_pump)
+    WHEN @rule = 'unknown' THEN $(by_default)
+    ELSE $(elsewhere)
 END;

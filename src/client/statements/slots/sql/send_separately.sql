@@ -1,7 +1,7 @@
 -- Sends each message on a new dialog. It returns one row with rule_kind, and then the rows of send_each.sql.
 --
 -- $(variables), $(read_run), $(send_next): the files in packed/sql that read the @count messages from the parameters.
--- @has_options: 1 if the dialogs have a lifetime or require encryption. An older pump would resend without those.
+-- @has_options: 1 if the dialogs have a lifetime or require encryption.
 -- @is_encrypted: 1 if they require encryption.
 -- @is_own: 1 if the request has a transaction of its own.
 SET NOCOUNT ON;
@@ -20,10 +20,8 @@ BEGIN
     BEGIN TRY
         -- BEGIN DIALOG
         $(begin_dialog)
-        IF @may_adopt = 1 AND @has_options = 0
-            EXEC [ssbroker_internal].[adopt_separate] @handle, @rule_instance;
-        ELSE IF @may_adopt = 1 AND @is_version_6 = 1
-            EXEC [ssbroker_internal].[adopt_separate] @handle, @rule_instance, @has_options = 1, @is_encrypted = @is_encrypted;
+        IF @may_adopt = 1
+            EXEC [ssbroker_internal].[adopt_separate] @handle, @rule_instance, @has_options = @has_options, @is_encrypted = @is_encrypted;
     END TRY
     BEGIN CATCH
         IF @is_own = 1 AND @@TRANCOUNT > 0

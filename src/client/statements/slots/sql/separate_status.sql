@@ -2,20 +2,12 @@
 -- server's reason; unsent, how many have moved to ssbroker.unsent after the id @after; and last_unsent. A further column,
 -- is_by_dialog, is 1 if pending covers only the dialogs that the catalog shows to this login.
 --
--- Pending messages from before the time @since do not count, unless it is NULL, the procedure is older than schema version 10,
--- or the login has to count dialog by dialog.
+-- Pending messages from before the time @since do not count, unless it is NULL or the login has to count dialog by dialog.
 SET NOCOUNT ON;
 DECLARE @total bigint = 0, @reason nvarchar(4000), @handle uniqueidentifier, @pending bigint, @is_by_dialog bit = 0;
 IF HAS_PERMS_BY_NAME(N'ssbroker_internal.count_undelivered', N'OBJECT', N'EXECUTE') = 1
 BEGIN
-    IF EXISTS (
-        SELECT 1
-        FROM sys.parameters WITH (NOLOCK)
-        WHERE object_id = OBJECT_ID(N'ssbroker_internal.count_undelivered') AND name = N'@since'
-    )
-        EXEC [ssbroker_internal].[count_undelivered] @from, @to, @contract, @after, @since;
-    ELSE
-        EXEC [ssbroker_internal].[count_undelivered] @from, @to, @contract, @after;
+    EXEC [ssbroker_internal].[count_undelivered] @from, @to, @contract, @after, @since;
     RETURN;
 END;
 

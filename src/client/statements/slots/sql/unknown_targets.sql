@@ -1,5 +1,5 @@
--- Returns a row for each unknown target among the first 100 services of the queue @queue. If this login sees none of the queue's
--- services, it also returns a row with NULL. It returns nothing without the pump, or before schema version 6.
+-- Returns a row for each of the first 100 services of the queue @queue that is separate by default. If this login sees none of
+-- the queue's services, it also returns a row with NULL. It returns nothing without the pump.
 --
 -- @received_by and @handle: the service and the conversation of a received message, or NULL. That service may be hidden.
 IF ISNULL(HAS_PERMS_BY_NAME(N'ssbroker_internal.read_rule', N'OBJECT', N'EXECUTE'), 0) = 0

@@ -5,6 +5,8 @@ BEGIN
     IF @@TRANCOUNT = 0
     BEGIN
         BEGIN TRANSACTION;
+        IF @@TRANCOUNT = 0
+            RETURN;
         SAVE TRANSACTION ssb_before_receive;
         RECEIVE TOP (100) conversation_group_id, conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority, message_body FROM [dbo].[Orders];
         DECLARE @first int = @@ROWCOUNT;

@@ -72,28 +72,15 @@ BEGIN TRY
                 SELECT @to = far_service, @instance = far_broker_instance
                     FROM sys.conversation_endpoints WITH (NOLOCK)
                     WHERE conversation_handle = @handle;
-                IF @instance IS NULL OR COL_LENGTH(N''ssbroker.unsent'', N''broker_instance'') IS NULL
-                    INSERT INTO [ssbroker].[unsent] (
-                        noted, conversation_handle, message_sequence_number, from_service_name, to_service_name, contract_name,
-                            message_type_name, error_code, reason, message_body
-                    )
-                    VALUES (SYSUTCDATETIME(), @handle, @sequence, @from, @to, @contract, @type, @code, @reason, @body);
-                ELSE
-                BEGIN
-                    IF @instance = (
-                        SELECT CAST(service_broker_guid AS nvarchar(128)) FROM sys.databases WITH (NOLOCK) WHERE name = DB_NAME()
-                    )
-                        SET @instance = N''CURRENT DATABASE'';
-                    EXEC sp_executesql
-                        N''INSERT INTO [ssbroker].[unsent] (
-                            noted, conversation_handle, message_sequence_number, from_service_name, to_service_name, contract_name,
-                                message_type_name, error_code, reason, message_body, broker_instance
-                        )
-                        VALUES (SYSUTCDATETIME(), @handle, @sequence, @from, @to, @contract, @type, @code, @reason, @body, @instance);'',
-                        N''@handle uniqueidentifier, @sequence bigint, @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256),
-                        @instance nvarchar(128), @type nvarchar(256), @code int, @reason nvarchar(3000), @body varbinary(max)'',
-                        @handle, @sequence, @from, @to, @contract, @instance, @type, @code, @reason, @body;
-                END;
+                IF @instance IS NOT NULL
+                    SELECT @instance = N''CURRENT DATABASE''
+                    FROM sys.databases WITH (NOLOCK)
+                    WHERE name = DB_NAME() AND CAST(service_broker_guid AS nvarchar(128)) = @instance;
+                INSERT INTO [ssbroker].[unsent] (
+                    noted, conversation_handle, message_sequence_number, from_service_name, to_service_name, contract_name,
+                        message_type_name, error_code, reason, message_body, broker_instance
+                )
+                    VALUES (SYSUTCDATETIME(), @handle, @sequence, @from, @to, @contract, @type, @code, @reason, @body, @instance);
             END;
             SELECT @kept AS kept;
         END CATCH;

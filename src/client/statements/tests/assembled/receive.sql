@@ -1,5 +1,7 @@
 IF @@TRANCOUNT = 0
     BEGIN TRANSACTION;
+IF @@TRANCOUNT = 0
+    RETURN;
 SAVE TRANSACTION ssb_before_receive;
 WAITFOR (RECEIVE TOP (100) conversation_group_id, conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority, message_body FROM [dbo].[Orders]), TIMEOUT 30000;
 DECLARE @first int = @@ROWCOUNT;

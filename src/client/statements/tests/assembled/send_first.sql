@@ -1,13 +1,8 @@
 SET NOCOUNT ON;
-DECLARE @rule varchar(30), @rule_kind int, @may_adopt bit = 0, @is_version_6 bit = 0;
+DECLARE @rule varchar(30), @rule_kind int, @may_adopt bit = 0;
 BEGIN TRY
     IF HAS_PERMS_BY_NAME(N'ssbroker_internal.read_rule', N'OBJECT', N'EXECUTE') = 1
-    BEGIN
-        SET @is_version_6 = 1;
         EXEC [ssbroker_internal].[read_rule] @rule_service, @rule_instance, @rule OUTPUT;
-    END
-    ELSE IF HAS_PERMS_BY_NAME(N'ssbroker_internal.read_target', N'OBJECT', N'EXECUTE') = 1
-        EXEC [ssbroker_internal].[read_target] @rule_service, @rule OUTPUT;
 END TRY
 BEGIN CATCH
     THROW;
@@ -15,13 +10,17 @@ END CATCH;
 IF @rule IS NOT NULL AND HAS_PERMS_BY_NAME(N'ssbroker_internal.adopt_separate', N'OBJECT', N'EXECUTE') = 1
     SET @may_adopt = 1;
 SET @rule_kind = CASE
-    WHEN @rule = 'separate by setting' THEN 3
-    WHEN @rule LIKE 'separate%' THEN 2
-    WHEN @rule = 'unknown' AND @may_adopt = 1 THEN 1
-    ELSE 0
+    WHEN @rule IN ('shared by setting', 'shared by record', 'shared by upgrade') THEN 1
+    WHEN @rule = 'separate for now' THEN 2
+    WHEN @rule = 'separate by procedure' THEN 8
+    WHEN @rule = 'separate by end' THEN 16
+    WHEN @rule LIKE 'separate%' THEN 32
+    WHEN @may_adopt = 0 THEN 128
+    WHEN @rule = 'unknown' THEN 4
+    ELSE 64
 END;
 SELECT @rule_kind AS rule_kind;
-IF @rule_kind > @rule_limit
+IF @rule_kind & @allowed_rules = 0
 BEGIN
     SELECT 51001 AS refused;
     RETURN;
@@ -130,4 +129,4 @@ END;
 -- parameter @b0 varbinary(max)
 -- parameter @rule_service nvarchar(256)
 -- parameter @rule_instance nvarchar(128)
--- parameter @rule_limit int
+-- parameter @allowed_rules int

@@ -108,7 +108,7 @@ BEGIN TRY
             message_body varbinary(max),
             queuing_order bigint
     );
-    DECLARE @left int, @take int, @meets_requester int = 0, @handle uniqueidentifier, @limit_wait int;
+    DECLARE @left int, @take int, @meets_requester int = 0, @meets_last_attempt int = 0, @handle uniqueidentifier, @limit_wait int;
     IF @paused IS NOT NULL OR @max_running IS NOT NULL OR @per_second IS NOT NULL
     BEGIN
         DECLARE @asked int = @wanted, @clock datetime2(3) = SYSUTCDATETIME();
@@ -140,25 +140,36 @@ BEGIN TRY
         END;
     END;
     SET @left = @wanted;
-    IF @has_rows = 1 AND @takes_suspect = 1 AND @left > 0
+    IF @has_rows = 1 AND @suspects > 0 AND @left > 0
     BEGIN
+        DECLARE @suspect_id bigint, @suspect_losses int;
         WITH next AS (
-            SELECT TOP (@left) id, ISNULL(lost_leases, 0) + CASE WHEN lease IS NULL THEN 0 ELSE 1 END AS losses
+            SELECT TOP (@left) id, due, ISNULL(lost_leases, 0) + CASE WHEN lease IS NULL THEN 0 ELSE 1 END AS losses
                 FROM [ssbroker].[work_items] WITH (UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK, INDEX ([ix_work_items_due]), FORCESEEK)
                 WHERE queue_name = @queue AND due <= @now AND (lease IS NULL OR leased_until <= @now)
+                AND (@suspects > 1 OR ISNULL(lost_leases, 0) + CASE WHEN lease IS NULL THEN 0 ELSE 1 END <> 4)
                 ORDER BY due, id
         )
-            UPDATE TOP (1) w SET lost_leases = ISNULL(lost_leases, 0) + CASE WHEN lease IS NULL THEN 0 ELSE 1 END,
-            last_reason = CASE WHEN lease IS NULL OR lost_leases < 0 THEN last_reason
-            ELSE N'its lease ran out, because its process ended or could not renew it' END,
-            lease = @lease,
-            leased_until = @until,
-            due = @until
-            , started = @now, host = HOST_NAME(), process_id = @process
+            SELECT TOP (1) @suspect_id = id, @suspect_losses = losses
             FROM next
-            JOIN [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK) ON w.id = next.id
-            WHERE next.losses >= 2;
-        SET @left -= @@ROWCOUNT;
+            WHERE losses >= 2
+            ORDER BY due, id;
+        IF @suspect_losses = 4 AND @suspects = 2
+            SELECT @meets_last_attempt = 1, @left = 0;
+        ELSE IF @suspect_id IS NOT NULL
+        BEGIN
+            UPDATE w SET lost_leases = ISNULL(lost_leases, 0) + CASE WHEN lease IS NULL THEN 0 ELSE 1 END,
+                last_reason = CASE WHEN lease IS NULL OR lost_leases < 0 THEN last_reason
+                ELSE N'its lease ran out, because its process ended or could not renew it' END,
+                lease = @lease,
+                leased_until = @until,
+                due = @until
+                , started = @now, host = HOST_NAME(), process_id = @process
+                FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+                WHERE w.id = @suspect_id;
+            IF @@ROWCOUNT = 1
+                SET @left = CASE WHEN @suspect_losses = 4 THEN 0 ELSE @left - 1 END;
+        END;
     END;
     SET @take = (@left + @is_turn_of_rows) / 2;
     IF @has_rows = 1 AND @take > 0
@@ -312,6 +323,7 @@ BEGIN
         FROM [ssbroker].[work_items] WITH (NOLOCK, INDEX ([ix_work_items_due]), FORCESEEK)
         WHERE queue_name = @queue AND due <= @now;
     SELECT @has_rows AS has_rows, @has_messages AS has_messages, @meets_requester AS meets_requester, @wait AS wait,
+        @meets_last_attempt AS meets_last_attempt,
         @limit_wait AS limit_wait, CAST(NULL AS int) AS job_schema;
 -- parameter @queue nvarchar(300)
 -- parameter @span int
@@ -323,7 +335,7 @@ BEGIN
 -- parameter @has_rows int
 -- parameter @is_turn_of_rows int
 -- parameter @process bigint
--- parameter @takes_suspect int
+-- parameter @suspects int
 -- parameter @has_messages int
 -- parameter @horizon int
 -- parameter @handles varbinary(max)

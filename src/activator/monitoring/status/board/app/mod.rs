@@ -8,7 +8,7 @@ use super::super::feed_totals::FeedTotals;
 use super::super::progress::{FeedProgress, Owner};
 use super::super::quotes::Audience;
 use super::super::view::{AppDetails, AppStatus, LastExit, QueueStatus, Warning};
-use super::super::warnings::{Changes, Found, Warnings};
+use super::super::warnings::{Changes, NewWarning, Warnings};
 use super::outages::UNKNOWN_SERVER;
 use super::standstill::{Observation, Standstill};
 use super::workers::WorkerCounts;
@@ -144,7 +144,7 @@ pub(crate) enum Work {
     Fed(Option<Instant>),
 }
 
-/// The process counts of an application, as the reconciler needs them.
+/// The process counts of an application, as the poller needs them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Handlers {
     /// The number of processes that are running or starting.
@@ -153,8 +153,6 @@ pub(crate) struct Handlers {
     pub(crate) pending: bool,
     /// Whether an operator has paused the application.
     pub(crate) paused: bool,
-    /// Whether a reload has added its queue, and that is a watch's. It then waits while another activator has the queue.
-    pub(crate) has_added_watch: bool,
     /// The number of launches so far.
     pub(crate) launches: u64,
     /// When the last of them was recorded.
@@ -238,7 +236,6 @@ impl AppBoard {
         self.handlers.running = count.running;
         self.handlers.pending = count.is_pending;
         self.handlers.paused = count.is_paused;
-        self.handlers.has_added_watch = count.has_added_watch;
         self.has_given_up = count.has_given_up;
         self.failures = count.failures;
         self.failures_until = count.failures_until;
@@ -275,7 +272,7 @@ impl AppBoard {
         let overdue = self.overdue_jobs(listener, jobs.as_ref());
 
         let on = &self.app.on;
-        let found = jobs.iter().filter(|jobs| jobs.failing > 0).map(|jobs| Found {
+        let found = jobs.iter().filter(|jobs| jobs.failing > 0).map(|jobs| NewWarning {
             id: WarningId::JobsFailing,
             text: format!("queue {on} has {} that failed for more than an hour", counted(jobs.failing, "job")),
             cure: format!(
@@ -285,7 +282,7 @@ impl AppBoard {
             ),
         });
 
-        let postponed = jobs.iter().filter(|jobs| jobs.postponed > 0).map(|jobs| Found {
+        let postponed = jobs.iter().filter(|jobs| jobs.postponed > 0).map(|jobs| NewWarning {
             id: WarningId::JobsPostponed,
             text: format!("queue {on} has {} without a result after 100 tries", counted(jobs.postponed, "postponed job")),
             cure: format!(
@@ -296,7 +293,7 @@ impl AppBoard {
         });
 
         let is_paused = |jobs: &&Jobs| jobs.paused_seconds.is_some() && self.app.kind.runs_jobs();
-        let paused = jobs.iter().filter(is_paused).map(|jobs| Found {
+        let paused = jobs.iter().filter(is_paused).map(|jobs| NewWarning {
             id: WarningId::JobsPaused,
             text: format!("the jobs of queue {on} are paused"),
             cure: format!(
@@ -335,7 +332,7 @@ impl AppBoard {
         }
     }
 
-    fn overdue_jobs(&mut self, listener: usize, jobs: Option<&Jobs>) -> Option<Found> {
+    fn overdue_jobs(&mut self, listener: usize, jobs: Option<&Jobs>) -> Option<NewWarning> {
         let totals = self.totals();
         let attempts = totals.handled + totals.retried + totals.dead_lettered;
         let has_busy_reader = totals.busy_readers > 0;
@@ -345,9 +342,12 @@ impl AppBoard {
             |warning: &Warning| warning.blocks() == Blocks::Activator || warning.id.starts_with("consumer-");
         let is_explained = self.own_warnings.list().iter().any(explains);
         let has_known_cause = is_busy || is_explained || self.handlers.paused;
-        let place = self.places.get_mut(&listener).filter(|_| self.app.kind.runs_jobs())?;
+        if !self.app.kind.runs_jobs() {
+            return None;
+        }
+        let place = self.places.get_mut(&listener)?;
         let seen = Observation { jobs, oldest: place.queue.oldest, attempts, has_known_cause };
-        place.standstill.see(&seen, clock::now()).then(|| Found {
+        place.standstill.observe(&seen, clock::now()).then(|| NewWarning {
             id: WarningId::JobsOverdue,
             text: format!("jobs of queue {} have waited for more than a minute, and none starts", self.app.on),
             cure: "fix the application's other warnings; without any, run `ssbroker activator check --live` and see the \
@@ -369,7 +369,10 @@ impl AppBoard {
         let limit = |jobs: &Jobs| if jobs.paused_seconds.is_some() { Some(0) } else { jobs.most_running() };
         let places = self.places.values().filter(|place| place.target.is_some());
         let limits: Option<Vec<u64>> = places.map(|place| place.jobs.as_ref().and_then(limit)).collect();
-        let most = limits?.into_iter().max().filter(|_| self.app.kind.launches_feeds_for_jobs())?;
+        if !self.app.kind.launches_feeds_for_jobs() {
+            return None;
+        }
+        let most = limits?.into_iter().max()?;
         Some(u32::try_from(most).unwrap_or(u32::MAX))
     }
 
@@ -378,7 +381,7 @@ impl AppBoard {
         self.places.values().filter_map(|place| place.dead_letters).max()
     }
 
-    fn has_dead_letters(&self, count: u64) -> Found {
+    fn has_dead_letters(&self, count: u64) -> NewWarning {
         let on = &self.app.on;
         let letters = if count == 1 { "dead letter" } else { "dead letters" };
         let queue = shell_option("queue", format!("{}.{}", quote(&on.schema), quote(&on.queue)));
@@ -391,7 +394,7 @@ impl AppBoard {
             None => format!(". {REQUEUE_FOR_PLAIN_READERS}"),
         };
 
-        Found {
+        NewWarning {
             id: WarningId::DeadLetters,
             text: format!("queue {on} has {count} {letters} in ssbroker.dead_letters"),
             cure: format!(
@@ -432,7 +435,7 @@ impl AppBoard {
         let stderr_tail = std::mem::take(&mut process.tail);
         self.forget(launch);
 
-        if outcome != Outcome::Code(0) && !has_lost_job {
+        if outcome.is_failure() && !has_lost_job {
             self.failed_exits += 1;
         }
         self.last_exit = Some(LastExit { outcome, at: rfc3339(now), stderr_tail });

@@ -7,7 +7,7 @@ use crate::activator::monitoring::status::board::polls::log_app_warnings;
 use crate::activator::monitoring::status::exits::Failing;
 use crate::activator::monitoring::status::quotes::Audience;
 use crate::activator::monitoring::status::view::Warning;
-use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::tasks::clock;
 use crate::activator::text::commands::{history, kick};
 use crate::activator::text::moments::rfc3339;
@@ -36,7 +36,7 @@ impl AppBoard {
         log_app_warnings(&self.address, &self.app.name, changes);
     }
 
-    fn problems_of_processes(&self, audience: Audience) -> Vec<Found> {
+    fn problems_of_processes(&self, audience: Audience) -> Vec<NewWarning> {
         let mut found = Vec::new();
         let obstacle = self.obstacle.as_ref().or(self.missing_program.as_ref());
         found.extend(obstacle.map(|reason| self.cannot_launch(reason)));
@@ -55,7 +55,7 @@ impl AppBoard {
         found
     }
 
-    fn feed_warnings(&self, audience: Audience) -> Vec<Found> {
+    fn feed_warnings(&self, audience: Audience) -> Vec<NewWarning> {
         let mut found = self.totals().warnings(&self.app, audience);
         if !self.follows_dead_letter_table() {
             found.extend(self.totals().recent_dead_letters(&self.app, clock::now(), audience));
@@ -63,17 +63,17 @@ impl AppBoard {
         found
     }
 
-    fn cannot_launch(&self, reason: &str) -> Found {
+    fn cannot_launch(&self, reason: &str) -> NewWarning {
         let name = &self.app.name;
         let next = self.next_launch.map(|next| format!("; next attempt at {}", rfc3339(next)));
-        Found {
+        NewWarning {
             id: WarningId::CannotLaunch,
             text: format!("cannot launch {name}: {reason}{}", next.unwrap_or_default()),
             cure: format!("fix the cause; the activator retries, or retry now with `{}`", kick(name)),
         }
     }
 
-    fn crash_loop(&self) -> Found {
+    fn crash_loop(&self) -> NewWarning {
         let name = &self.app.name;
         let failures = self.failures;
         let then = match self.next_launch {
@@ -89,7 +89,7 @@ impl AppBoard {
             Kind::Launch | Kind::Feed(_) => String::new(),
         };
 
-        Found {
+        NewWarning {
             id: WarningId::CrashLoop,
             text: format!("{name} failed {failures} times in a row; {then}"),
             cure: format!(
@@ -100,7 +100,7 @@ impl AppBoard {
         }
     }
 
-    fn exits_with_error(&self) -> Option<Found> {
+    fn exits_with_error(&self) -> Option<NewWarning> {
         let name = &self.app.name;
         let seen = match self.exits.failing(self.app.ignores_exit_code(), clock::now())? {
             Failing::InARow { count, last } => {
@@ -120,7 +120,7 @@ impl AppBoard {
             None => format!(". {}", recipes::poison_message(&shell_word(queue))),
         };
 
-        self.app.enabled.then(|| Found {
+        self.app.enabled.then(|| NewWarning {
             id: WarningId::ExitsWithError,
             text: format!("{seen}; if it receives without a transaction, each crash can lose a message"),
             cure: format!(
@@ -133,7 +133,7 @@ impl AppBoard {
 
     /// The server does not say whose event notification it has dropped. Polling makes up for it, and a login that can
     /// see the event notifications finds out by itself.
-    fn dropped_notification(&self) -> Option<Found> {
+    fn dropped_notification(&self) -> Option<NewWarning> {
         let prevents_polling =
             |warning: &Warning| warning.id == WarningId::RightSelect || warning.id == WarningId::RightConnect;
         let mut places = self.dropped_notifications.iter().filter_map(|listener| self.places.get(listener));
@@ -143,7 +143,7 @@ impl AppBoard {
 
         let name = &self.app.name;
         let on = &self.app.on;
-        (is_blind && self.app.kind.http().is_none()).then(|| Found {
+        (is_blind && self.app.kind.http().is_none()).then(|| NewWarning {
             id: WarningId::NotificationMissing,
             text: format!(
                 "an event notification was dropped, and it may be that of queue {on}, which cannot be polled; then \
@@ -157,9 +157,9 @@ impl AppBoard {
         })
     }
 
-    fn given_up(&self) -> Found {
+    fn given_up(&self) -> NewWarning {
         let name = &self.app.name;
-        Found {
+        NewWarning {
             id: WarningId::GivenUp,
             text: format!("{name} failed too often in a row and is no longer launched"),
             cure: format!("find the cause with `{}`, then run `{}`", history(name), kick(name)),
@@ -173,7 +173,7 @@ impl AppBoard {
         }
 
         // The stored texts are the operator's, so only the time of each warning is taken from there.
-        let with_time = |Found { id, text, cure }| {
+        let with_time = |NewWarning { id, text, cure }| {
             let since = active.iter().find(|warning| warning.id == id)?.since.clone();
             Some(Warning { id: id.as_str().to_owned(), since, text, cure })
         };

@@ -1,0 +1,210 @@
+//! What the reports of workers change: the backoff, the count of failures, and the count after a cold start.
+
+use super::Progress;
+use crate::activator::launch::LaunchId;
+use crate::activator::supervisor::tests::{Bench, id};
+use crate::activator::supervisor::{Event, FeedEvent};
+use std::time::Duration;
+
+const SECOND: Duration = Duration::from_secs(1);
+const POLL: Duration = Duration::from_millis(500);
+
+const STARTED: Progress = Progress { has_called: false, has_handled: false };
+const CALLED: Progress = Progress { has_called: true, has_handled: false };
+const HANDLED: Progress = Progress { has_called: false, has_handled: true };
+
+impl Bench {
+    fn hear(&mut self, launch: LaunchId, progress: Progress) {
+        self.supervisor.handle(Event::Reported { launch, progress }, self.now);
+    }
+
+    /// Lets a worker and its successors crash in their handlers this many times, and returns the last successor.
+    fn crash_in_handlers(&mut self, mut launch: LaunchId, times: u32) -> LaunchId {
+        for _ in 0..times {
+            self.hear(launch, CALLED);
+            self.fail(launch);
+            let actions = self.tick_when_due();
+            launch = self.run(&actions)[0];
+        }
+        launch
+    }
+
+    /// Lets a worker exit with 0 without a call.
+    fn exit_idle(&mut self, launch: LaunchId) {
+        self.hear(launch, STARTED);
+        self.exit(launch);
+    }
+
+    fn reported_failures(&self) -> u32 {
+        self.supervisor.counts().next().unwrap().failures
+    }
+
+    fn has_count_request(&mut self) -> bool {
+        self.supervisor.take_count_request().is_some()
+    }
+}
+
+#[test]
+fn a_worker_that_has_handled_a_message_gets_the_first_pause_after_a_crash_or_a_timeout() {
+    for times_out in [false, true] {
+        let mut bench = Bench::new(&["timeout = '3s'\nbackoff = { give_up_after = 3 }"]);
+        let mut launch = bench.notify_and_run("q0")[0];
+        for _ in 0..5 {
+            bench.hear(launch, HANDLED);
+            if times_out {
+                bench.tick_when_due();
+                bench.exit(launch);
+            } else {
+                bench.fail(launch);
+            }
+
+            assert_eq!(bench.supervisor.wake_at(), Some(bench.now + SECOND));
+            let actions = bench.tick_when_due();
+            launch = bench.run(&actions)[0];
+        }
+
+        bench.fail(launch);
+        assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 2 * SECOND), "this one has handled nothing");
+    }
+}
+
+#[test]
+fn every_crash_after_a_call_counts_towards_giving_up_but_only_every_third_doubles_the_pause() {
+    let mut bench = Bench::new(&["backoff = { give_up_after = 6 }"]);
+    let mut launch = bench.notify_and_run("q0")[0];
+    for seconds in [1, 1, 1, 2, 2] {
+        bench.hear(launch, CALLED);
+        bench.fail(launch);
+        assert_eq!(bench.supervisor.wake_at(), Some(bench.now + seconds * SECOND));
+
+        let actions = bench.tick_when_due();
+        launch = bench.run(&actions)[0];
+    }
+
+    bench.hear(launch, CALLED);
+    bench.fail(launch);
+    assert!(bench.supervisor.has_given_up(0));
+}
+
+#[test]
+fn the_crash_of_a_worker_that_has_handled_a_message_shortens_the_pause_of_others() {
+    let mut bench = Bench::new(&["min = 2\nmax = 2"]);
+    let [worker, mut other] = bench.notify_and_run("q0")[..] else { panic!("two are launched") };
+    bench.hear(worker, HANDLED);
+    for _ in 0..4 {
+        bench.fail(other);
+        let actions = bench.tick_when_due();
+        other = bench.run(&actions)[0];
+    }
+    bench.fail(other);
+    assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 16 * SECOND));
+
+    bench.fail(worker);
+    assert_eq!(bench.supervisor.wake_at(), Some(bench.now + SECOND));
+}
+
+#[test]
+fn an_idle_exit_keeps_the_crashes_and_ends_the_warning_only_if_one_message_explains_them() {
+    let mut bench = Bench::new(&[""]);
+    let first = bench.notify_and_run("q0")[0];
+    let successor = bench.crash_in_handlers(first, 3);
+    assert_eq!(bench.reported_failures(), 3);
+    bench.exit_idle(successor);
+    assert_eq!(bench.reported_failures(), 0);
+
+    let next = bench.notify_and_run("q0")[0];
+    let successor = bench.crash_in_handlers(next, 1);
+    bench.exit_idle(successor);
+    assert_eq!(bench.reported_failures(), 4);
+}
+
+#[test]
+fn a_further_success_of_an_older_process_lets_the_next_exit_reset_the_failures() {
+    for succeeds_again in [true, false] {
+        let mut bench = Bench::new(&["min = 2\nmax = 2"]);
+        let [older, other] = bench.notify_and_run("q0")[..] else { panic!("two are launched") };
+        bench.hear(older, HANDLED);
+        let successor = bench.crash_in_handlers(other, 4);
+
+        if succeeds_again {
+            bench.hear(older, HANDLED);
+        }
+        assert_eq!(bench.reported_failures(), 4);
+
+        bench.exit_idle(successor);
+        assert_eq!(bench.reported_failures(), if succeeds_again { 0 } else { 4 });
+    }
+}
+
+#[test]
+fn an_exit_with_zero_resets_the_failures_if_its_program_does_not_report_or_none_has_followed_a_call() {
+    let mut bench = Bench::new(&[""]);
+    let first = bench.notify_and_run("q0")[0];
+    let without_report = bench.crash_in_handlers(first, 4);
+    bench.exit(without_report);
+    assert_eq!(bench.reported_failures(), 0);
+
+    let mut launch = bench.notify_and_run("q0")[0];
+    for _ in 0..4 {
+        bench.fail(launch);
+        let actions = bench.tick_when_due();
+        launch = bench.run(&actions)[0];
+    }
+    bench.exit_idle(launch);
+    assert_eq!(bench.reported_failures(), 0);
+}
+
+#[test]
+fn a_cold_start_requests_one_count_once_a_worker_has_succeeded_and_is_still_busy() {
+    let mut bench = Bench::new(&["scale = 'backlog'\nmin = 2\nmax = 8"]);
+    for _ in 0..2 {
+        let [first, second] = bench.notify_and_run("q0")[..] else { panic!("two are launched") };
+        bench.hear(first, Progress { has_called: true, has_handled: true });
+        bench.hear(second, CALLED);
+        assert!(!bench.has_count_request(), "a small burst may be over");
+
+        bench.now += POLL;
+        bench.hear(second, CALLED);
+        assert!(!bench.has_count_request(), "a call is no success");
+        bench.hear(first, HANDLED);
+        assert!(bench.has_count_request());
+
+        for launch in [first, second] {
+            bench.hear(launch, HANDLED);
+            assert!(!bench.has_count_request(), "this start has had its count");
+            bench.exit(launch);
+        }
+    }
+}
+
+#[test]
+fn a_cold_start_requests_no_count_at_max_or_without_the_key() {
+    for keys in ["scale = 'backlog'\nmax = 1", "max = 8"] {
+        let mut bench = Bench::new(&[keys]);
+        let launch = bench.notify_and_run("q0")[0];
+        bench.hear(launch, CALLED);
+        bench.now += POLL;
+        bench.hear(launch, HANDLED);
+        assert!(!bench.has_count_request(), "{keys}");
+    }
+}
+
+#[test]
+fn a_process_has_timed_out_only_if_a_limit_is_the_first_reason_to_stop_it() {
+    let launch = id(1);
+    let hang = Event::Unfit { launch, reason: "it hangs".to_owned() };
+    let restart = FeedEvent::Restart { app: "app0".to_owned() };
+    let stops: [(Event, bool); 4] =
+        [(Event::Tick, true), (hang, true), (restart.into(), false), (Event::ShutdownRequested, false)];
+
+    for (stop, has_timed_out) in stops {
+        let mut bench = Bench::new(&["timeout = '3s'"]);
+        assert_eq!(bench.notify_and_run("q0"), [launch]);
+        bench.supervisor.handle(stop.clone(), bench.now);
+
+        // The timeout passes during the grace period.
+        bench.now += 3 * SECOND;
+        bench.handle(Event::Tick);
+        assert_eq!(bench.supervisor.has_timed_out(launch), has_timed_out, "{stop:?}");
+    }
+}
