@@ -18,7 +18,7 @@ jobs:
   gate:
     name: ${{ matrix.command }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
@@ -32,6 +32,9 @@ jobs:
         --tmpfs /dev/shm:exec,dev,suid,size=4g
     steps:
       - uses: actions/checkout@v4
+        with:
+          # Some checks read earlier releases from the history.
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 20
@@ -42,6 +45,8 @@ jobs:
         run: |
           rustup component add clippy rustfmt
           apt-get update && apt-get install -y python3-venv
+          # The checkout belongs to another user than the container's.
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ${{ matrix.command }}
 
   extended:
@@ -51,7 +56,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        check: [bare, seeds, disturb, rehearsal, refusals, repairs, targets, api-docs, features, minimum-rust, licences, advisories, crates, optimised, stacks, liquibase, scaler, manual]
+        check: [bare, seeds, disturb, rehearsal, refusals, repairs, targets, api-docs, features, macos, minimum-rust, licences, advisories, crates, optimised, stacks, liquibase, scaler, manual]
         include:
           - { check: licences, tool: cargo-deny@0.19.0 }
           - { check: advisories, tool: cargo-deny@0.19.0 }
@@ -60,11 +65,18 @@ jobs:
       CARGO_INCREMENTAL: 0
     steps:
       - uses: actions/checkout@v4
+        with:
+          # Some checks read earlier releases from the history.
+          fetch-depth: 0
       - name: Rust
         run: rustup toolchain install 1.95 --profile minimal --component clippy && rustup default 1.95
       - name: Minimum Rust version
         if: matrix.check == 'minimum-rust'
         run: rustup toolchain install "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)" --profile minimal
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.check == 'macos'
+        with:
+          init-shell: none
       - name: ODBC
         if: matrix.check == 'stacks'
         run: sudo apt-get update && sudo apt-get install -y unixodbc

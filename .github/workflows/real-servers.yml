@@ -85,6 +85,9 @@ jobs:
           --health-retries 60
     steps:
       - uses: actions/checkout@v4
+        with:
+          # Some checks read earlier releases from the history.
+          fetch-depth: 0
       - name: Rust
         run: rustup toolchain install stable --profile minimal && rustup default stable
       - name: Tests

@@ -31,6 +31,9 @@ jobs:
         shell: bash
     steps:
       - uses: actions/checkout@v4
+        with:
+          # Some checks read earlier releases from the history.
+          fetch-depth: 0
       - name: Rust
         run: rustup toolchain install stable --profile minimal && rustup default stable
       - name: Assembler of the cryptography
