@@ -163,6 +163,25 @@ async fn the_socket_is_private_goes_with_the_daemon_and_survives_nonsense() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_run_that_times_out_counts_as_failed_although_it_exits_with_0() {
+    let state = TempDir::new().unwrap();
+    let reserved = ReservedPort::new();
+    let port = reserved.address().port();
+    let keys = format!("timeout = \"500ms\"\n{NO_RELAUNCH}");
+    let app = shell("orders", "trap 'exit 0' TERM; while :; do sleep 1; done", &keys);
+    let daemon =
+        Daemon::start(config(state.path(), &format!("{app}\n[metrics]\nlisten = \"127.0.0.1:{port}\"")));
+
+    daemon.notify("orders").await.unwrap();
+    daemon.outcomes(1).await;
+    until(state.path(), "orders", |app| (app.running == 0).then_some(())).await;
+
+    let page = get(port, "/metrics").await;
+    assert!(page.contains("ssbroker_activator_handler_failures_total{app=\"orders\"} 1"), "{page}");
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn metrics_health_and_readiness_are_served() {
     let state = TempDir::new().unwrap();
     let reserved = ReservedPort::new();

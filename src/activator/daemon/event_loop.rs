@@ -426,6 +426,10 @@ impl EventLoop {
 
     fn note_run(&self, action: &Action, timed_out: bool) {
         let Action::Log(Record::Exited { launch, app, pid, outcome, lasted, .. }) = action else { return };
+        if timed_out {
+            self.board.note_timeout(app, *launch);
+        }
+
         self.keep_run(Run {
             app: app.clone(),
             launch_id: *launch,

@@ -158,7 +158,11 @@ impl Families {
             "Failures since its last success",
             of(|app| app.status.failures.into()),
         );
-        self.counter("handler_failures", "Processes that did not exit with 0", of(|app| app.failed_exits));
+        self.counter(
+            "handler_failures",
+            "Processes that timed out or did not exit with 0",
+            of(|app| app.failed_exits),
+        );
     }
 
     fn of_messages(&mut self, apps: &[AppCounts]) {

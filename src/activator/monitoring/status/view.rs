@@ -142,7 +142,7 @@ pub(crate) struct AppDetails {
     pub(crate) has_usable_queue: bool,
     /// Whether it has kind `feed`, and has just handled a message.
     pub(crate) is_working_feed: bool,
-    /// The processes that could not start or did not exit with 0. An older activator does not report them.
+    /// The processes that could not start, timed out or did not exit with 0. An older activator does not report them.
     pub(crate) failed_runs: Option<u64>,
 }
 

@@ -255,6 +255,11 @@ impl Board {
         self.lock().with(app, |board| board.processes.entry(launch).lacks_pipes = true);
     }
 
+    /// Records that a time limit has stopped a process. Its run has failed, even if it then exits with 0.
+    pub(crate) fn note_timeout(&self, app: &str, launch: LaunchId) {
+        self.lock().with(app, |board| board.processes.entry(launch).has_timed_out = true);
+    }
+
     /// The processes of an application whose output a full disk would hide.
     pub(crate) fn without_pipes(&self, app: &str) -> Vec<LaunchId> {
         self.lock().app(app).map(|board| board.processes.without_pipes()).unwrap_or_default()

@@ -430,12 +430,13 @@ impl AppBoard {
     pub(super) fn end(&mut self, launch: LaunchId, outcome: Outcome, was_asked: bool, now: SystemTime) {
         let process = self.processes.entry(launch);
         let has_lost_job = process.feed.as_ref().is_some_and(|feed| feed.has_lost_job());
+        let has_failed = process.has_timed_out || outcome.is_failure();
         let started = process.start.as_ref().map(|start| start.at);
         let server = process.server.take();
         let stderr_tail = std::mem::take(&mut process.tail);
         self.forget(launch);
 
-        if outcome.is_failure() && !has_lost_job {
+        if has_failed && !has_lost_job {
             self.failed_exits += 1;
         }
         self.last_exit = Some(LastExit { outcome, at: rfc3339(now), stderr_tail });

@@ -20,6 +20,8 @@ pub(crate) struct Process {
     pub(crate) server: Option<String>,
     /// Whether its output shows only in its files.
     pub(crate) lacks_pipes: bool,
+    /// Whether `timeout` or `hang.end` has stopped it.
+    pub(crate) has_timed_out: bool,
     /// The progress of its feed.
     pub(crate) feed: Option<Arc<FeedProgress>>,
     /// Its last lines on standard error, once it has exited.
@@ -97,7 +99,15 @@ impl Processes {
 
 impl Process {
     fn new(launch: LaunchId) -> Self {
-        Self { launch, start: None, server: None, lacks_pipes: false, feed: None, tail: String::new() }
+        Self {
+            launch,
+            start: None,
+            server: None,
+            lacks_pipes: false,
+            has_timed_out: false,
+            feed: None,
+            tail: String::new(),
+        }
     }
 
     fn silence(&self) -> Option<Silence> {
