@@ -123,8 +123,11 @@ async fn c075_a_run_that_takes_too_long_is_ended_and_its_slot_used_again() {
     let keys = "timeout = \"500ms\"\nstop_grace = \"200ms\"\nbackoff = { first = \"10ms\", max = \"20ms\" }";
     let daemon = place.daemon(&script, keys);
     daemon.notify("orders").await.unwrap();
-    assert_eq!(daemon.outcomes(2).await[..2], [Outcome::Signal(9); 2]);
+    // A shell that starts late has not set its trap when the time is up, and ends at the first signal.
+    let kills = |records: &[Record]| outcomes(records).iter().filter(|it| **it == Outcome::Signal(9)).count();
+    daemon.until(|records| (kills(records) >= 2).then_some(())).await;
     let records = daemon.records();
+    assert!(outcomes(&records).iter().all(|it| matches!(it, Outcome::Signal(9 | 15))), "{records:#?}");
     let timed_out = |record: &&Record| matches!(record, Record::Process(ProcessRecord::TimedOut { .. }));
     assert!(records.iter().filter(timed_out).count() >= 2);
     assert!(records.iter().any(|record| matches!(record, Record::Process(ProcessRecord::Pausing { .. }))));
