@@ -143,11 +143,11 @@ async fn a_kill_finds_what_left_the_group_and_even_the_session() {
         quoted(&stayed),
         quoted(&left)
     );
-    let daemon = place.daemon(&script, "timeout = \"1s\"\nstop_grace = \"100ms\"");
+    let daemon = place.daemon(&script, "stop_grace = \"100ms\"");
     daemon.notify("orders").await.unwrap();
     let pids = [number_in(&stayed).await, number_in(&left).await];
     assert!(pids.iter().all(|pid| is_running(*pid)));
-    daemon.outcomes(1).await;
+    assert_eq!(outcomes(&daemon.stop().await), [Outcome::Signal(9)]);
     eventually("everything ends", || pids.iter().all(|pid| !is_running(*pid)).then_some(())).await;
 }
 
