@@ -151,8 +151,9 @@ async fn messages_that_fail_again_return_to_the_unsent_table_in_order() {
     assert_eq!(resend_until_accepted(&server).await, ["b", "c", "a"]);
 }
 
+/// The command waits only five seconds for the pump, whose timers alone can take half of that.
 #[tokio::test]
-#[ignore = "slow, portable"]
+#[ignore = "has an upper bound on real time"]
 async fn messages_that_fail_again_on_the_separate_dialogs_of_the_pump_return_too() {
     let server = start_with_tables().await;
     server.owner.install().await.unwrap().into_result().unwrap();
