@@ -237,11 +237,11 @@ impl DialogPool {
     /// its caller. So do `flush` and `retire_idle`.
     ///
     /// # Errors
-    /// With the number of messages: [`Transient`](ErrorKind::Transient) if some are still pending, which the
-    /// server keeps trying to deliver; [`MessageRefused`](ErrorKind::MessageRefused) if some were moved to
-    /// `ssbroker.unsent` or stay on a failed dialog. [`PendingUnknown`](ErrorKind::PendingUnknown) if this login
-    /// can see neither the pending messages nor the target's endpoint. [`Timeout`](ErrorKind::Timeout) if the server
-    /// has not answered two seconds after `close_timeout`. Otherwise as [`Sender::send_all`](crate::Sender::send_all).
+    /// With the number of messages: [`Transient`](crate::ErrorKind::Transient) if some are still pending, which the
+    /// server keeps trying to deliver; [`MessageRefused`](crate::ErrorKind::MessageRefused) if some were moved to
+    /// `ssbroker.unsent` or stay on a failed dialog. [`PendingUnknown`](crate::ErrorKind::PendingUnknown) if this login
+    /// can see neither the pending messages nor the target's endpoint. [`Timeout`](crate::ErrorKind::Timeout) if the
+    /// server has not answered two seconds after `close_timeout`. Otherwise as [`Sender::send_all`](crate::Sender::send_all).
     /// The dialogs that were not closed stay in the pool, so it can be called again. Dropping the future does the same.
     ///
     /// Each unsent message of a dialog that this pool has sent on is reported once, also if a worker or another process
