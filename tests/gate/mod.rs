@@ -1,6 +1,7 @@
 //! The gate's summary: it lists the checks that did not run, and fails for them under CI.
 
 mod features;
+mod minimum_rust;
 mod previous_release;
 
 use std::fs;
