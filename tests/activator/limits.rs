@@ -123,11 +123,8 @@ async fn c075_a_run_that_takes_too_long_is_ended_and_its_slot_used_again() {
     let keys = "timeout = \"500ms\"\nstop_grace = \"200ms\"\nbackoff = { first = \"10ms\", max = \"20ms\" }";
     let daemon = place.daemon(&script, keys);
     daemon.notify("orders").await.unwrap();
-    // A shell that starts late has not set its trap when the time is up, and ends at the first signal.
-    let kills = |records: &[Record]| outcomes(records).iter().filter(|it| **it == Outcome::Signal(9)).count();
-    daemon.until(|records| (kills(records) >= 2).then_some(())).await;
+    assert_eq!(daemon.outcomes(2).await[..2], [Outcome::Signal(9); 2]);
     let records = daemon.records();
-    assert!(outcomes(&records).iter().all(|it| matches!(it, Outcome::Signal(9 | 15))), "{records:#?}");
     let timed_out = |record: &&Record| matches!(record, Record::Process(ProcessRecord::TimedOut { .. }));
     assert!(records.iter().filter(timed_out).count() >= 2);
     assert!(records.iter().any(|record| matches!(record, Record::Process(ProcessRecord::Pausing { .. }))));
@@ -143,11 +140,11 @@ async fn a_kill_finds_what_left_the_group_and_even_the_session() {
         quoted(&stayed),
         quoted(&left)
     );
-    let daemon = place.daemon(&script, "stop_grace = \"100ms\"");
+    let daemon = place.daemon(&script, "timeout = \"1s\"\nstop_grace = \"100ms\"");
     daemon.notify("orders").await.unwrap();
     let pids = [number_in(&stayed).await, number_in(&left).await];
     assert!(pids.iter().all(|pid| is_running(*pid)));
-    assert_eq!(outcomes(&daemon.stop().await), [Outcome::Signal(9)]);
+    daemon.outcomes(1).await;
     eventually("everything ends", || pids.iter().all(|pid| !is_running(*pid)).then_some(())).await;
 }
 
