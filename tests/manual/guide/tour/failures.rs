@@ -7,12 +7,6 @@ use crate::support::until_number;
 
 const COPIES: &str = include_str!("../code/failures.rs");
 
-/// Ends the conversation of the next message with an error, as a hand-written target could.
-const REJECT: &str = "
-    DECLARE @handle uniqueidentifier;
-    WAITFOR (RECEIVE TOP (1) @handle = conversation_handle FROM dbo.orders_queue);
-    END CONVERSATION @handle WITH ERROR = 402 DESCRIPTION = N'declined';";
-
 pub(super) async fn follow(desk: &Desk) {
     let mut page = Blocks::of("docs/library/failure-handling.md");
     let broker = &desk.broker;
@@ -34,11 +28,10 @@ pub(super) async fn follow(desk: &Desk) {
 
     page.next_ends_file(include_str!("../../error_messages/example.rs"));
     let orders = broker.sender("//orders/client", "//orders/service");
-    orders.clone().dialog_per_message().send("DEFAULT", "teapot").await.unwrap();
-    broker.batch(REJECT).await.unwrap();
+    desk.run_sql(&page.next("sql"));
     tokio::select! {
         stopped = record_errors(broker, &orders) => panic!("{stopped:?}"),
-        () = until_number(broker, "SELECT COUNT(*) FROM dbo.Problems WHERE code = 402", |count| count == 1) => {}
+        () = until_number(broker, "SELECT COUNT(*) FROM dbo.Problems WHERE code = -8489", |count| count == 1) => {}
     }
     page.finish();
 }
