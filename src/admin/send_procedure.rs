@@ -8,7 +8,7 @@ use crate::client::conversation::outcome::SendOutcome;
 use crate::client::conversation::validation::Rejections;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::statements::slots::rule::{self, Rule};
-use crate::client::values::{OutgoingMessage, ResultSet};
+use crate::client::values::{OutgoingMessage, ResultSet, TargetRule};
 
 const NO_SUCH_PROCEDURE: u32 = 2812;
 
@@ -75,7 +75,7 @@ impl Admin<'_> {
         Ok(ServiceReader {
             procedure: row.get("activation_procedure")?,
             rule: Rule::from_row(&row)?,
-            basis: row.get("target_rule")?,
+            basis: row.get::<Option<String>>("target_rule")?.map(TargetRule::from),
         })
     }
 }
@@ -85,8 +85,8 @@ pub(crate) struct ServiceReader {
     /// The activation procedure.
     pub(crate) procedure: Option<String>,
     pub(crate) rule: Rule,
-    /// The rule with its cause, such as `shared by setting`. `None` without the pump.
-    pub(crate) basis: Option<String>,
+    /// The rule with its cause. `None` without the pump.
+    pub(crate) basis: Option<TargetRule>,
 }
 
 impl ServiceReader {

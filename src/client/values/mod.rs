@@ -25,6 +25,7 @@ mod row_deserializer;
 mod rows;
 mod sql;
 mod stack_trace;
+mod target_rule;
 mod time_zones;
 mod trace_context;
 mod truncation;
@@ -57,6 +58,7 @@ pub use sql::{FromSqlValue, SqlDateTime, SqlType, SqlValue};
 pub(crate) use stack_trace::split_stack_trace;
 #[cfg(feature = "json")]
 pub(crate) use stack_trace::without_stack_trace;
+pub(crate) use target_rule::TargetRule;
 pub(crate) use time_zones::windows_time_zone;
 pub use trace_context::TraceContext;
 pub(crate) use truncation::truncate_utf16;

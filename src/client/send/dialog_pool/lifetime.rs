@@ -8,9 +8,7 @@ use super::pool::Pool;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::statements::slots::rule;
-
-/// The rule for a target whose queue one of ssbroker's consumers has read.
-const READ_BY_SSBROKER: &str = "shared by record";
+use crate::client::values::TargetRule;
 
 impl Pool {
     /// Call it before the first send on a route. The pool warns once, at the first target that other code may read.
@@ -28,7 +26,7 @@ impl Pool {
         let row = results.as_ref().and_then(|results| results.first_row());
         let rule = row.and_then(|row| row.get::<Option<String>>("target_rule").ok()).flatten();
 
-        if rule.as_deref() != Some(READ_BY_SSBROKER)
+        if rule.map(TargetRule::from) != Some(TargetRule::SharedByRecord)
             && !std::mem::replace(&mut self.state().has_warned_of_lifetime, true)
         {
             tracing::warn!(

@@ -74,13 +74,7 @@ impl DialogPool {
     /// Like [`on_error`](Self::on_error), for a worker. Its handler has already run, and [`Repair::Busy`] would undo
     /// that work. So it repairs the dialog without the slot if it can.
     pub(crate) async fn on_handled_error(&self, batch: &mut Batch, message: &Message) -> Result<Repair> {
-        self.repair_received(batch, message, self.repair_needs_slot()).await
-    }
-
-    /// In a default pool that sees its dialogs, the slot's holder finds the new dialog in the slot's group, as it does
-    /// after a repair by another process.
-    fn repair_needs_slot(&self) -> bool {
-        !self.inner.options.shares_slots() || self.inner.state().hides_dialogs
+        self.repair_received(batch, message, self.inner.repair_needs_slot()).await
     }
 
     async fn repair_received(
@@ -102,7 +96,7 @@ impl DialogPool {
         });
         let (lease, spec) = match in_slot {
             Some((None, _)) if needs_slot => {
-                self.reserve_slot(dialog);
+                self.inner.reserve_slot(dialog);
                 return Ok(Repair::Busy);
             }
             Some((lease, spec)) => (lease, Some(spec)),
@@ -139,24 +133,32 @@ impl DialogPool {
     /// Whether a worker cannot repair a dialog now, because it needs the slot and a call of the pool is using that. If
     /// so, the slot is reserved for the worker.
     pub(crate) fn delays_repair(&self, dialog: ConversationHandle) -> bool {
-        if !self.repair_needs_slot() {
+        if !self.inner.repair_needs_slot() {
             return false;
         }
 
         let is_leased = |it: &mut InSlot| it.lock.try_lock().is_err() && it.reserved.is_none();
         let in_use = self.inner.state().dialogs.in_slot(dialog).is_some_and(is_leased);
         if in_use {
-            self.reserve_slot(dialog);
+            self.inner.reserve_slot(dialog);
         }
         in_use
     }
+}
+
+impl Pool {
+    /// In a default pool that sees its dialogs, the slot's holder finds the new dialog in the slot's group, as it does
+    /// after a repair by another process.
+    fn repair_needs_slot(&self) -> bool {
+        !self.options.shares_slots() || self.state().hides_dialogs
+    }
 
     /// Queues for the slot of a dialog on behalf of a reader, which must not wait itself, and then keeps it briefly.
-    fn reserve_slot(&self, dialog: ConversationHandle) {
+    fn reserve_slot(self: &Arc<Self>, dialog: ConversationHandle) {
         let claim =
             |it: &mut InSlot| (!std::mem::replace(&mut it.is_wanted, true)).then(|| Arc::clone(&it.lock));
-        let Some(lock) = self.inner.state().dialogs.in_slot(dialog).and_then(claim) else { return };
-        let reservation = Reservation { pool: Arc::clone(&self.inner), dialog };
+        let Some(lock) = self.state().dialogs.in_slot(dialog).and_then(claim) else { return };
+        let reservation = Reservation { pool: Arc::clone(self), dialog };
         tokio::spawn(async move {
             let lease = lock.lock_owned().await;
             // The previous holder may have repaired the dialog.
