@@ -1,11 +1,12 @@
 //! The upgrade from a schema that shared dialogs by default.
 
 use super::*;
+use crate::support::written_by;
 
 /// `orders` has an open shared dialog, only a delay names `far`, and `web` is not in use.
 async fn before_the_upgrade() -> Stage {
     let stage = without_pump().await;
-    run_script(&stage.broker, include_str!("../../released/v0_10_0/written/sql/tables.sql")).await;
+    run_script(&stage.broker, &written_by("v0_10_0", "sql/tables.sql")).await;
     stage.sql(&burst(2, KEY)).await;
     stage.sql("EXEC ssbroker.send N'web', N'far', N'x', @after_seconds = 3600, @key = N'k';").await;
     stage.has(2, QUEUED).await;

@@ -113,14 +113,14 @@ GO
 -- Run it in the database of the sending service, as a member of db_owner. A sender then needs INSERT on ssbroker.unsent,
 -- SELECT, INSERT and DELETE on ssbroker.sent_messages, and EXECUTE on count_pending and pending_messages if it is no member of
 -- db_owner. pending_messages also needs RECEIVE on the queue of the conversation. Every user may call is_shared_dialog.
--- Plain sending does without all of it.
+-- Plain sending does without all of it. This script repeats 05-unsent.sql, so that it can run alone.
 --
 -- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
 -- After error 1222, run it again.
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.count_pending')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/07-sending.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -134,7 +134,7 @@ GO
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
--- Messages that were sent on a dialog that then failed for good, or that were refused when their time had come.
+-- Messages and replies whose dialog has failed or ended, and delayed messages that were rejected when they were due.
 -- A row without a conversation has the sequence number 0 if its message had no key, and so has no order to keep.
 IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NULL
     CREATE TABLE [ssbroker].[unsent] (
@@ -163,6 +163,11 @@ GO
 IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_unsent_conversation' AND object_id =
         OBJECT_ID(N'ssbroker.unsent'))
     CREATE INDEX [ix_unsent_conversation] ON [ssbroker].[unsent] (conversation_handle);
+GO
+-- This record outlives the table, so that a lost table is not mistaken for one that was never installed.
+IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NOT NULL AND HAS_PERMS_BY_NAME(N'ssbroker', N'SCHEMA', N'ALTER') = 1
+    AND NOT EXISTS (SELECT 1 FROM sys.extended_properties WHERE class = 3 AND name = N'ssbroker.unsent')
+    EXEC sys.sp_addextendedproperty N'ssbroker.unsent', N'installed', N'SCHEMA', N'ssbroker';
 GO
 -- One row for each message that was sent under an identifier, written in the transaction of the SEND.
 IF OBJECT_ID(N'ssbroker.sent_messages', N'U') IS NULL
@@ -227,7 +232,7 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifie
     ORDER BY message_sequence_number;');
 SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
-    WITH EXECUTE AS ''ssbroker_pump'' AS SET NOCOUNT ON; DECLARE @schema_version char(30) = ''-- ssbroker schema version 011'';' + @check + N'
+    WITH EXECUTE AS ''ssbroker_pump'' AS SET NOCOUNT ON; DECLARE @schema_version char(30) = ''-- ssbroker schema version 012'';' + @check + N'
     SELECT @pending = COUNT_BIG(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle;');
 GO
 -- Saves a count for each conversation of a batch: sets @pending to 0 if the whole transmission queue is empty. It becomes NULL
@@ -348,7 +353,7 @@ SET LOCK_TIMEOUT -1;
 GO
 -- The pump: an activated procedure that sends the rows of a log in order, and repairs and recycles its dialogs. ssbroker.send
 -- and watches write that log, because a SEND locks its dialog until the commit and would make their callers wait for each other.
--- A target is shared, separate or unknown (see destination_rule). That decides whether a message gets a dialog of its own.
+-- A target is shared or separate (see rule_with_queue). That decides whether a message gets a dialog of its own.
 --
 -- 15-pump.sql consists of the files in sql/pump, one for each job. Read and edit those; they cannot be run alone.
 --
@@ -361,7 +366,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/15-pump.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -529,7 +534,7 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[separate_dialogs] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
--- Shared dialogs that other code has ended, with one example of each kind. Rows are never updated, so that senders cannot wait
+-- Dialogs that other code has ended, with one example of each kind. Rows are never updated, so that senders cannot wait
 -- for each other here.
 IF OBJECT_ID(N'ssbroker_internal.foreign_ends', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[foreign_ends] (
@@ -542,14 +547,15 @@ IF OBJECT_ID(N'ssbroker_internal.foreign_ends', N'U') IS NULL
         CONSTRAINT [pk_foreign_ends] PRIMARY KEY (to_service_name, id)
     );
 GO
--- The initiators of shared dialogs whose end says nothing new about their target.
+-- The initiators of dialogs whose end says nothing new about their target.
 IF OBJECT_ID(N'ssbroker_internal.explained_ends', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[explained_ends] (
         conversation_handle uniqueidentifier NOT NULL CONSTRAINT [pk_explained_ends] PRIMARY KEY,
         noted datetime2(3) NOT NULL
     );
 GO
--- `setting` is 'shared' or 'separate' from ssbroker.set_target, 'exempt' from the upgrade to version 5, or 'recorded'.
+-- `setting` is 'shared' or 'separate' from ssbroker.set_target, or 'recorded' from a consumer. An upgrade sets 'exempt' for a target
+-- that stays shared, and 'keys' for one that keeps only its keys.
 IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[targets] (
         service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL CONSTRAINT [pk_targets] PRIMARY KEY,
@@ -846,31 +852,6 @@ BEGIN
     END;
 END;
 GO
--- The upgrade to version 6 records the services that were shared by default, so that running programs keep their order and speed.
-IF OBJECT_ID(N'ssbroker_internal.destination_rule', N'FN') IS NULL AND EXISTS (
-    SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-        AND ISNULL(TRY_CAST(SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0) + 27, 3) AS int), 1) < 6)
-BEGIN TRY
-    DECLARE @service nvarchar(256), @queue_id int;
-    DECLARE shared_so_far CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT s.name, q.object_id FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
-        WHERE q.activation_procedure IS NULL AND q.is_ms_shipped = 0 AND [ssbroker_internal].[is_reserved](s.name) = 0 ORDER BY s.name;
-    OPEN shared_so_far;
-    WHILE 1 = 1
-    BEGIN
-        FETCH NEXT FROM shared_so_far INTO @service, @queue_id;
-        IF @@FETCH_STATUS <> 0 BREAK;
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = @service)
-            OR EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service) CONTINUE;
-        INSERT INTO [ssbroker_internal].[targets] (service_name, setting, queue_id) VALUES (@service, 'recorded', @queue_id);
-        PRINT CONCAT(N'The service ', @service, N' stays shared. If its reader ends conversations, make it separate with ssbroker.set_target.');
-    END;
-END TRY
-BEGIN CATCH
-    -- A lock timeout would end only its statement, and the loop would skip that service.
-    THROW;
-END CATCH;
-GO
 -- Whether dialogs to this service stay in this database, where the pump can see their target.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[is_local] (@service nvarchar(256), @instance nvarchar(128)) RETURNS bit AS
 BEGIN
@@ -887,6 +868,86 @@ BEGIN
     RETURN (SELECT activation_procedure FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue);
 END;
 GO
+-- The upgrade to version 12 stops no sender that is running. Before it, keys shared dialogs to every target, and so did all messages
+-- to a watch or to a service elsewhere. Such a service stays shared if it is in use. A local target keeps only its keys.
+IF EXISTS (
+    SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
+        AND ISNULL(TRY_CAST(SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0) + 27, 3) AS int), 1) < 12)
+BEGIN TRY
+    DECLARE @used TABLE (
+        service nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        instance nvarchar(128) NULL,
+        is_open bit NOT NULL
+    );
+    DECLARE @kept TABLE (service nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL PRIMARY KEY, setting varchar(10) NOT NULL);
+
+    -- The first mark in the group is for the dialogs of a pool, and the second for those of `ssbroker send --lines`.
+    INSERT INTO @used
+    SELECT DISTINCT far_service COLLATE Latin1_General_BIN2, far_broker_instance, 1
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE is_initiator = 1 AND state IN ('SO', 'CO') AND (
+        CAST(conversation_group_id AS nchar(36)) LIKE N'55B0C0DE-0004-%'
+        OR conversation_handle IN (
+            SELECT d.conversation_handle
+            FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+            JOIN [ssbroker_internal].[codes] AS c ON d.lane <> c.schedule_lane));
+    INSERT INTO @used
+    SELECT DISTINCT far_service COLLATE Latin1_General_BIN2, far_broker_instance, 0
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE is_initiator = 1 AND state = 'CO' AND CAST(conversation_group_id AS nchar(36)) LIKE N'55B0C0DF-%';
+
+    INSERT INTO @used SELECT DISTINCT to_service_name, broker_instance, 0 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK);
+    INSERT INTO @used SELECT DISTINCT to_service_name, NULL, 0 FROM [ssbroker_internal].[scheduled] WITH (NOLOCK);
+    INSERT INTO @used
+    SELECT DISTINCT to_service_name COLLATE Latin1_General_BIN2, broker_instance, 0 FROM [ssbroker].[delayed_messages] WITH (NOLOCK);
+    IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NOT NULL
+        INSERT INTO @used SELECT DISTINCT to_service_name, NULL, 0 FROM [ssbroker_internal].[schedules] WITH (NOLOCK);
+    INSERT INTO @used SELECT name, NULL, 0 FROM sys.services WITH (NOLOCK) WHERE name LIKE N'//ssbroker/watch/%';
+
+    DELETE FROM @used
+    WHERE service = N'//ssbroker/pump'
+        OR service IN (SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE setting IN ('shared', 'separate'));
+    INSERT INTO @kept
+    SELECT DISTINCT service, 'exempt'
+    FROM @used
+    WHERE ([ssbroker_internal].[is_reserved](service) = 1 OR [ssbroker_internal].[is_local](service, instance) = 0)
+        AND service NOT IN (SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK));
+    INSERT INTO @kept
+    SELECT DISTINCT service, 'keys'
+    FROM @used
+    WHERE is_open = 1
+        AND service NOT IN (SELECT service FROM @kept)
+        AND service NOT IN (
+            -- A record decides nothing while its queue has an activation procedure.
+            SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK)
+            WHERE setting <> 'recorded' OR [ssbroker_internal].[activation_procedure](service_name) IS NULL);
+
+    UPDATE t SET setting = k.setting FROM @kept AS k JOIN [ssbroker_internal].[targets] AS t ON t.service_name = k.service;
+    INSERT INTO [ssbroker_internal].[targets] (service_name, setting)
+    SELECT service, setting FROM @kept WHERE service NOT IN (SELECT service_name FROM [ssbroker_internal].[targets]);
+    -- The ends so far have not stopped the keys, so they count as one wave.
+    UPDATE [ssbroker_internal].[foreign_ends] SET is_repeat = 0
+    WHERE is_repeat = 1 AND to_service_name IN (SELECT service FROM @used WHERE is_open = 1);
+
+    DECLARE @notice nvarchar(1000);
+    DECLARE notices CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT CONCAT(N'The service ', service, N' stays shared', IIF(setting = 'keys', N' for the keys of Rust senders', N''),
+            N'. If its reader ends conversations, run: EXEC ssbroker.set_target N''', REPLACE(service, N'''', N''''''), N''', N''separate'';')
+        FROM @kept
+        ORDER BY service;
+    OPEN notices;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM notices INTO @notice;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        PRINT @notice;
+    END;
+END TRY
+BEGIN CATCH
+    -- A lock timeout would end only its statement, and the upgrade would go on without those services.
+    THROW;
+END CATCH;
+GO
 -- The quoted name of a service's queue, or NULL.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[queue_of_service] (@service nvarchar(256)) RETURNS nvarchar(600) AS
 BEGIN
@@ -894,9 +955,15 @@ BEGIN
     RETURN QUOTENAME(OBJECT_SCHEMA_NAME(@queue)) + N'.' + QUOTENAME(OBJECT_NAME(@queue));
 END;
 GO
--- Whether a target is shared, separate or unknown, and why. Many hand-written targets end the conversation after each message, which
--- deletes the rest of a shared dialog. The first line that applies decides. It takes no locks, because every sender calls it.
--- @queue is the id of the service's queue, or NULL if this database has no such service.
+-- Whether a target is shared, and why. Many hand-written targets end the conversation after each message, which deletes the rest of a
+-- shared dialog. So a target is shared only by a setting or a record. The first line that applies decides. It takes no locks, because
+-- every sender calls it. @queue is the id of the service's queue, or NULL if this database has no such service.
+--
+-- Programs read these texts, so they must not change. Three of them need an explanation:
+--
+--   separate for now  The library's keys still share dialogs, because they cannot do without.
+--   unknown           It is separate by default.
+--   undecided         It is elsewhere, where the pump could not close separate dialogs. The user has to choose.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[rule_with_queue] (
     @service nvarchar(256), @instance nvarchar(128), @queue int
 ) RETURNS varchar(30) AS
@@ -904,21 +971,23 @@ BEGIN
     DECLARE @rule varchar(30) = (
         SELECT CASE
             WHEN t.setting IN ('shared', 'separate') THEN t.setting + ' by setting'
-            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service)
-                THEN 'separate by end'
-            WHEN t.setting = 'exempt' THEN 'shared by upgrade'
+            WHEN e.waves = 2 OR e.waves = 1 AND t.setting IS NULL THEN 'separate by end'
+            WHEN t.setting = 'exempt' AND e.waves IS NULL THEN 'shared by upgrade'
+            WHEN t.setting IN ('exempt', 'keys') THEN 'separate for now'
             WHEN EXISTS (SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue AND activation_procedure IS NOT NULL)
                 THEN 'separate by procedure'
-            -- A service that has moved to another queue has another reader.
-            WHEN t.setting = 'recorded' AND t.queue_id = @queue THEN 'shared by record'
+            -- A deployment can drop a service for a moment.
+            WHEN t.setting = 'recorded' AND e.waves IS NULL AND t.queue_id = ISNULL(@queue, t.queue_id) THEN 'shared by record'
+            -- One wave of ends, or another queue, can mean another reader. But an operator or a deployment causes the same.
+            WHEN t.setting = 'recorded' THEN 'separate for now'
             END
-        FROM (VALUES (1)) AS one (n)
+        FROM (
+            SELECT MAX(IIF(is_repeat = 1, 2, 1)) FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service
+        ) AS e (waves)
         LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = @service);
     IF @rule IS NOT NULL RETURN @rule;
 
-    -- The pump could not close separate dialogs to these.
-    IF [ssbroker_internal].[is_local](@service, @instance) = 0 OR [ssbroker_internal].[is_reserved](@service) = 1 RETURN 'shared by default';
-    RETURN 'unknown';
+    RETURN IIF([ssbroker_internal].[is_local](@service, @instance) = 1, 'unknown', 'undecided');
 END;
 GO
 -- The rule for a caller that has not looked up the service.
@@ -934,30 +1003,34 @@ BEGIN
     RETURN [ssbroker_internal].[destination_rule](@service, NULL);
 END;
 GO
--- Chooses the dialog for a row of the log. Separate dialogs make the messages of a key wait for each other, so a key
--- shares its dialog to an unknown target.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[needs_own_dialog] (@to nvarchar(256), @instance nvarchar(128), @has_key bit) RETURNS bit AS
-BEGIN
-    DECLARE @rule varchar(30) = [ssbroker_internal].[destination_rule](@to, @instance);
-    RETURN CASE WHEN @rule LIKE 'separate%' OR @rule = 'unknown' AND @has_key = 0 THEN 1 ELSE 0 END;
-END;
-GO
--- The rule does not apply to watches, or to recurring schedules, which have routes of their own.
+-- The rule does not apply to the pump's own dialogs. Recurring schedules have routes of their own, and send_run follows it for them.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[follows_rule] (
     @route binary(32), @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128)
 ) RETURNS bit AS
 BEGIN
-    RETURN CASE WHEN [ssbroker_internal].[is_reserved](@to) = 0 AND @route = [ssbroker_internal].[route_of](@from, @to, @contract, @instance)
+    RETURN CASE WHEN @to <> N'//ssbroker/pump' AND @route = [ssbroker_internal].[route_of](@from, @to, @contract, @instance)
         THEN 1 ELSE 0 END;
 END;
 GO
--- Why a message with a key cannot be sent to this target, or NULL.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[key_problem] (@to nvarchar(256), @instance nvarchar(128)) RETURNS nvarchar(600) AS
+-- Why a message cannot be sent to this target, and how to fix that. It is NULL if the message can be sent.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[target_problem] (@to nvarchar(256), @instance nvarchar(128), @has_key bit)
+RETURNS nvarchar(1500) AS
 BEGIN
-    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @to AND setting = 'separate') RETURN NULL;
-    IF [ssbroker_internal].[is_local](@to, @instance) = 1 RETURN NULL;
-    RETURN CONCAT(N'a key cannot keep its order, because "', @to, N'" is set to separate dialogs and is outside this database; ',
-        N'send without a key, or change that with ssbroker.set_target');
+    DECLARE @rule varchar(30) = [ssbroker_internal].[destination_rule](@to, @instance);
+    IF @rule LIKE 'shared%' OR @rule IN ('separate for now', 'unknown') RETURN NULL;
+    IF @rule <> 'undecided'
+        IF @has_key = 0 OR [ssbroker_internal].[is_local](@to, @instance) = 1 RETURN NULL;
+
+    RETURN CONCAT(
+        CASE @rule
+            WHEN 'undecided' THEN N'the service "' + @to + N'" is outside this database or does not exist, so check its name'
+            WHEN 'separate by end' THEN N'other code has ended the dialogs to "' + @to + N'", which is outside this database'
+            ELSE N'the service "' + @to + N'" is separate and outside this database'
+            END,
+        N'. If its reader never ends a conversation first, run EXEC ssbroker.set_target N''', REPLACE(@to, N'''', N''''''), N''', N''shared''. ',
+        IIF(@has_key = 1,
+            N'Otherwise send without a key, whose order needs a shared dialog there',
+            N'Choose N''separate'' instead only if it ends each conversation, because nothing else would close those dialogs'));
 END;
 GO
 -- The handle of the target's side of a dialog, or NULL if this database has none. A search by the conversation's id is assumed to
@@ -982,7 +1055,7 @@ BEGIN
         INSERT INTO [ssbroker_internal].[explained_ends] WITH (ROWLOCK) (conversation_handle, noted) VALUES (@handle, SYSUTCDATETIME());
 END;
 GO
--- Makes a target separate if other code has ended this shared dialog, which is over. @is_foreign_error says whether its Error
+-- Records it if other code has ended this shared dialog, which is over. @is_foreign_error says whether its Error
 -- message is an application's or -8462, and is NULL without one. @may_have_lost stays NULL if the end does not count.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_end]
     @handle uniqueidentifier, @conversation uniqueidentifier, @from nvarchar(256), @to nvarchar(256), @is_foreign_error bit,
@@ -1021,6 +1094,29 @@ BEGIN
         AND may_have_lost = @may_have_lost AND had_keys = @had_keys AND ISNULL(is_repeat, 0) = @is_repeat)
         INSERT INTO [ssbroker_internal].[foreign_ends] WITH (ROWLOCK) (to_service_name, id, from_service_name, may_have_lost, had_keys, is_repeat, noted)
         VALUES (@to, NEWID(), @from, @may_have_lost, @had_keys, @is_repeat, @now);
+END;
+GO
+-- Learns that a reader has ended this dialog, if it is a separate one. That has cost no message, but a worker that is tried on the
+-- queue later must not make the target shared. ssbroker's consumers may end separate dialogs, so a recorded target learns nothing.
+--
+-- The row has no sending service, which distinguishes it from the end of a shared dialog. It counts as the first wave for a target
+-- whose keys an upgrade has kept, and as the second for any other.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_separate] @handle uniqueidentifier AS
+BEGIN
+    SET NOCOUNT ON;
+    INSERT INTO [ssbroker_internal].[foreign_ends] WITH (ROWLOCK)
+        (to_service_name, id, from_service_name, may_have_lost, had_keys, is_repeat, noted)
+    SELECT s.to_service_name, NEWID(), N'', 0, 0, IIF(t.setting IS NULL, 1, 0), SYSUTCDATETIME()
+    FROM [ssbroker_internal].[separate_dialogs] AS s WITH (NOLOCK)
+    LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = s.to_service_name
+    WHERE s.conversation_handle = @handle
+        -- The pump itself ends only quiet dialogs.
+        AND s.quiet_since IS NULL
+        AND ISNULL(t.setting, 'keys') = 'keys'
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = s.to_service_name)
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        -- An activation procedure keeps the target separate for as long as it exists, and a worker may replace it.
+        AND [ssbroker_internal].[destination_rule](s.to_service_name, s.broker_instance) IN ('unknown', 'separate for now');
 END;
 GO
 -- Sending: adding to the log, beginning dialogs and waking the pump. These procedures also run in the transactions of callers.
@@ -1590,6 +1686,8 @@ BEGIN
     IF @error IS NOT NULL
         SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
             @reason = [ssbroker_internal].[error_part](@error, N'Description');
+    -- In the state CO, the target's side has vanished WITH CLEANUP.
+    IF @state IN ('DI', 'CO') OR @code > 0 EXEC [ssbroker_internal].[learn_from_separate] @handle;
     -- The pump discards the replies to its own service.
     IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @is_own_queue = 1, @has_unread = 0, @has_timer = 0;
 
@@ -2449,19 +2547,31 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[await_receive] @route binary(32),
 BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME();
-    DECLARE @since datetime2(3) = @now;
-    EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to,
-        N'A message with a key waits until a separate target has received the previous one; see ssbroker.set_target.', N'receive';
+    DECLARE @since datetime2(3) = @now, @reason nvarchar(2048) = IIF(@to LIKE N'//ssbroker/watch/%',
+        N'The events wait for a consumer. Until the watch is shared, each is sent only when the previous one was received.',
+        N'A message with a key waits until a separate target has received the previous one; see ssbroker.set_target.');
+    EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason, N'receive';
     IF @has_sent = 0 SELECT @since = since FROM [ssbroker_internal].[held_lanes] WHERE route = @route AND lane = @lane;
     UPDATE [ssbroker_internal].[held_lanes] SET since = @since, retry_at = DATEADD(millisecond,
         CASE WHEN @since < DATEADD(second, -20, @now) THEN 5000 ELSE 5 + DATEDIFF(millisecond, @since, @now) / 4 END, @now)
     WHERE route = @route AND lane = @lane;
 END;
 GO
+-- Has the pump try the held lanes of a target at once, because its rule has changed.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[retry_lanes_to] @to nvarchar(256) AS
+BEGIN
+    SET NOCOUNT ON;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    UPDATE [ssbroker_internal].[held_lanes] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    SET since = SYSUTCDATETIME(), retry_at = SYSUTCDATETIME()
+    WHERE to_service_name = @to AND cause IN (N'receive', N'key');
+    IF @@ROWCOUNT > 0 EXEC [ssbroker].[wake_pump];
+END;
+GO
 -- Decides how the pump sends on a lane: 'shared', 'separate', 'one' for a single message on a separate dialog, or 'wait'.
 --
 -- Only a dialog keeps messages in order. So a message with a key waits for the lane's last separate dialog, and also for its
--- shared dialogs if it is not going to use them. Error 51002 says that the target cannot keep that order.
+-- shared dialogs if it is not going to use them. Error 51002 says that the target needs a setting first.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[plan_lane]
     @route binary(32), @lane int, @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128),
     @plan varchar(10) OUTPUT
@@ -2472,14 +2582,15 @@ BEGIN
     IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 0 RETURN;
     DECLARE @has_key bit, @separate_lane int;
     SELECT @has_key = IIF(@lane < unordered_lane, 1, 0), @separate_lane = separate_lane FROM [ssbroker_internal].[codes];
-    IF @lane = @separate_lane OR [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key) = 1 SET @plan = 'separate';
-    IF @has_key = 0 RETURN;
-    IF @plan = 'separate'
+    IF @lane = @separate_lane SET @plan = 'separate';
+    ELSE IF [ssbroker_internal].[destination_rule](@to, @instance) NOT LIKE 'shared%'
     BEGIN
-        DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[key_problem](@to, @instance), N'%', N'%%');
+        DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[target_problem](@to, @instance, @has_key), N'%', N'%%');
         IF @problem IS NOT NULL THROW 51002, @problem, 1;
-        SET @plan = CASE WHEN [ssbroker_internal].[is_local](@to, @instance) = 1 THEN 'one' ELSE 'shared' END;
+        -- The pump cannot see a RECEIVE elsewhere. A key gets this far only if its target is separate for now.
+        SET @plan = CASE WHEN @has_key = 0 THEN 'separate' WHEN [ssbroker_internal].[is_local](@to, @instance) = 1 THEN 'one' ELSE 'shared' END;
     END;
+    IF @has_key = 0 RETURN;
     DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
     DECLARE predecessors CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
@@ -2512,12 +2623,12 @@ AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @has_key bit = (SELECT IIF(@first_lane < unordered_lane, 1, 0) FROM [ssbroker_internal].[codes]),
-        @is_separate bit = 0;
+        @rule varchar(30) = 'shared';
     SET @plan = NULL;
 
     IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 1
-        SET @is_separate = [ssbroker_internal].[needs_own_dialog](@to, @instance, @has_key);
-    IF @is_separate = 1 AND @has_key = 1 RETURN;
+        SET @rule = [ssbroker_internal].[destination_rule](@to, @instance);
+    IF @rule = 'undecided' OR @rule NOT LIKE 'shared%' AND @has_key = 1 RETURN;
 
     -- A dialog must work if it is in use, and must be over if it is retired.
     IF EXISTS (
@@ -2535,7 +2646,7 @@ BEGIN
         WHERE is_awaited = 1 AND route = @route AND lane BETWEEN @first_lane AND @last_lane)
         RETURN;
 
-    SET @plan = IIF(@is_separate = 1, 'separate', 'shared');
+    SET @plan = IIF(@rule LIKE 'shared%', 'shared', 'separate');
 END;
 GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_lane_if_empty] @hold bigint AS
@@ -2858,7 +2969,7 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     DECLARE @rows [ssbroker_internal].[log_rows];
     DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int, @has_subscribers bit, @has_holds bit;
     -- A scan can skip a row just before its commit, and then take a later row with the same key. So the first scan only chooses the
@@ -3129,7 +3240,7 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
     SET TEXTSIZE 2147483647;
@@ -3383,7 +3494,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.send')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/16-send.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -3440,10 +3551,14 @@ BEGIN
     END;
     SET @problem = (SELECT TOP (1) CONCAT(N'A delayed message cannot be stored: ', REPLACE(problem, N'%', N'%%'), N'.')
         FROM (
-            SELECT [ssbroker_internal].[key_problem](service, instance)
-            FROM (SELECT DISTINCT to_service_name COLLATE Latin1_General_BIN2, broker_instance FROM inserted WHERE order_key IS NOT NULL)
-                AS targets (service, instance)
-        ) AS keyed (problem)
+            SELECT [ssbroker_internal].[target_problem](service, instance, has_key)
+            FROM (SELECT DISTINCT to_service_name COLLATE Latin1_General_BIN2, broker_instance, IIF(order_key IS NULL, 0, 1) FROM inserted)
+                AS targets (service, instance, has_key)
+            -- The pump can send every message to a service of this database.
+            WHERE instance IS NOT NULL
+                OR NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = service COLLATE Latin1_General_BIN2)
+                OR EXISTS (SELECT 1 FROM sys.routes WITH (NOLOCK) WHERE remote_service_name = service COLLATE Latin1_General_BIN2)
+        ) AS checked (problem)
         WHERE problem IS NOT NULL);
     IF @problem IS NOT NULL THROW 50000, @problem, 1;
     EXEC [ssbroker].[wake_pump];
@@ -3489,6 +3604,19 @@ BEGIN
     THROW 50000, @problem, 1;
 END;
 GO
+-- The body for a @text that does not begin with ASCII. Its encoding could be mistaken, so it gets a byte order mark. Other readers
+-- than ssbroker's would take that mark for a part of the text.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[marked_text] (@text nvarchar(max), @to nvarchar(256)) RETURNS varbinary(max) AS
+BEGIN
+    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @to);
+    IF UNICODE(@text) <> 65279
+        AND EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @to AND queue_id = @queue)
+        AND [ssbroker_internal].[rule_with_queue](@to, NULL, @queue) LIKE 'shared%'
+        AND [ssbroker_internal].[activation_procedure](@to) IS NULL
+        RETURN CAST(0xFFFE AS varbinary(max)) + CAST(@text AS varbinary(max));
+    RETURN CAST(@text AS varbinary(max));
+END;
+GO
 -- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @problem is NULL if the message
 -- can be sent. @queue returns the name of the sender's queue, and @target_queue the id of the target's. @is_disabled says that the
 -- target's queue takes no messages.
@@ -3503,7 +3631,7 @@ AS
 BEGIN
     SET NOCOUNT ON;
     SELECT @contract = ISNULL(@contract, N'DEFAULT'), @type = ISNULL(@type, N'DEFAULT');
-    DECLARE @queue_id int, @contract_id int, @validation char(1), @allows_type bit, @accepts_contract bit, @may_reject_key bit,
+    DECLARE @queue_id int, @contract_id int, @validation char(1), @allows_type bit, @accepts_contract bit, @may_be_elsewhere bit,
         @content varbinary(max) = COALESCE(@body, CAST(@text AS varbinary(max)), 0x);
     SELECT @queue_id = f.service_queue_id,
         @target_queue = t.service_queue_id,
@@ -3522,10 +3650,9 @@ BEGIN
                 WHERE u.service_id = t.service_id AND u.service_contract_id = c.service_contract_id) THEN 1
             WHEN EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN 1
             ELSE 0 END,
-        @may_reject_key = CASE
-            WHEN @key IS NULL THEN 0
-            WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK)
-                WHERE service_name = @to AND setting = 'separate') THEN 1
+        @may_be_elsewhere = CASE
+            WHEN t.service_id IS NULL THEN 1
+            WHEN EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @to) THEN 1
             ELSE 0 END
     FROM (VALUES (1)) AS one (n)
     LEFT JOIN sys.services AS f ON f.name = @from
@@ -3557,8 +3684,8 @@ BEGIN
         WHEN @validation = 'E' THEN CONCAT(N'the message type "', @type, N'" requires an empty body')
         WHEN TRY_CAST(@content AS xml) IS NULL THEN CONCAT(N'the message type "', @type, N'" requires well-formed XML')
         END;
-    IF @problem IS NULL AND @may_reject_key = 1 SET @problem = [ssbroker_internal].[key_problem](@to, NULL);
-    SET @body = @content;
+    IF @problem IS NULL AND @may_be_elsewhere = 1 SET @problem = [ssbroker_internal].[target_problem](@to, NULL, IIF(@key IS NULL, 0, 1));
+    SET @body = CASE WHEN UNICODE(@text) > 127 THEN [ssbroker_internal].[marked_text](@text, @to) ELSE @content END;
 END;
 GO
 -- Chooses whether the messages to a service share dialogs. NULL forgets the setting and what ssbroker has learned. It affects every
@@ -3570,8 +3697,7 @@ BEGIN
     SET @dialogs = LOWER(RTRIM(@dialogs));
     IF ISNULL(DATALENGTH(@service), 0) NOT BETWEEN 2 AND 512
         THROW 50000, N'ssbroker.set_target: @service must be a service name of 1 to 256 characters.', 1;
-    IF [ssbroker_internal].[is_reserved](@service) = 1
-        THROW 50000, N'ssbroker.set_target: the services of the pump and of watches always share their dialogs.', 1;
+    IF @service = N'//ssbroker/pump' THROW 50000, N'ssbroker.set_target: the service of the pump always shares its dialogs.', 1;
     IF @dialogs COLLATE Latin1_General_BIN2 NOT IN (N'shared', N'separate')
         THROW 50000, N'ssbroker.set_target: @dialogs must be N''shared'', N''separate'' or NULL.', 1;
     IF @dialogs IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @service)
@@ -3588,33 +3714,46 @@ BEGIN
         UPDATE [ssbroker_internal].[targets] WITH (UPDLOCK, SERIALIZABLE) SET setting = @dialogs WHERE service_name = @service;
         IF @@ROWCOUNT = 0 INSERT INTO [ssbroker_internal].[targets] (service_name, setting) VALUES (@service, @dialogs);
     END;
+    EXEC [ssbroker_internal].[retry_lanes_to] @service;
     COMMIT;
 END;
 GO
 -- The library and the command line call most of the next procedures. A consumer calls this one at its start: it keeps shared dialogs
--- open, so the services of its queue are no longer unknown.
+-- open, so the services of its queue become shared.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[record_reader] @queue nvarchar(600) WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @queue_id int;
+    DECLARE @queue_id int, @service nvarchar(256);
     DECLARE @services TABLE (name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
     EXECUTE AS CALLER;
     IF HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE') = 1 SET @queue_id = OBJECT_ID(@queue);
     REVERT;
-    INSERT INTO @services SELECT name FROM sys.services WITH (NOLOCK) WHERE service_queue_id = @queue_id AND [ssbroker_internal].[is_reserved](name) = 0;
+    INSERT INTO @services SELECT name FROM sys.services WITH (NOLOCK) WHERE service_queue_id = @queue_id;
+    -- Beside an activation procedure, a record would stop the keys that an upgrade has kept.
     DELETE FROM @services WHERE name IN (
-        SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE setting <> 'recorded' OR queue_id = @queue_id);
+        SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK)
+        WHERE setting = 'separate'
+            OR setting IN ('recorded', 'shared', 'exempt') AND queue_id = @queue_id
+            OR setting = 'keys' AND EXISTS (
+                SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue_id AND activation_procedure IS NOT NULL));
     IF NOT EXISTS (SELECT 1 FROM @services) RETURN;
 
-    UPDATE t SET queue_id = @queue_id
-    FROM @services AS s JOIN [ssbroker_internal].[targets] AS t WITH (ROWLOCK, FORCESEEK) ON t.service_name = s.name;
+    -- A target that is shared for another reason keeps that reason. It gets the record too, which marked_text needs.
+    UPDATE t SET setting = IIF(t.setting = 'keys', 'recorded', t.setting), queue_id = @queue_id
+    FROM @services AS s JOIN [ssbroker_internal].[targets] AS t WITH (ROWLOCK, FORCESEEK) ON t.service_name = s.name
+    WHERE t.setting <> 'separate';
     INSERT INTO [ssbroker_internal].[targets] WITH (ROWLOCK) (service_name, setting, queue_id)
     SELECT name, 'recorded', @queue_id FROM @services WHERE name NOT IN (SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK));
+
+    DECLARE recorded CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT name FROM @services;
+    OPEN recorded;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM recorded INTO @service;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        EXEC [ssbroker_internal].[retry_lanes_to] @service;
+    END;
 END;
-GO
--- For programs that were written for version 5. They treat an unknown target as shared.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_target] @service nvarchar(256), @rule varchar(30) OUTPUT WITH EXECUTE AS 'ssbroker_pump' AS
-    SET @rule = [ssbroker_internal].[target_rule](@service);
 GO
 -- Hands a dialog to the pump before its only message is sent. The names come from its endpoint, so that a caller cannot make the
 -- pump resend from another service. @has_options says that the dialog has a lifetime or, with @is_encrypted, requires encryption.
@@ -3699,40 +3838,32 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state 
     AND major_id = OBJECT_ID(N'ssbroker_internal.read_rule') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'public'))
     GRANT EXECUTE ON [ssbroker_internal].[read_rule] TO [public];
 GO
--- Tells a consumer to store a dead letter if it ends this conversation with an error. The sender on one of the pump's separate
--- dialogs keeps no copy. The error reaches nobody if the conversation has failed, or if either side has ended it.
+-- Tells a consumer to store a dead letter if it ends this conversation with an error. Only the caller of a request has a copy,
+-- and it gets the error only while the conversation is open. Returns 1, whereas before version 12 it knew no requests.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[keeps_rejected] @handle uniqueidentifier, @keeps bit OUTPUT
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier, @far_broker uniqueidentifier;
-    SELECT @conversation = conversation_id, @far_broker = TRY_CAST(far_broker_instance AS uniqueidentifier),
-        @initiator = CASE WHEN is_initiator = 1 THEN conversation_handle END
-    FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE conversation_handle = @handle AND state IN ('SO', 'SI', 'CO');
     SET @keeps = 1;
-    IF @conversation IS NULL RETURN;
 
-    -- A dialog from another broker is not the pump's, which saves two scans.
-    IF @initiator IS NULL
-        AND @far_broker <> (SELECT service_broker_guid FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID())
-    BEGIN
-        SET @keeps = 0;
-        RETURN;
-    END;
+    -- The initiator of a dialog from another broker is not here, which saves a scan.
+    DECLARE @conversation uniqueidentifier;
+    SELECT @conversation = conversation_id
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_handle = @handle
+        AND is_initiator = 0
+        AND state = 'CO'
+        AND TRY_CAST(far_broker_instance AS uniqueidentifier)
+            = (SELECT service_broker_guid FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());
+    IF @conversation IS NULL RETURN 1;
 
-    IF @initiator IS NULL
-        SELECT @initiator = conversation_handle
-        FROM sys.conversation_endpoints WITH (NOLOCK)
-        WHERE conversation_id = @conversation AND is_initiator = 1;
-    -- The initiator's side vanishes if it ends WITH CLEANUP. The table is scanned only without it.
-    IF @initiator IS NULL
-        SELECT @initiator = conversation_handle
-        FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
-        WHERE conversation_id = @conversation;
-    SELECT @keeps = COUNT(*)
-    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
-    WHERE conversation_handle = @initiator;
+    -- These marks in the group are for requests.
+    SELECT @keeps = 0
+    FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_id = @conversation
+        AND is_initiator = 1
+        AND CAST(conversation_group_id AS nchar(36)) LIKE N'55B0C0DE-000[1235]-%';
+    RETURN 1;
 END;
 GO
 IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = 'D'
@@ -3961,9 +4092,8 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[announce_end] @handle uniqueidentifier WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @is_shared bit, @is_initiator bit, @conversation uniqueidentifier, @group nchar(36);
-    SELECT @conversation = conversation_id, @is_initiator = is_initiator,
-        @group = CASE WHEN is_initiator = 1 THEN conversation_group_id END
+    DECLARE @is_shared bit, @is_initiator bit, @conversation uniqueidentifier;
+    SELECT @conversation = conversation_id, @is_initiator = is_initiator
     FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_handle = @handle;
     -- No reader has taken an Error message that this end deletes, so the pump must keep its rejection.
@@ -3972,15 +4102,15 @@ BEGIN
     WHERE conversation_handle = @handle;
 
     IF @is_initiator = 0
-        SELECT @handle = conversation_handle, @is_initiator = is_initiator, @group = conversation_group_id
+        SELECT @handle = conversation_handle, @is_initiator = is_initiator
         FROM sys.conversation_endpoints WITH (NOLOCK)
         WHERE conversation_id = @conversation AND is_initiator = 1;
     IF ISNULL(@is_initiator, 0) = 0 RETURN;
 
     -- With the initiator's handle, this searches nothing.
     EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
-    -- That mark in the group is for the dialog of `ssbroker send --lines`.
-    IF @is_shared = 1 OR @group LIKE N'55B0C0DF-%' EXEC [ssbroker_internal].[explain_end] @handle;
+    IF @is_shared = 1 OR EXISTS (SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        EXEC [ssbroker_internal].[explain_end] @handle;
 END;
 GO
 -- For `doctor` and `setup upgrade`: the targets about which something is known, and the pump's dialogs for each pair of services.
@@ -3999,17 +4129,23 @@ BEGIN
         SELECT s.name COLLATE Latin1_General_BIN2
         FROM sys.services AS s WITH (NOLOCK) JOIN sys.service_queues AS q WITH (NOLOCK) ON q.object_id = s.service_queue_id
         WHERE q.activation_procedure IS NOT NULL AND s.service_id IN (SELECT service_id FROM sys.service_contract_usages WITH (NOLOCK))
-    ) AS t (service) WHERE [ssbroker_internal].[is_reserved](t.service) = 0 ORDER BY t.service;
+    ) AS t (service) WHERE t.service <> N'//ssbroker/pump' ORDER BY t.service;
     SELECT from_service, service, SUM(shared) AS shared, SUM(keyed) AS keyed, SUM(separate) AS separate FROM (
         SELECT d.from_service_name, d.to_service_name, 1, CASE WHEN d.lane >= 0 AND d.lane < c.unordered_lane THEN 1 ELSE 0 END, 0
         FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) CROSS JOIN [ssbroker_internal].[codes] AS c WHERE d.lane >= 0 OR d.lane <= c.unkeyed_lane
         UNION ALL
         SELECT from_service_name, to_service_name, 1, CAST(had_keys AS int), 0 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK)
+        WHERE from_service_name <> N''
         UNION ALL
         SELECT TOP (100000) from_service_name, to_service_name, 0, 0, 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
     ) AS used (from_service, service, shared, keyed, separate)
     GROUP BY from_service, service HAVING [ssbroker_internal].[is_reserved](service) = 0;
 END;
+GO
+-- The procedures above no longer call these objects of earlier versions.
+DROP FUNCTION IF EXISTS [ssbroker_internal].[key_problem];
+DROP FUNCTION IF EXISTS [ssbroker_internal].[needs_own_dialog];
+DROP PROCEDURE IF EXISTS [ssbroker_internal].[read_target];
 GO
 -- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
 CREATE OR ALTER PROCEDURE [ssbroker].[send]
@@ -4025,7 +4161,7 @@ CREATE OR ALTER PROCEDURE [ssbroker].[send]
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     SET ROWCOUNT 0;
     -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
     SET CONCAT_NULL_YIELDS_NULL ON;
@@ -4048,7 +4184,8 @@ BEGIN
     END;
 
     SET XACT_ABORT ON;
-    IF @body IS NULL SET @body = ISNULL(CAST(@text AS varbinary(max)), 0x);
+    IF @body IS NULL
+        SET @body = CASE WHEN UNICODE(@text) > 127 THEN [ssbroker_internal].[marked_text](@text, @to) ELSE ISNULL(CAST(@text AS varbinary(max)), 0x) END;
     DECLARE @is_sent bit = 0, @is_new bit = 0, @number bigint, @handle uniqueidentifier;
     BEGIN TRANSACTION;
     IF @after_seconds > 0
@@ -4101,7 +4238,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.schedule')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/17-schedules.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -4669,8 +4806,16 @@ BEGIN
         EXEC [ssbroker_internal].[check_dialog] @handle, @conversation, @is_busy OUTPUT, @target;
     END;
     IF @is_busy = 1 RETURN;
-    SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
-        WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract AND lane = @lane AND is_retired = 0);
+    -- To any other target than a shared one, each run takes a new dialog.
+    IF [ssbroker_internal].[destination_rule](@to, NULL) LIKE 'shared%'
+        SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+            WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract AND lane = @lane AND is_retired = 0);
+    ELSE
+    BEGIN
+        DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[target_problem](@to, NULL, 0), N'%', N'%%');
+        IF @problem IS NOT NULL THROW 50000, @problem, 1;
+        SET @handle = NULL;
+    END;
     IF @handle IS NOT NULL
         SET @handle = (SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
@@ -5221,7 +5366,7 @@ CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     SET ROWCOUNT 0;
     -- The checks rely on concatenating NULL. The caller's setting returns when the procedure ends.
     SET CONCAT_NULL_YIELDS_NULL ON;
@@ -5288,10 +5433,10 @@ BEGIN
             WHEN [ssbroker_internal].[cron_text](@cron) = [ssbroker_internal].[cron_text](@old_cron) THEN 1 ELSE 0 END;
         -- What has become of the earlier runs says nothing about another target.
         DECLARE @keeps_runs bit = IIF(@cron IS NULL, 0, @keeps_target);
-        -- Programs register their recurring schedules at every start, which must not end an operator's pause.
+        -- A program cannot know of an operator's pause, so saving a schedule again keeps it.
         UPDATE s SET to_service_name = @to, contract_name = @contract, message_type_name = @type, order_key = @key, message_body = @body,
             cron = @cron, time_zone = @zone, due = IIF(@keeps_time = 1, due, @due), attempt_at = IIF(@keeps_time = 1, attempt_at, @due),
-            is_paused = IIF(@old_cron IS NULL, is_paused & @keeps_time, is_paused), skipped = IIF(@keeps_runs = 1, skipped, 0),
+            skipped = IIF(@keeps_runs = 1, skipped, 0),
             last_target = IIF(@keeps_runs = 1, last_target, NULL), rejection = IIF(@keeps_runs = 1, rejection, NULL),
             last_error = CASE WHEN 1 = IIF(rejection IS NULL, @keeps_time & @keeps_target, @keeps_runs) THEN last_error END
         FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
@@ -5318,7 +5463,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker_internal.read_watches')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/17-watches.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -6347,7 +6492,7 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_watches] @is_busy bit OUTPUT, @is_polling bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     DECLARE @has_fences bit, @has_steps bit;
     SELECT @is_busy = 0, @is_polling = 0,
         @has_fences = IIF(EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = c.fence_hold), 1, 0),
@@ -6593,7 +6738,7 @@ GO
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.set_jobs')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
 BEGIN
     PRINT N'Skipped sql/12-job-control.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -6759,7 +6904,7 @@ ALTER PROCEDURE [ssbroker].[set_jobs] @queue nvarchar(max), @paused bit = NULL, 
     @keep_seconds int = NULL, @reason nvarchar(max) = NULL AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 011';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     DECLARE @id int = OBJECT_ID(CAST(@queue AS nvarchar(600)), N'SQ'), @name nvarchar(600), @rate_count int, @rate_seconds int;
     -- Unless a queue has that very name, mail stands for dbo.mail_queue.
@@ -6979,7 +7124,6 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'sender', N'ssbroker.is_shared_dialog', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.check_sharing', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.read_rule', N'EXECUTE'),
-    (N'sender', N'ssbroker_internal.read_target', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.adopt_separate', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.count_undelivered', N'EXECUTE'),
     (N'sender', N'ssbroker_internal.count_unsent', N'EXECUTE'),
@@ -7061,7 +7205,7 @@ DECLARE @change_lease nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[ch
 WITH EXECUTE AS ''ssbroker_leases'' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = ''-- ssbroker schema version 011'';
+    DECLARE @schema_version char(30) = ''-- ssbroker schema version 012'';
     DECLARE @queue nvarchar(300), @now datetime2(3) = SYSUTCDATETIME();
     SELECT @queue = queue_name
     FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
@@ -7146,7 +7290,7 @@ IF OBJECT_ID(N'ssbroker.work_items_by_queue') IS NULL OR OBJECT_ID(N'ssbroker.jo
     DROP PROCEDURE IF EXISTS [ssbroker].[change_lease], [ssbroker].[finish_job];
 -- The procedures of a later version stay.
 ELSE IF NOT EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.change_lease')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 011')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
     EXEC sp_executesql N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;
         IF USER_ID(N''ssbroker_leases'') IS NULL CREATE USER [ssbroker_leases] WITHOUT LOGIN;
         IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
