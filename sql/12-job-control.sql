@@ -9,7 +9,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.set_jobs')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 013')
 BEGIN
     PRINT N'Skipped sql/12-job-control.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -175,7 +175,7 @@ ALTER PROCEDURE [ssbroker].[set_jobs] @queue nvarchar(max), @paused bit = NULL, 
     @keep_seconds int = NULL, @reason nvarchar(max) = NULL AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 013';
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     DECLARE @id int = OBJECT_ID(CAST(@queue AS nvarchar(600)), N'SQ'), @name nvarchar(600), @rate_count int, @rate_seconds int;
     -- Unless a queue has that very name, mail stands for dbo.mail_queue.

@@ -13,7 +13,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 012')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 013')
 BEGIN
     PRINT N'Skipped sql/15-pump.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -181,8 +181,8 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[separate_dialogs] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
--- Dialogs that other code has ended, with one example of each kind. Rows are never updated, so that senders cannot wait
--- for each other here.
+-- The latest time at which other code has ended a dialog, for each kind of end. Rows are replaced and never updated, so that
+-- senders cannot wait for each other here.
 IF OBJECT_ID(N'ssbroker_internal.foreign_ends', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[foreign_ends] (
         to_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
@@ -192,6 +192,15 @@ IF OBJECT_ID(N'ssbroker_internal.foreign_ends', N'U') IS NULL
         had_keys bit NOT NULL,
         noted datetime2(3) NOT NULL,
         CONSTRAINT [pk_foreign_ends] PRIMARY KEY (to_service_name, id)
+    );
+GO
+-- The slots of the library whose messages the pump carries at the moment, each on one lane. Such a slot has no dialog, and begins none.
+IF OBJECT_ID(N'ssbroker_internal.handed_slots', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[handed_slots] (
+        slot uniqueidentifier NOT NULL,
+        route binary(32) NOT NULL,
+        lane int NOT NULL,
+        CONSTRAINT [pk_handed_slots] PRIMARY KEY (slot, route)
     );
 GO
 -- The initiators of dialogs whose end says nothing new about their target.
@@ -390,7 +399,7 @@ IF COL_LENGTH(N'ssbroker_internal.held_lanes', N'id') = 4
     ALTER TABLE [ssbroker_internal].[held_lanes] ALTER COLUMN id bigint NOT NULL;
 GO
 -- target_handle is the target's side of a dialog, once the pump has found it. queue_id is the queue that a service had when it was
--- recorded. is_repeat says that the dialog still worked after an earlier end had been noted.
+-- recorded. Only the upgrade to version 13 reads is_repeat.
 IF COL_LENGTH(N'ssbroker_internal.dialogs', N'target_handle') IS NULL
     ALTER TABLE [ssbroker_internal].[dialogs] ADD target_handle uniqueidentifier NULL;
 IF COL_LENGTH(N'ssbroker_internal.separate_dialogs', N'target_handle') IS NULL
@@ -412,6 +421,29 @@ IF COL_LENGTH(N'ssbroker_internal.unread_errors', N'is_kept') IS NULL
     ALTER TABLE [ssbroker_internal].[unread_errors] ADD is_kept bit NULL;
 IF INDEXPROPERTY(OBJECT_ID(N'ssbroker_internal.rejections'), N'ix_rejections_conversation', 'IndexID') IS NULL
     CREATE INDEX [ix_rejections_conversation] ON [ssbroker_internal].[rejections] (conversation_handle);
+GO
+-- The changes of version 13. In version 12, a repeated end cancelled the sharing that an upgrade had kept. It stays cancelled.
+IF EXISTS (
+    SELECT 1 FROM sys.sql_modules
+    WHERE object_id = OBJECT_ID(N'ssbroker_internal.pump')
+        AND TRY_CAST(SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0) + 27, 3) AS int) = 12)
+BEGIN TRY
+    DECLARE @cancelled TABLE (service nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
+    INSERT INTO @cancelled SELECT to_service_name FROM [ssbroker_internal].[foreign_ends] WHERE is_repeat = 1;
+    UPDATE [ssbroker_internal].[targets]
+    SET setting = 'recorded'
+    WHERE setting = 'exempt' AND queue_id IS NOT NULL AND service_name IN (SELECT service FROM @cancelled);
+    DELETE FROM [ssbroker_internal].[targets]
+    WHERE setting IN ('exempt', 'keys') AND service_name IN (SELECT service FROM @cancelled);
+END TRY
+BEGIN CATCH
+    -- A lock timeout would end only its statement, and those targets would be shared again.
+    THROW;
+END CATCH;
+GO
+-- read_at is when a consumer of ssbroker last read the target's queue. It is updated only while the target is separate for now.
+IF COL_LENGTH(N'ssbroker_internal.targets', N'read_at') IS NULL
+    ALTER TABLE [ssbroker_internal].[targets] ADD read_at datetime2(3) NULL;
 GO
 -- Caught errors: keeping an error that reaches no caller. A step can fail several times a second, which would flood the error log.
 
@@ -572,9 +604,6 @@ BEGIN TRY
     UPDATE t SET setting = k.setting FROM @kept AS k JOIN [ssbroker_internal].[targets] AS t ON t.service_name = k.service;
     INSERT INTO [ssbroker_internal].[targets] (service_name, setting)
     SELECT service, setting FROM @kept WHERE service NOT IN (SELECT service_name FROM [ssbroker_internal].[targets]);
-    -- The ends so far have not stopped the keys, so they count as one wave.
-    UPDATE [ssbroker_internal].[foreign_ends] SET is_repeat = 0
-    WHERE is_repeat = 1 AND to_service_name IN (SELECT service FROM @used WHERE is_open = 1);
 
     DECLARE @notice nvarchar(1000);
     DECLARE notices CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
@@ -603,38 +632,53 @@ BEGIN
 END;
 GO
 -- Whether a target is shared, and why. Many hand-written targets end the conversation after each message, which deletes the rest of a
--- shared dialog. So a target is shared only by a setting or a record. The first line that applies decides. It takes no locks, because
--- every sender calls it. @queue is the id of the service's queue, or NULL if this database has no such service.
+-- shared dialog. So a target is shared only by a setting, or if a consumer of ssbroker has read its queue since other code last ended
+-- one of its dialogs. It takes no locks, because every sender calls it. @queue is the id of the service's queue, or NULL if this
+-- database has no such service.
 --
--- Programs read these texts, so they must not change. Three of them need an explanation:
+-- Programs read these texts, so they must not change. Four of them need an explanation:
 --
---   separate for now  The library's keys still share dialogs, because they cannot do without.
+--   separate for now  A consumer of ssbroker has yet to read its queue again.
 --   unknown           It is separate by default.
 --   undecided         It is elsewhere, where the pump could not close separate dialogs. The user has to choose.
+--   separate by end   It is elsewhere, and its reader has shown that it ends them.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[rule_with_queue] (
     @service nvarchar(256), @instance nvarchar(128), @queue int
 ) RETURNS varchar(30) AS
 BEGIN
-    DECLARE @rule varchar(30) = (
-        SELECT CASE
-            WHEN t.setting IN ('shared', 'separate') THEN t.setting + ' by setting'
-            WHEN e.waves = 2 OR e.waves = 1 AND t.setting IS NULL THEN 'separate by end'
-            WHEN t.setting = 'exempt' AND e.waves IS NULL THEN 'shared by upgrade'
-            WHEN t.setting IN ('exempt', 'keys') THEN 'separate for now'
-            WHEN EXISTS (SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue AND activation_procedure IS NOT NULL)
-                THEN 'separate by procedure'
-            -- A deployment can drop a service for a moment.
-            WHEN t.setting = 'recorded' AND e.waves IS NULL AND t.queue_id = ISNULL(@queue, t.queue_id) THEN 'shared by record'
-            -- One wave of ends, or another queue, can mean another reader. But an operator or a deployment causes the same.
-            WHEN t.setting = 'recorded' THEN 'separate for now'
-            END
-        FROM (
-            SELECT MAX(IIF(is_repeat = 1, 2, 1)) FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service
-        ) AS e (waves)
-        LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = @service);
-    IF @rule IS NOT NULL RETURN @rule;
+    DECLARE @setting varchar(10), @recorded_queue int, @read_at datetime2(3), @is_ended bit = 0;
+    SELECT @setting = setting, @recorded_queue = queue_id, @read_at = read_at
+    FROM [ssbroker_internal].[targets] WITH (NOLOCK)
+    WHERE service_name = @service;
+    IF @setting IN ('shared', 'separate') RETURN @setting + ' by setting';
+    IF @setting = 'keys' RETURN 'separate for now';
 
-    RETURN IIF([ssbroker_internal].[is_local](@service, @instance) = 1, 'unknown', 'undecided');
+    -- A reader that is still active ends another dialog within the minute.
+    IF EXISTS (
+        SELECT 1
+        FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK)
+        WHERE to_service_name = @service AND (@read_at IS NULL OR noted > DATEADD(minute, -1, @read_at)))
+        SET @is_ended = 1;
+
+    -- No consumer can report from another database, so nothing could take back an end there.
+    IF @setting = 'exempt'
+    BEGIN
+        IF @is_ended = 0 RETURN 'shared by upgrade';
+        RETURN IIF([ssbroker_internal].[is_local](@service, @instance) = 1, 'separate for now', 'shared by upgrade');
+    END;
+
+    -- A record is about the service of this database. It holds while a deployment drops that service for a moment.
+    IF @setting IS NULL OR @instance IS NOT NULL OR EXISTS (SELECT 1 FROM sys.routes WITH (NOLOCK) WHERE remote_service_name = @service)
+        IF [ssbroker_internal].[is_local](@service, @instance) = 0
+            RETURN IIF(@is_ended = 1 AND @setting IS NULL, 'separate by end', 'undecided');
+
+    RETURN CASE
+        WHEN EXISTS (SELECT 1 FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue AND activation_procedure IS NOT NULL)
+            THEN 'separate by procedure'
+        WHEN @setting IS NULL THEN 'unknown'
+        WHEN @is_ended = 0 AND @recorded_queue = ISNULL(@queue, @recorded_queue) THEN 'shared by record'
+        ELSE 'separate for now'
+        END;
 END;
 GO
 -- The rule for a caller that has not looked up the service.
@@ -694,15 +738,46 @@ BEGIN
     RETURN (SELECT TOP (1) conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0);
 END;
 GO
--- Records that the end of this shared dialog must not make its target separate.
+-- Records that the end of this dialog must not make its target separate: ssbroker has caused it, or it has counted already.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[explain_end] @handle uniqueidentifier AS
 BEGIN
     SET NOCOUNT ON;
-    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] WITH (NOLOCK) WHERE conversation_handle = @handle)
+    -- Under XACT_ABORT ON, even a caught error dooms the transaction.
+    SET XACT_ABORT OFF;
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] WITH (NOLOCK) WHERE conversation_handle = @handle) RETURN;
+    BEGIN TRY
         INSERT INTO [ssbroker_internal].[explained_ends] WITH (ROWLOCK) (conversation_handle, noted) VALUES (@handle, SYSUTCDATETIME());
+    END TRY
+    BEGIN CATCH
+        -- 2627: another session has just recorded it.
+        IF ERROR_NUMBER() <> 2627 THROW;
+    END CATCH;
 END;
 GO
--- Records it if other code has ended this shared dialog, which is over. @is_foreign_error says whether its Error
+-- Stores the time of an end by other code, in place of the previous end of the same kind.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_end] @from nvarchar(256), @to nvarchar(256), @may_have_lost bit, @had_keys bit AS
+BEGIN
+    SET NOCOUNT ON;
+    -- READPAST is an error under SERIALIZABLE. The caller's level returns when the procedure ends.
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME();
+    IF EXISTS (
+        SELECT 1
+        FROM [ssbroker_internal].[foreign_ends] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE to_service_name = @to AND from_service_name = @from AND may_have_lost = @may_have_lost AND had_keys = @had_keys
+            AND noted > DATEADD(second, -5, @now))
+        RETURN;
+
+    -- Senders read without locks, so the new row comes first. They would otherwise find no end for a moment.
+    INSERT INTO [ssbroker_internal].[foreign_ends] WITH (ROWLOCK) (to_service_name, id, from_service_name, may_have_lost, had_keys, noted)
+    VALUES (@to, NEWID(), @from, @may_have_lost, @had_keys, @now);
+    DELETE e
+    FROM [ssbroker_internal].[foreign_ends] AS e WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    WHERE to_service_name = @to AND from_service_name = @from AND may_have_lost = @may_have_lost AND had_keys = @had_keys
+        AND noted < @now;
+END;
+GO
+-- Records it once if other code has ended this shared dialog, which is over. @is_foreign_error says whether its Error
 -- message is an application's or -8462, and is NULL without one. @may_have_lost stays NULL if the end does not count.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_end]
     @handle uniqueidentifier, @conversation uniqueidentifier, @from nvarchar(256), @to nvarchar(256), @is_foreign_error bit,
@@ -712,9 +787,9 @@ BEGIN
     SET NOCOUNT ON;
     SET @may_have_lost = NULL;
     IF @is_foreign_error = 0 OR EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] WITH (NOLOCK) WHERE conversation_handle = @handle) RETURN;
-    DECLARE @state char(2), @sent bigint, @target_state char(2), @arrived bigint, @lifetime datetime,
+    DECLARE @state char(2), @sent bigint, @target_state char(2), @arrived bigint,
         @target uniqueidentifier = [ssbroker_internal].[target_of](@handle, @conversation);
-    SELECT @state = state, @sent = send_sequence, @lifetime = lifetime FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    SELECT @state = state, @sent = send_sequence FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
     -- An EndDialog message has a sequence number too.
     SELECT @target_state = state, @arrived = receive_sequence - CASE WHEN state = 'DI' THEN 1 ELSE 0 END
     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target;
@@ -729,41 +804,26 @@ BEGIN
     SET @sent -= (SELECT COUNT(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle);
     SET @may_have_lost = CASE WHEN ISNULL(@sent, @arrived) <= 1 THEN 0 ELSE 1 END;
 
-    -- Emptying a queue once ends many dialogs, and their senders notice that at different times. So an end is a repeat only if its
-    -- dialog is known to have worked after an earlier end. The default lifetime shows when a dialog of the library was begun.
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @worked datetime2(3), @is_repeat bit;
-    SELECT @worked = used FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
-    IF @worked IS NULL
-        SET @worked = CASE WHEN @lifetime > DATEADD(year, 50, @now) THEN DATEADD(second, -2147483647, @lifetime) ELSE DATEADD(minute, -1, @now) END;
-    SELECT @is_repeat = COUNT(*) FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @to AND noted < @worked;
-
-    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @to AND from_service_name = @from
-        AND may_have_lost = @may_have_lost AND had_keys = @had_keys AND ISNULL(is_repeat, 0) = @is_repeat)
-        INSERT INTO [ssbroker_internal].[foreign_ends] WITH (ROWLOCK) (to_service_name, id, from_service_name, may_have_lost, had_keys, is_repeat, noted)
-        VALUES (@to, NEWID(), @from, @may_have_lost, @had_keys, @is_repeat, @now);
+    EXEC [ssbroker_internal].[note_end] @from, @to, @may_have_lost, @had_keys;
+    -- The dialog stays for as long as it has an unread reply, and must not keep its target separate for that time.
+    EXEC [ssbroker_internal].[explain_end] @handle;
 END;
 GO
--- Learns that a reader has ended this dialog, if it is a separate one. That has cost no message, but a worker that is tried on the
--- queue later must not make the target shared. ssbroker's consumers may end separate dialogs, so a recorded target learns nothing.
---
--- The row has no sending service, which distinguishes it from the end of a shared dialog. It counts as the first wave for a target
--- whose keys an upgrade has kept, and as the second for any other.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_separate] @handle uniqueidentifier AS
+-- Learns that a reader has ended this dialog, if it is a separate one. That has cost no message, but keeps the target separate for as
+-- long as that reader is active. The row has no sending service, which distinguishes it from the end of a shared dialog.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_separate] @handle uniqueidentifier, @has_counted bit = NULL OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    INSERT INTO [ssbroker_internal].[foreign_ends] WITH (ROWLOCK)
-        (to_service_name, id, from_service_name, may_have_lost, had_keys, is_repeat, noted)
-    SELECT s.to_service_name, NEWID(), N'', 0, 0, IIF(t.setting IS NULL, 1, 0), SYSUTCDATETIME()
-    FROM [ssbroker_internal].[separate_dialogs] AS s WITH (NOLOCK)
-    LEFT JOIN [ssbroker_internal].[targets] AS t WITH (NOLOCK) ON t.service_name = s.to_service_name
-    WHERE s.conversation_handle = @handle
-        -- The pump itself ends only quiet dialogs.
-        AND s.quiet_since IS NULL
-        AND ISNULL(t.setting, 'keys') = 'keys'
-        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = s.to_service_name)
+    DECLARE @to nvarchar(256);
+    SELECT @to = to_service_name
+    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+    WHERE conversation_handle = @handle
         AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] WITH (NOLOCK) WHERE conversation_handle = @handle)
         -- An activation procedure keeps the target separate for as long as it exists, and a worker may replace it.
-        AND [ssbroker_internal].[destination_rule](s.to_service_name, s.broker_instance) IN ('unknown', 'separate for now');
+        AND [ssbroker_internal].[destination_rule](to_service_name, broker_instance) IN ('unknown', 'separate for now');
+
+    SET @has_counted = IIF(@to IS NULL, 0, 1);
+    IF @has_counted = 1 EXEC [ssbroker_internal].[note_end] N'', @to, 0, 0;
 END;
 GO
 -- Sending: adding to the log, beginning dialogs and waking the pump. These procedures also run in the transactions of callers.
@@ -1311,7 +1371,7 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[end_initiator] @handle uniqueiden
 BEGIN
     SET NOCOUNT ON;
     DECLARE @state char(2), @service int, @queue nvarchar(600), @has_unread bit, @has_timer bit, @error nvarchar(max),
-        @code int, @reason nvarchar(3000), @is_own_queue bit = 0, @has_pending bit = 0,
+        @code int, @reason nvarchar(3000), @is_own_queue bit = 0, @has_pending bit = 0, @has_counted bit,
         @notices nvarchar(max), @now datetime2(3) = SYSUTCDATETIME();
 
     SELECT @state = state, @service = service_id
@@ -1334,7 +1394,7 @@ BEGIN
         SELECT @code = TRY_CAST([ssbroker_internal].[error_part](@error, N'Code') AS int),
             @reason = [ssbroker_internal].[error_part](@error, N'Description');
     -- In the state CO, the target's side has vanished WITH CLEANUP.
-    IF @state IN ('DI', 'CO') OR @code > 0 EXEC [ssbroker_internal].[learn_from_separate] @handle;
+    IF @state IN ('DI', 'CO') OR @code > 0 EXEC [ssbroker_internal].[learn_from_separate] @handle, @has_counted OUTPUT;
     -- The pump discards the replies to its own service.
     IF @queue = N'[ssbroker_internal].[pump_queue]' SELECT @is_own_queue = 1, @has_unread = 0, @has_timer = 0;
 
@@ -1380,7 +1440,12 @@ BEGIN
     ELSE IF @has_unread = 1 OR @has_timer = 1 SET @is_ended = 0;
     IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL
         EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
-    IF @is_ended = 0 RETURN;
+    IF @is_ended = 0
+    BEGIN
+        -- Each later check would count the same end again.
+        IF @has_counted = 1 EXEC [ssbroker_internal].[explain_end] @handle;
+        RETURN;
+    END;
 
     DECLARE @leaves_error bit = 0;
     IF @has_pending = 0 AND @is_own_queue = 0
@@ -1405,12 +1470,14 @@ END;
 GO
 -- A reader can commit its RECEIVE and reply later. So this sets @is_used to 1 until the dialog has been quiet for ten minutes. They
 -- begin again if @is_used is 1 already, after a message in either direction, and at a timer of our side.
+--
+-- A separate dialog gets a day instead, unless its route has 100 quiet ones. So many show a reader that never ends them.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_quiet] @handle uniqueidentifier, @target uniqueidentifier, @is_used bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @since datetime2(3), @known_count bigint, @is_separate bit = 0,
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @since datetime2(3), @known_count bigint, @is_separate bit = 0, @route binary(32),
         @count bigint = (SELECT send_sequence + receive_sequence FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @target);
-    SELECT @since = quiet_since, @known_count = quiet_count, @is_separate = 1
+    SELECT @since = quiet_since, @known_count = quiet_count, @is_separate = 1, @route = route
     FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
     IF @is_separate = 0
         SELECT @since = quiet_since, @known_count = quiet_count FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
@@ -1420,11 +1487,24 @@ BEGIN
     IF @is_used = 1 AND @since IS NULL AND @known_count IS NOT NULL RETURN;
 
     SET @since = CASE WHEN @is_used = 1 THEN NULL WHEN @count = @known_count THEN ISNULL(@since, @now) ELSE @now END;
-    IF @since <= DATEADD(minute, -10, @now) RETURN;
+    IF @since <= DATEADD(minute, -10, @now)
+    BEGIN
+        IF @is_separate = 0 OR @since <= DATEADD(day, -1, @now) RETURN;
+        DECLARE @quiet int = (
+            SELECT COUNT(*)
+            FROM (
+                SELECT TOP (100) 1
+                FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+                WHERE is_awaited IN (0, 1) AND route = @route AND quiet_since IS NOT NULL
+            ) AS quiet (found));
+        IF @quiet = 100 RETURN;
+    END;
+
     SET @is_used = 1;
-    -- A timer leaves no trace once its message is read, so a quiet dialog is checked every minute.
+    -- A timer leaves no trace once its message is read, so a quiet dialog is checked every minute, and later every ten.
     IF @is_separate = 1
         UPDATE s SET quiet_since = @since, quiet_count = @count, check_at = CASE WHEN @since IS NULL THEN check_at
+            WHEN @since <= DATEADD(minute, -10, @now) THEN DATEADD(minute, 10, @now)
             WHEN @since < DATEADD(minute, -9, @now) THEN DATEADD(minute, 10, @since) ELSE DATEADD(minute, 1, @now) END
         FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
     ELSE
@@ -1482,6 +1562,8 @@ BEGIN
 
     IF @error IS NOT NULL EXEC [ssbroker_internal].[note_rejection] @target, @error;
     IF @notices IS NOT NULL PRINT @notices;
+    -- The pump's own end says nothing about the reader.
+    IF @awaits_quiet = 1 EXEC [ssbroker_internal].[explain_end] @handle;
     END CONVERSATION @target;
     SET @is_ended = 1;
 END;
@@ -1552,10 +1634,7 @@ BEGIN
             IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle)
                 EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT, @awaits_quiet = 1;
             IF @target_ended = 1
-            BEGIN
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle;
-                EXEC [ssbroker_internal].[explain_end] @handle;
-            END;
         END
         ELSE IF @conversation IS NOT NULL
         BEGIN
@@ -2296,6 +2375,76 @@ BEGIN
     SET @plan = IIF(@rule LIKE 'shared%', 'shared', 'separate');
 END;
 GO
+-- Whether a new dialog of this handed slot could overtake none of its messages. Call it in a transaction that has locked the slot's row.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_slot] @slot uniqueidentifier, @route binary(32), @lane int, @is_free bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    SET @is_free = 0;
+    -- A scan without locks could miss a row. The slot's own rows are committed, because its senders lock the caller's row.
+    IF EXISTS (
+        SELECT 1
+        FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE route = @route AND lane = @lane)
+        RETURN;
+
+    DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
+    DECLARE predecessors CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT conversation_handle, conversation_id
+        FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE is_awaited = 1 AND route = @route AND lane = @lane
+        UNION ALL
+        SELECT conversation_handle, conversation_id
+        FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+        WHERE route = @route AND lane = @lane;
+    OPEN predecessors;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM predecessors INTO @handle, @conversation;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        EXEC [ssbroker_internal].[check_received] @handle, @conversation, @is_received OUTPUT;
+        IF @is_received = 0 RETURN;
+    END;
+
+    -- While an earlier dialog of the slot has pending messages, the row tells their repair that later ones have gone ahead.
+    IF EXISTS (
+        SELECT 1
+        FROM sys.transmission_queue AS t WITH (NOLOCK)
+        JOIN sys.conversation_endpoints AS e WITH (NOLOCK) ON e.conversation_handle = t.conversation_handle
+        WHERE e.conversation_group_id = @slot AND e.state IN ('DI', 'ER') AND t.is_conversation_error = 0 AND t.is_end_of_dialog = 0)
+        RETURN;
+    SET @is_free = 1;
+END;
+GO
+-- Gives each handed slot back to the library once its target has received everything on its lane. A sender keeps the slot's row
+-- locked until its message is committed. The pump never sends on a slot's own dialog, so a busy slot returns late.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[return_slots] AS
+BEGIN
+    SET NOCOUNT ON;
+    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[handed_slots] WITH (NOLOCK)) RETURN;
+
+    DECLARE @slot uniqueidentifier, @route binary(32), @lane int, @is_free bit;
+    DECLARE slots CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT slot, route, lane
+        FROM [ssbroker_internal].[handed_slots] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
+    OPEN slots;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM slots INTO @slot, @route, @lane;
+        IF @@FETCH_STATUS <> 0 BREAK;
+
+        BEGIN TRANSACTION;
+        SELECT @is_free = COUNT(*)
+        FROM [ssbroker_internal].[handed_slots] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+        WHERE slot = @slot AND route = @route;
+        IF @is_free = 1 EXEC [ssbroker_internal].[check_slot] @slot, @route, @lane, @is_free OUTPUT;
+        IF @is_free = 1
+            DELETE h
+            FROM [ssbroker_internal].[handed_slots] AS h WITH (ROWLOCK, FORCESEEK)
+            WHERE slot = @slot AND route = @route;
+        COMMIT;
+    END;
+END;
+GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_lane_if_empty] @hold bigint AS
 BEGIN
     SET NOCOUNT ON;
@@ -2616,7 +2765,7 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 013';
     DECLARE @rows [ssbroker_internal].[log_rows];
     DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int, @has_subscribers bit, @has_holds bit;
     -- A scan can skip a row just before its commit, and then take a later row with the same key. So the first scan only chooses the
@@ -2887,7 +3036,7 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @schema_version char(30) = '-- ssbroker schema version 012';
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 013';
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
     SET TEXTSIZE 2147483647;
@@ -2994,6 +3143,7 @@ BEGIN
                 IF @now >= @no_sweep_before
                 BEGIN
                     EXEC [ssbroker_internal].[sweep_dialogs];
+                    EXEC [ssbroker_internal].[return_slots];
                     SET @no_sweep_before
                         = DATEADD(millisecond, 10 * DATEDIFF(millisecond, @now, SYSUTCDATETIME()), @now);
                 END;

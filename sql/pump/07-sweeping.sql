@@ -17,10 +17,7 @@ BEGIN
             IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle)
                 EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT, @awaits_quiet = 1;
             IF @target_ended = 1
-            BEGIN
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle;
-                EXEC [ssbroker_internal].[explain_end] @handle;
-            END;
         END
         ELSE IF @conversation IS NOT NULL
         BEGIN

@@ -87,6 +87,7 @@ pub(super) const ADDED_TABLES: &[(&str, i32)] = &[
     ("table ssbroker_internal.unread_errors", 8),
     ("table ssbroker_internal.delivered_dialogs", 9),
     ("table ssbroker_internal.caught_errors", 11),
+    ("table ssbroker_internal.handed_slots", 13),
 ];
 
 /// The objects that their script creates only where all of these exist. Users may replace the policies with their own.
