@@ -90,6 +90,12 @@ impl Error {
         error
     }
 
+    /// For an error of one of ssbroker's procedures, whose number the server does not define.
+    pub(crate) fn with_kind(mut self, kind: ErrorKind) -> Self {
+        self.inner.kind = kind;
+        self
+    }
+
     pub(crate) fn is_unread_replies(&self) -> bool {
         self.inner.detail == Some(Detail::UnreadReplies)
     }

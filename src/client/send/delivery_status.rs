@@ -180,6 +180,8 @@ pub(crate) struct SeparateStatus {
     pub(crate) last_unsent: i64,
     /// Whether the pending messages were counted only on the dialogs that this login sees.
     pub(crate) is_by_dialog: bool,
+    /// How many of the pending messages wait in the pump's log.
+    pub(crate) with_pump: u64,
 }
 
 /// Counts only the unsent messages after the id `after_unsent`, and may ignore pending ones from before `since`.
@@ -195,14 +197,16 @@ pub(crate) async fn of_destination(
         Error::new(ErrorKind::Protocol, "the server did not return the number of pending messages")
     })?;
     let reason = row.get::<Option<String>>("reason")?.unwrap_or_default();
-    // The pump's procedure counts all messages, and its row lacks this column.
-    let is_by_dialog =
-        row.columns().iter().any(|column| column == "is_by_dialog") && row.get("is_by_dialog")?;
+    // The pump's procedure has the second column, and the statement's own count the first.
+    let has = |name: &str| row.columns().iter().any(|column| column == name);
+    let is_by_dialog = has("is_by_dialog") && row.get("is_by_dialog")?;
+    let with_pump = if has("with_pump") { row.get::<i64>("with_pump")?.unsigned_abs() } else { 0 };
     Ok(SeparateStatus {
         delivery: DeliveryStatus { state: None, pending: read_pending(row)?, reason, may_be_hidden: false },
         unsent: row.get::<i64>("unsent")?.unsigned_abs(),
         last_unsent: row.get("last_unsent")?,
         is_by_dialog,
+        with_pump,
     })
 }
 

@@ -13,11 +13,11 @@ pub(crate) enum TargetRule {
     SharedByUpgrade,
     /// A user has said so with `ssbroker.set_target`.
     SeparateBySetting,
-    /// Other code has ended its dialogs.
+    /// It is outside this database, and other code has ended its dialogs.
     SeparateByEnd,
     /// Its queue has an activation procedure.
     SeparateByProcedure,
-    /// Its reader may have changed.
+    /// No consumer of ssbroker has read its queue since other code ended a dialog, or since the queue was created.
     SeparateForNow,
     /// Nothing is known about its reader.
     #[default]

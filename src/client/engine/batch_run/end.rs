@@ -165,6 +165,7 @@ impl BatchRun<'_> {
                 rule,
                 last_message: wanted.last_message.as_ref(),
                 engine: self.engine,
+                sessions: self.sessions,
                 result: results.get(&conversation).copied(),
             };
             let Some(report) = self.consumer.end(request).await? else {

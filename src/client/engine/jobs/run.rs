@@ -239,7 +239,14 @@ impl Attempt<'_> {
     ) -> Result<bool> {
         let effects = Some(&*self.effects).filter(|_| keeps_effects);
         let schema = self.reader.dispatcher.leases.board().schema;
-        let commit = Commit { engine: self.engine, row: self.row, effects, dead_letter, schema };
+        let commit = Commit {
+            engine: self.engine,
+            sessions: &self.reader.sessions,
+            row: self.row,
+            effects,
+            dead_letter,
+            schema,
+        };
         let committed = Box::pin(commit.run(self.transaction.session().await?)).await;
         match &committed {
             Ok(_) => self.transaction.committed().await,

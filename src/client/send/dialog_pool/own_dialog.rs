@@ -1,6 +1,6 @@
 //! Sending in order on a dialog that belongs to one caller, for as long as the rule for its target allows that.
 //!
-//! The dialog is in no slot. Neither a pool nor the pump repairs or ends it, and its end does not change the rule.
+//! The dialog is in no slot. No pool repairs or ends it, and its end does not change the rule.
 
 use std::sync::Arc;
 

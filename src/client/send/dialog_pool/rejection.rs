@@ -43,9 +43,11 @@ fn cause(rule: Rule) -> &'static str {
         Rule::SeparateBySetting => "ssbroker.set_target has made it separate",
         Rule::SeparateByEnd => "other code has ended its dialogs",
         Rule::SeparateByProcedure => "its queue has an activation procedure",
-        Rule::Shared | Rule::SeparateForNow | Rule::SeparateByDefault => {
-            "no consumer of ssbroker has been recorded as its reader yet"
+        Rule::SeparateWithoutKeys => {
+            "no consumer of ssbroker has read its queue lately, and this login cannot hand keys to the pump before \
+             `ssbroker setup upgrade --yes` has run"
         }
+        Rule::Shared | Rule::SeparateUntilRead => "no consumer of ssbroker has read its queue lately",
     }
 }
 

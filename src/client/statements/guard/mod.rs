@@ -114,6 +114,7 @@ pub(crate) fn end_guarded<'a>(
         ("read_state", read_state),
         ("check_shared", &check_shared),
         ("check_waiting", &check_waiting(waiting_table)),
+        ("note_ends", &note_ends("CAST(@handle AS binary(16))", "1", rule)),
         ("check_and_end", &check_and_end(&queue, &[], rule, pending_are_kept)),
     ]);
 
@@ -150,6 +151,7 @@ pub(crate) fn end_each_guarded(
         ("assumed_state", rule.assumed_state()),
         ("check_shared", &check_shared),
         ("check_waiting", &check_waiting(waiting_table)),
+        ("note_ends", &note_ends("@handles", "@count", rule)),
         ("check_and_end", &check_and_end(&queue.quoted(), &[], rule, false)),
     ]);
     Statement::new(text).bind_length(handles.len()).bind_handles(handles.iter().copied())
@@ -209,6 +211,16 @@ pub(crate) fn explain_denial(queue: &QueueName, handle: ConversationHandle) -> S
     Statement::new(template!("sql/explain_denial.sql").text())
         .bind_handle("@handle", handle)
         .bind_int("@is_watch", is_watch.into())
+}
+
+/// `handles` and `count` are T-SQL expressions.
+fn note_ends(handles: &str, count: &str, rule: &EndRule) -> String {
+    let is_rejected = rule.error().is_some_and(|error| error.code > 0);
+    template!("sql/note_ends.sql").fill(&[
+        ("handles", handles),
+        ("count", count),
+        ("is_rejected", if is_rejected { "1" } else { "0" }),
+    ])
 }
 
 /// Keeps the conversation open if it has a message in this table.

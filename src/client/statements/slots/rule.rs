@@ -11,8 +11,8 @@ pub(crate) const SHARING_FORBIDDEN: i32 = 51_001;
 pub(super) static READ_RULE: &Template = template!(
     "sql/read_rule.sql",
     shared = Rule::Shared as i32,
-    for_now = Rule::SeparateForNow as i32,
-    by_default = Rule::SeparateByDefault as i32,
+    until_read = Rule::SeparateUntilRead as i32,
+    without_keys = Rule::SeparateWithoutKeys as i32,
     by_procedure = Rule::SeparateByProcedure as i32,
     by_end = Rule::SeparateByEnd as i32,
     by_setting = Rule::SeparateBySetting as i32,
@@ -20,18 +20,19 @@ pub(super) static READ_RULE: &Template = template!(
     without_pump = Rule::WithoutPump as i32,
 );
 
-/// What the database says about a target. Each variant is one bit, so that a request can check a set of them.
+/// What a sender has to know of a target's [`TargetRule`](crate::client::values::TargetRule). Each variant is one bit, so
+/// that a request can check a set of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Rule {
     /// Its reader keeps dialogs open. Before a pool has read the rule, it assumes this only in a request that checks it.
     #[default]
     Shared = 1,
-    /// Its reader may have changed. An operator or a deployment gives the same signs, so keys still share dialogs.
-    SeparateForNow = 2,
-    /// Nothing is known about its reader.
-    SeparateByDefault = 4,
+    /// No consumer of ssbroker has read its queue, or none has since other code ended a dialog. The pump carries its keys.
+    SeparateUntilRead = 2,
+    /// The same, but this login cannot hand keys to the pump.
+    SeparateWithoutKeys = 4,
     SeparateByProcedure = 8,
-    /// Other code has ended its dialogs.
+    /// It is outside this database, and other code has ended its dialogs.
     SeparateByEnd = 16,
     /// A user has said so with `ssbroker.set_target`.
     SeparateBySetting = 32,
@@ -44,8 +45,8 @@ pub(crate) enum Rule {
 impl Rule {
     const ALL: [Self; 8] = [
         Self::Shared,
-        Self::SeparateForNow,
-        Self::SeparateByDefault,
+        Self::SeparateUntilRead,
+        Self::SeparateWithoutKeys,
         Self::SeparateByProcedure,
         Self::SeparateByEnd,
         Self::SeparateBySetting,

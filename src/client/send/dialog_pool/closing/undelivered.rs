@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::send::DeliveryStatus;
+use crate::client::send::delivery_status::SeparateStatus;
 use crate::client::send::dialog_pool::state::MovedMessages;
 use crate::client::values::counted;
 
@@ -16,6 +17,8 @@ pub(crate) const SEE_PENDING: &str = "create ssbroker.count_pending with sql/07-
 pub(crate) struct Undelivered {
     /// In the transmission queue, and may still be delivered or sent again.
     waiting: u64,
+    /// In the pump's log, and not only waiting for the target to receive an earlier one.
+    with_pump: u64,
     /// Dialogs with waiting messages that this login cannot count.
     hidden: u64,
     /// Dialogs of which this login cannot see whether anything waits.
@@ -42,19 +45,29 @@ impl Undelivered {
         self.reason = status.reason;
     }
 
+    /// Adds the pending messages of a whole destination.
+    pub(crate) fn add_destination(&mut self, SeparateStatus { mut delivery, with_pump, .. }: SeparateStatus) {
+        if with_pump > 0 {
+            self.with_pump += with_pump;
+            self.reason.clone_from(&delivery.reason);
+        }
+        delivery.pending = delivery.pending.map(|pending| pending.saturating_sub(with_pump));
+        self.add(delivery, false);
+    }
+
     /// Whether waiting can help.
     pub(crate) fn may_arrive(&self) -> bool {
-        self.waiting + self.hidden > 0
+        self.waiting + self.with_pump + self.hidden > 0
     }
 
     /// Whether the dialogs that were added are known to have no pending messages.
     pub(crate) fn has_none_pending(&self) -> bool {
-        self.waiting + self.hidden + self.unknown + self.stuck == 0
+        self.waiting + self.with_pump + self.hidden + self.unknown + self.stuck == 0
     }
 
     /// An error with the counts, unless everything was delivered.
     pub(crate) fn into_result(self, timeout: Duration) -> Result<()> {
-        let Self { waiting, hidden, stuck, .. } = self;
+        let Self { waiting, with_pump, hidden, stuck, .. } = self;
         let MovedMessages { known: unsent, possible } = self.unsent;
 
         let reason = if self.reason.is_empty() { String::new() } else { format!(" ({})", self.reason) };
@@ -68,6 +81,13 @@ impl Undelivered {
 
         let parts = [
             (waiting, format!("{} {are} {still_waiting}", counted(waiting, "message"))),
+            (
+                with_pump,
+                format!(
+                    "the pump has not sent {} after {timeout:?}{reason}; see `ssbroker doctor`",
+                    counted(with_pump, "message")
+                ),
+            ),
             (hidden, format!("messages of {} are {still_waiting}", counted(hidden, "dialog"))),
             (unsent, format!("{}; see `ssbroker unsent list`", moved(unsent))),
             (

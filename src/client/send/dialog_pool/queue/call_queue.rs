@@ -18,7 +18,7 @@ use crate::client::runtime::{Continuation, Instant, random_below};
 use crate::client::send::dialog_pool::destination::{Destination, Route};
 use crate::client::send::dialog_pool::pool::{Pool, held};
 use crate::client::send::dialog_pool::slots::slot_of_key;
-use crate::client::values::OutgoingMessage;
+use crate::client::values::{ConversationHandle, OutgoingMessage};
 
 /// Controls the task in which a send continues.
 pub(crate) type SendContinuation = Continuation<Result<Vec<SendOutcome>>>;
@@ -81,7 +81,7 @@ impl Caller {
 #[derive(Debug)]
 pub(crate) enum Admission {
     /// Its message was part of a shared request.
-    Shared(SendOutcome),
+    Shared(SendOutcome, Option<ConversationHandle>),
     /// It sends by itself.
     Turn(Turn),
     /// The rule for the target has changed, so it belongs in the other queue.

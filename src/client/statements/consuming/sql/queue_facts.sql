@@ -1,11 +1,12 @@
 -- What a consumer of the queue @queue reads at startup. detects_poison is NULL if this login cannot see the queue.
 --
 -- @records: 1 to record the queue's services as shared, if this login may. record_error says why that has failed.
-DECLARE @record_error nvarchar(4000);
+-- awaits_reading is 1 if one of them stays separate until the consumer reports that it has read the queue.
+DECLARE @record_error nvarchar(4000), @awaits_reading int = 0;
 IF @records = 1 AND OBJECT_ID(N'ssbroker_internal.record_reader') IS NOT NULL
     AND HAS_PERMS_BY_NAME(N'ssbroker_internal.record_reader', N'OBJECT', N'EXECUTE') = 1
 BEGIN TRY
-    EXEC [ssbroker_internal].[record_reader] @queue;
+    EXEC @awaits_reading = [ssbroker_internal].[record_reader] @queue;
 END TRY
 BEGIN CATCH
     -- 2627: another replica has just recorded them.
@@ -28,5 +29,6 @@ SELECT
         THEN 1 ELSE 0
     END AS may_count,
     @record_error AS record_error,
+    @awaits_reading AS awaits_reading,
     -- sql/is_outdated.sql in the parent folder
     $(is_outdated) AS is_outdated;

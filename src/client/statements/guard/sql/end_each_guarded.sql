@@ -10,6 +10,8 @@ $(declare_shared)
 DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint, @are_all_ended bit = 1;
 -- check_all_shared.sql, or nothing without check_next_shared.sql
 $(check_all_shared)
+-- note_ends.sql
+$(note_ends)
 
 -- An empty transmission queue, which is the usual case, saves a count for each conversation. It also saves reading their
 -- states, unless an Error message may wait as a job or a retry.

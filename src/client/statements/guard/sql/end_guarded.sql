@@ -27,6 +27,8 @@ $(check_shared)
 $(check_waiting)
 IF @outcome = 'active'
 BEGIN
+    -- note_ends.sql
+    $(note_ends)
     -- check_and_end.sql or check_and_end_with_error.sql
     $(check_and_end)
 END;
