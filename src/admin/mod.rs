@@ -14,6 +14,7 @@ pub(crate) mod leases;
 mod notification_queue;
 pub(crate) mod queue_snapshot;
 pub(crate) mod queues;
+pub(crate) mod readers;
 pub(crate) mod repairs;
 pub(crate) mod search;
 mod selected;

@@ -4,7 +4,7 @@
 
 use crate::client::CREATE_TABLES;
 
-/// Accompanies every advice to requeue, because ssbroker cannot know how a queue is read.
+/// Accompanies an advice to requeue, where it is not known how the queue is read.
 pub(crate) const REQUEUE_FOR_PLAIN_READERS: &str = "A program that runs RECEIVE itself gets a dead letter only if you \
     requeue it with `ssbroker dlq requeue NUMBER --from SERVICE`, which sends it from that service.";
 

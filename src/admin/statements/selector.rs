@@ -34,7 +34,11 @@ pub(crate) struct Selector {
 
 impl Selector {
     pub(crate) fn of_id(id: i64) -> Self {
-        Self { ids: Some(vec![id]), ..Self::default() }
+        Self::of_ids(&[id])
+    }
+
+    pub(crate) fn of_ids(ids: &[i64]) -> Self {
+        Self { ids: Some(ids.to_vec()), ..Self::default() }
     }
 
     /// Narrows a selection of dead letters to those that are neither cancelled nor requeued.

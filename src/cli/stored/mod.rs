@@ -10,7 +10,7 @@ mod shown;
 mod unsent;
 
 #[cfg(feature = "console")]
-pub(super) use {change_many::Change, unsent::Resender};
+pub(super) use {change_many::Change, dead_letters::will_be_read, unsent::Resender};
 
 pub(super) use dead_letters::{Command as DeadLetterCommand, run as dead_letters};
 pub(super) use drain::{DrainArguments, drain};

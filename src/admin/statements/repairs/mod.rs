@@ -76,6 +76,13 @@ pub(crate) fn list(table: StoredTable, selector: &Selector, start: Start, limit:
     selector.apply(&place, query).bind_limit(limit).bind("@last", "bigint", bigint(last))
 }
 
+/// What is known about the readers of the selected dead letters. `sql/readers.sql` describes the rows.
+pub(crate) fn readers(selector: &Selector) -> Statement<'static> {
+    let query =
+        |selected: &str| Statement::look(template!("sql/readers.sql").fill(&[("selected", selected)]));
+    selector.apply(&Place::DeadLetters, query)
+}
+
 /// The `id` and the `start` of the body of these rows. There must be at least one.
 pub(crate) fn previews(table: StoredTable, ids: &[i64]) -> Statement<'static> {
     let names: Vec<String> = (0..ids.len()).map(|index| format!("@i{index}")).collect();
@@ -198,6 +205,7 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
     };
     let others = [
         change_rows(&[1], RowChange::RequeueOnce),
+        readers(&Selector::default()),
         count_retries(),
         count_requeued(),
         change_rows(&[1], RowChange::OfRetry(JobChange::Run)),

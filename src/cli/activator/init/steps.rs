@@ -164,9 +164,10 @@ impl Plan<'_> {
 
         let names = JobNames::of(self.name);
         let send = |options| shell_command("send", &[&names.client, &names.service, body], options);
-        // A key needs a shared dialog, which a reader outside ssbroker may end.
-        if has_pump && !self.handler.has_own_receive() {
-            return format!("Send a message from another terminal:\n  {}", send("--key 1"));
+        if has_pump {
+            // A key is quick only on a shared dialog, which a reader outside ssbroker may end.
+            let options = if self.handler.has_own_receive() { "" } else { "--key 1" };
+            return format!("Send a message from another terminal:\n  {}", send(options));
         }
         format!(
             "Send a message from another terminal (afterwards, end the conversation that it prints with `ssbroker end CONVERSATION`):\n  {}",

@@ -4,6 +4,7 @@ use axum::body::Bytes;
 use axum::response::{IntoResponse, Redirect, Response};
 
 use super::{Outcome, Tally, Task, incomplete, start};
+use crate::admin::Selector;
 use crate::admin::repairs::RowChange;
 use crate::cli::console::body;
 use crate::cli::console::ids::Ids;
@@ -11,7 +12,7 @@ use crate::cli::console::pages::stored_message::{self, Draft};
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::exit::CliError;
-use crate::cli::stored::{Change, Resender};
+use crate::cli::stored::{Change, Resender, will_be_read};
 use crate::client::Body;
 
 const WHY_LEFT: &str = "another session has requeued or deleted them";
@@ -40,6 +41,7 @@ pub(in crate::cli::console) async fn change(visit: Visit, store: Store, form: By
 async fn requeue(task: &Task, store: Store, ids: &Ids) -> Outcome {
     let mut tally = Tally::of(ids.len());
     if store == Store::DeadLetters {
+        will_be_read(task.broker(), &Selector::of_ids(ids.as_slice())).await?;
         tally.change_each(task, ids, Change::Rows(task.broker(), RowChange::RequeueOnce)).await;
         return tally.outcome(store.noun(), |messages| format!("Requeued {messages}"), WHY_LEFT);
     }

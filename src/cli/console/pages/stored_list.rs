@@ -11,11 +11,13 @@ use super::parts::{
 };
 use super::problem::sentence;
 use super::{frame, missing, queue};
+use crate::admin::Selector;
 use crate::cli::console::ids::{Ids, MAX_IDS};
 use crate::cli::console::observation::rows_in;
 use crate::cli::console::stored::{Cause, Filter, Found, Group, Previews, Store, Stored, groups};
 use crate::cli::console::visit::Visit;
 use crate::cli::exit::CliError;
+use crate::cli::stored::will_be_read;
 use crate::client::{Error, counted};
 use crate::diagnosis::recipes::{REQUEUE_FOR_PLAIN_READERS, TAKE_BACK_A_REQUEUE};
 
@@ -195,6 +197,8 @@ struct Counted {
     without_queue: usize,
     /// The cancelled jobs that are left out, because they were not selected by their ids or their cause.
     cancelled: usize,
+    /// Whether they are to be requeued, and it is not known that a consumer will read them.
+    may_stay_unread: bool,
 }
 
 /// Counts the messages that a change would affect, and asks for confirmation. The form carries their ids, so no other
@@ -212,26 +216,28 @@ pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Resp
 
     let is_requeue = action == "requeue" && store == Store::DeadLetters;
     let counted_now = visit.read(count(&visit, store, is_requeue)).await;
-    let question = parts::confirming(&counted_now, |Counted { found, previews, without_queue, .. }| {
-        let request = format!("{verb} {}", counted(number(found.messages.len()), store.noun()));
-        let ids: Ids = found.messages.iter().map(|message| message.id).collect();
-        let details = html! {
-            p {
-                (consequence)
-                @if found.continues_before.is_some() { " These are the newest " (number(MAX_IDS)) ", and the others need another round." }
-                @if *without_queue > 0 { " It leaves out " (counted(number(without_queue), store.noun())) " whose queue does not exist." }
-            }
-            (sentence(is_requeue.then_some(REQUEUE_FOR_PLAIN_READERS)))
-            (sentence(is_requeue.then_some(TAKE_BACK_A_REQUEUE)))
-            (sample(&visit, store, &found.messages, previews))
-            (hidden_fields(&[("id", ids.to_string())]))
-        };
-        let button =
-            html! { button.primary.danger[action == "delete"] name="action" value=(action) { (request) } };
-        let target = visit.to(&format!("{}/change", store.path()));
-        let back = visit.to(store.path());
-        (!ids.is_empty()).then(|| parts::confirmation(&request, &details, &button, target, back))
-    });
+    let question = parts::confirming(
+        &counted_now,
+        |Counted { found, previews, without_queue, may_stay_unread, .. }| {
+            let request = format!("{verb} {}", counted(number(found.messages.len()), store.noun()));
+            let ids: Ids = found.messages.iter().map(|message| message.id).collect();
+            let details = html! {
+                p {
+                    (consequence)
+                    @if found.continues_before.is_some() { " These are the newest " (number(MAX_IDS)) ", and the others need another round." }
+                    @if *without_queue > 0 { " It leaves out " (counted(number(without_queue), store.noun())) " whose queue does not exist." }
+                }
+                (sentence(may_stay_unread.then_some(REQUEUE_FOR_PLAIN_READERS)))
+                (sentence(may_stay_unread.then_some(TAKE_BACK_A_REQUEUE)))
+                (sample(&visit, store, &found.messages, previews))
+                (hidden_fields(&[("id", ids.to_string())]))
+            };
+            let button = html! { button.primary.danger[action == "delete"] name="action" value=(action) { (request) } };
+            let target = visit.to(&format!("{}/change", store.path()));
+            let back = visit.to(store.path());
+            (!ids.is_empty()).then(|| parts::confirmation(&request, &details, &button, target, back))
+        },
+    );
 
     let content = html! {
         @if let Some(count) = counted_now.as_ref().ok().map(|it| it.cancelled).filter(|count| *count > 0) {
@@ -265,9 +271,18 @@ async fn count(visit: &Visit, store: Store, is_requeue: bool) -> Result<Counted,
             "The queue of these dead letters does not exist, so no consumer would take them.",
         ));
     }
+
+    let ids = Vec::from_iter(found.messages.iter().map(|message| message.id));
+    let may_stay_unread = is_requeue && !will_be_read(visit.broker(), &Selector::of_ids(&ids)).await?;
     let previews =
         store.previews(visit.broker(), &found.messages[..found.messages.len().min(SAMPLE)]).await?;
-    Ok(Counted { without_queue: matches - found.messages.len(), cancelled: all - matches, found, previews })
+    Ok(Counted {
+        without_queue: matches - found.messages.len(),
+        cancelled: all - matches,
+        may_stay_unread,
+        found,
+        previews,
+    })
 }
 
 /// Summarizes the messages: their reasons, grouped, and the newest few.

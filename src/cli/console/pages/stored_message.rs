@@ -7,9 +7,11 @@ use maud::{Markup, html};
 use super::parts::{attachment, error_card, id_or_dash, loaded, message_body, moment, properties};
 use super::problem::sentence;
 use super::{frame, missing, queue};
+use crate::admin::Selector;
 use crate::cli::console::body;
 use crate::cli::console::stored::{Store, Stored, job_ids};
 use crate::cli::console::visit::Visit;
+use crate::cli::stored::will_be_read;
 use crate::client::Body;
 use crate::diagnosis::recipes::{REQUEUE_FOR_PLAIN_READERS, TAKE_BACK_A_REQUEUE};
 
@@ -51,6 +53,9 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
         .await;
     let job_id = loaded(&jobs, |jobs| html! { (id_or_dash(jobs.get(&id))) });
 
+    let may_stay_unread = store == Store::DeadLetters
+        && visit.read(will_be_read(visit.broker(), &Selector::of_id(id))).await != Ok(true);
+
     let title = format!("{} {id}", store.either("Dead letter", "Unsent message"));
     let content = message.as_ref().ok().and_then(|message| message.body.clone()).unwrap_or_default();
     let can_change = visit.can_change() && message.as_ref().is_ok_and(|message| !message.is_requeued);
@@ -67,8 +72,8 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
                 p.notice { "This message is requeued, and waits for a consumer among the " a href=(visit.to("/retries")) { "retries" } "." }
             }
             (details(visit, store, message, &job_id))
-            (sentence((store == Store::DeadLetters).then_some(REQUEUE_FOR_PLAIN_READERS)))
-            (sentence((store == Store::DeadLetters).then_some(TAKE_BACK_A_REQUEUE)))
+            (sentence(may_stay_unread.then_some(REQUEUE_FOR_PLAIN_READERS)))
+            (sentence(may_stay_unread.then_some(TAKE_BACK_A_REQUEUE)))
             h2 { "Body" }
             div.card { (message_body(&content, BODY_LIMIT, &address(visit, store, "body", id))) }
         }))

@@ -1,6 +1,7 @@
 //! The list of checks. Each uses the library or a command as a user would, and returns what it has seen.
 
 pub(super) mod activator;
+mod clean_ups;
 mod column_types;
 mod commands;
 mod consumers;
@@ -147,6 +148,10 @@ fn of_programs() -> Vec<Check> {
         shared("send-end-of-stream", Sending, |it| Box::pin(pools::end_of_stream(it))),
         shared("send-rejected", Sending, |it| Box::pin(pools::rejected(it))),
         shared("send-ending-target", Sending, |it| Box::pin(pools::ending_target(it))),
+        of_areas("send-through-pump", &[Sending, Procedure], &Setup::SHARED, |it| {
+            Box::pin(clean_ups::key_through_pump(it))
+        }),
+        shared("send-close-as-other-user", Sending, |it| Box::pin(clean_ups::other_user_closes(it))),
         of_areas("restricted-users", Area::LIBRARY, &Setup::SHARED, |it| {
             Box::pin(topologies::restricted_users(it))
         }),
@@ -196,6 +201,7 @@ fn of_database_objects() -> Vec<Check> {
         of_areas("queue-name", &[Sending, Procedure, Commands], &Setup::SHARED, |it| {
             Box::pin(job_names::work_everywhere(it))
         }),
+        shared("role-public", Roles, |it| Box::pin(clean_ups::public_procedures(it))),
         shared("role-sender", Roles, |it| Box::pin(roles::sender(it))),
         shared("role-consumer", Roles, |it| Box::pin(roles::consumer(it))),
         shared("role-monitor", Roles, |it| Box::pin(roles::monitor(it))),

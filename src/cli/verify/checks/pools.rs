@@ -142,7 +142,7 @@ pub(super) async fn ending_target(scratch: &Scratch) -> Outcome<String> {
     scratch.wait_for(MESSAGES_AND_DIALOGS, "2 2").await?;
     sender.flush().await?;
     let reader = scratch.broker.admin().reader_of_service(&scratch.name("b_#")).await?;
-    same("the rule for the target", &reader.rule, &Rule::SeparateForNow)?;
+    same("the rule for the target", &reader.rule, &Rule::SeparateUntilRead)?;
 
     let destination = Destination::new(scratch.name("a_#"), scratch.name("b_#"))?;
     let twice = vec![(Uuid::new_v4(), message("fourth")?); 2];
