@@ -28,14 +28,31 @@ async fn ship_all_keys(delivery: Delivery, shipments: Sender) -> HandlerResult {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_transaction_with_an_insert_and_fifty_keys_takes_four_requests() {
+async fn a_transaction_with_an_insert_and_fifty_keys_takes_three_requests() {
     let shop = Shop::start(&[]).await;
     let sender = shop.admin.sender("web", "orders");
     commit_keys(&shop.admin, &sender, "first").await.unwrap();
     let before = shop.admin.requests_sent();
     commit_keys(&shop.admin, &sender, "second").await.unwrap();
-    assert_eq!(shop.admin.requests_sent() - before, 4);
+    assert_eq!(shop.admin.requests_sent() - before, 3);
     assert_eq!((shop.count("Done").await, shop.count("Orders").await), (2, 2 * KEYS));
+}
+
+/// Without a statement of the user, no reset follows the commit.
+#[tokio::test(start_paused = true)]
+async fn a_commit_leaves_its_connection_without_a_transaction_or_a_setting() {
+    let shop = Shop::start(&[]).await;
+    let sender = shop.admin.sender("web", "orders");
+    let state = "SELECT @@TRANCOUNT + (@@OPTIONS & 2) AS left_over";
+    for _ in 0..3 {
+        let mut tx = shop.admin.begin().await.unwrap();
+        tx.send(&sender, "DEFAULT", "order").await.unwrap();
+        tx.commit().await.unwrap();
+
+        assert_eq!(shop.count("sys.dm_exec_sessions WHERE open_transaction_count > 0").await, 0);
+        let results = shop.admin.execute(state, &[]).await.unwrap();
+        assert_eq!(results.first_row().unwrap().get::<i32>("left_over").unwrap(), 0);
+    }
 }
 
 /// The frozen replica begins the dialogs, so this covers every request of a first commit.

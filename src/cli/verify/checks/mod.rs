@@ -140,6 +140,7 @@ fn of_programs() -> Vec<Check> {
         shared("send-keyed", Sending, |it| Box::pin(sending::keyed(it))),
         shared("send-delayed", Sending, |it| Box::pin(sending::delayed(it))),
         shared("send-in-transaction", Sending, |it| Box::pin(sending::in_transaction(it))),
+        shared("send-commit-in-call", Sending, |it| Box::pin(sending::commit_in_call(it))),
         shared("send-direct-and-driver", Sending, |it| Box::pin(sending::direct_and_driver(it))),
         shared("send-shared-dialogs", Sending, |it| Box::pin(topologies::shared_dialogs(it))),
         shared("send-batches", Sending, |it| Box::pin(pools::batches(it))),

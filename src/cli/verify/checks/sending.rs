@@ -64,6 +64,18 @@ pub(super) async fn in_transaction(scratch: &Scratch) -> Outcome<String> {
     Ok("a row and its message commit or roll back together".to_owned())
 }
 
+/// The library ends a transaction inside `sp_executesql`, and sets IMPLICIT_TRANSACTIONS there to prevent error 266.
+pub(super) async fn commit_in_call(scratch: &Scratch) -> Outcome<String> {
+    let session = scratch.session().await?;
+    session.run("BEGIN TRANSACTION;").await?;
+    let commit = "EXEC sp_executesql N'COMMIT TRANSACTION; SELECT 1; SET IMPLICIT_TRANSACTIONS ON;';";
+    let outcome = session.attempt(commit).await?;
+    session.expect("SELECT @@TRANCOUNT, @@OPTIONS & 2;", "0 0").await?;
+
+    same("the response to the commit", &outcome.as_str(), &"1")?;
+    Ok("a commit inside sp_executesql raises no error, and leaves no transaction and no setting".to_owned())
+}
+
 /// The library encodes its own requests, and can leave that to the driver.
 pub(super) async fn direct_and_driver(scratch: &Scratch) -> Outcome<String> {
     let direct = scratch.connect(|options| options.with_direct_requests(true)).await?;
