@@ -24,14 +24,7 @@ impl Change<'_> {
         let Some(&first) = ids.first() else { return Ok(Vec::new()) };
         match self {
             Self::Rows(broker, change) => broker.admin().change_next_rows(ids, change).await,
-            Self::SendFrom(broker, from) => {
-                let letters = broker.dead_letters();
-                let exists = letters.get(first).await?.is_some();
-                if exists {
-                    letters.resurrect(first, from).await?;
-                }
-                Ok(vec![exists])
-            }
+            Self::SendFrom(broker, from) => broker.admin().send_next_letters(ids, from).await,
             Self::Resend(resender) => Ok(vec![resender.send(first).await?]),
         }
     }

@@ -85,13 +85,24 @@ pub(crate) fn readers(selector: &Selector) -> Statement<'static> {
 
 /// The `id` and the `start` of the body of these rows. There must be at least one.
 pub(crate) fn previews(table: StoredTable, ids: &[i64]) -> Statement<'static> {
+    look_at_ids(ids, |list| {
+        format!(
+            "SELECT m.id, SUBSTRING(m.message_body, 1, {PREVIEW_BYTES}) AS start FROM (VALUES ({list})) AS wanted (id) \
+             JOIN {} AS m WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) ON m.id = wanted.id;",
+            table.place().name()
+        )
+    })
+}
+
+/// Those of these dead letters whose bodies must be checked before [`send_again`].
+pub(crate) fn validated_letters(ids: &[i64]) -> Statement<'static> {
+    look_at_ids(ids, |list| template!("sql/validated_letters.sql").fill(&[("ids", list)]))
+}
+
+/// A read with a parameter for each id. `text` gets them as the rows of a VALUES list, without the outer parentheses.
+fn look_at_ids(ids: &[i64], text: impl FnOnce(&str) -> String) -> Statement<'static> {
     let names: Vec<String> = (0..ids.len()).map(|index| format!("@i{index}")).collect();
-    let statement = Statement::look(format!(
-        "SELECT m.id, SUBSTRING(m.message_body, 1, {PREVIEW_BYTES}) AS start FROM (VALUES ({})) AS wanted (id) JOIN \
-         {} AS m WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) ON m.id = wanted.id;",
-        names.join("), ("),
-        table.place().name()
-    ));
+    let statement = Statement::look(text(&names.join("), (")));
     names
         .into_iter()
         .zip(ids)
@@ -152,9 +163,21 @@ pub(crate) fn change_rows(ids: &[i64], change: RowChange) -> Statement<'static> 
         RowChange::OfRetry(change) => format!("{} {COUNT_CHANGED}", change_retry(change)),
         RowChange::OfRequeued(change) => format!("{} {COUNT_CHANGED}", change_requeued(change)),
     };
-    Statement::new(template!("sql/change_rows.sql").fill(&[("change", &step)]))
+    for_each_row(ids, &step, change == RowChange::RequeueUntilMissing)
+}
+
+/// Sends dead letters again from the service `from`, until one is missing. It returns the row of [`change_rows`].
+/// `checked` has a hash for each id, as `sql/send_again.sql` describes.
+pub(crate) fn send_again<'a>(ids: &[i64], from: &'a str, checked: Vec<u8>) -> Statement<'a> {
+    for_each_row(ids, template!("sql/send_again.sql").text(), true)
+        .bind("@from", "nvarchar(256)", Argument::Text(from))
+        .bind_binary("@checked", checked)
+}
+
+fn for_each_row<'a>(ids: &[i64], step: &str, stops_at_unchanged: bool) -> Statement<'a> {
+    Statement::new(template!("sql/change_rows.sql").fill(&[("change", step)]))
         .bind_ids(ids)
-        .bind_int("@stops_at_unchanged", i32::from(change == RowChange::RequeueUntilMissing))
+        .bind_int("@stops_at_unchanged", i32::from(stops_at_unchanged))
 }
 
 /// The procedure that deletes in a database with watches leaves no `@@ROWCOUNT`, so this locks and counts the row first.
@@ -206,6 +229,8 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
     let others = [
         change_rows(&[1], RowChange::RequeueOnce),
         readers(&Selector::default()),
+        validated_letters(&[1, 2]),
+        send_again(&[1], "//shop/web", vec![0; 32]),
         count_retries(),
         count_requeued(),
         change_rows(&[1], RowChange::OfRetry(JobChange::Run)),
