@@ -28,6 +28,12 @@ impl Log {
         Self::new("info", false)
     }
 
+    /// Also has the library's lines at the level `debug`.
+    #[allow(dead_code, reason = "only one of the two test programs uses it")]
+    pub(crate) fn with_debug() -> Self {
+        Self::new("info,ssbroker=debug", false)
+    }
+
     /// Leaves out the driver's lines, of which a long run has many. With `prints`, the test also prints each line.
     pub(crate) fn without_driver(prints: bool) -> Self {
         Self::new("info,tiberius=off", prints)

@@ -7,6 +7,7 @@
 //! 2. The messages of one replica and key are handled in order.
 //! 3. No send of a healthy replica fails, or takes longer than [`PROMPTLY`].
 
+mod clean_ups;
 mod separate;
 
 use std::collections::BTreeMap;

@@ -20,7 +20,7 @@ use crate::delivery::runtime::on_virtual_time;
 use crate::delivery::seeds::Selection;
 use crate::support::{Embedded, eventually};
 
-/// A way that needs a shared dialog fails while the target is separate. `key1` and `key2` are keys of the procedure.
+/// A way that needs an order fails while the target is set to `separate`. `key1` and `key2` are keys of the procedure.
 const WAYS: [&str; 16] = [
     "sender",
     "sender",
@@ -186,7 +186,7 @@ async fn play(seed: u64, server: Embedded) {
         assert_eq!(done.iter().filter(|it| *it == body).count(), 1, "{body}");
     }
     let mut latest = BTreeMap::new();
-    for body in done.iter().filter(|body| body.starts_with("key")) {
+    for body in done.iter().filter(|body| body.starts_with("key") || (ends && body.starts_with("ordered"))) {
         let (stream, number) = body.rsplit_once(' ').unwrap();
         assert!(latest.insert(stream, number) < Some(number), "{body} is out of order");
     }

@@ -66,11 +66,10 @@ impl Shop {
         let broker = Broker::connect(&connection).await.unwrap();
         let sender = broker.sender("//orders/client", "//orders/service");
 
-        let orders = sender.clone();
         self.tasks.spawn(async move {
             tokio::select! {
                 biased;
-                stopped = example::record_errors(&broker, &orders) => panic!("{stopped:?}"),
+                stopped = example::record_errors(&broker) => panic!("{stopped:?}"),
                 stopped = collect::collect_failures(&broker) => panic!("{stopped:?}"),
             }
         });

@@ -1,17 +1,19 @@
 //! Shared and separate targets, with the hand-written peers of `tests/peers.sql`.
 
+mod clean_ups;
 mod commands;
 mod cost;
 mod declared;
 mod ending_readers;
 mod flushing;
+mod handed_slots;
+mod healing;
 mod library;
 mod peers;
 mod receivers;
 mod rule;
 mod unknown;
 mod upgrades;
-mod waves;
 
 use std::time::Duration;
 

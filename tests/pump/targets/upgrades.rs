@@ -51,3 +51,73 @@ async fn a_record_replaces_what_the_upgrade_has_kept_and_a_second_installation_k
     stage.install().await;
     assert_eq!(stage.rule().await, "unknown");
 }
+
+/// Each row of `targets` that 0.13.0 can have stored, with its ends: none, one wave, or two.
+#[tokio::test(start_paused = true)]
+#[ignore = "slow, portable"]
+async fn every_stored_setting_and_end_of_the_previous_schema_is_upgraded() {
+    // The setting, whether a consumer is recorded, and the rules here and elsewhere after 0, 1 and 2 waves.
+    let [shared, separate, record, upgrade] =
+        ["shared by setting", "separate by setting", "shared by record", "shared by upgrade"];
+    let [for_now, by_end] = ["separate for now", "separate by end"];
+    let rows = [
+        (None, false, ["unknown"; 3], ["undecided", by_end, by_end]),
+        (Some("shared"), false, [shared; 3], [shared; 3]),
+        (Some("separate"), false, [separate; 3], [separate; 3]),
+        (Some("recorded"), true, [record, for_now, for_now], ["undecided"; 3]),
+        (Some("exempt"), false, [upgrade, for_now, "unknown"], [upgrade, upgrade, by_end]),
+        (Some("exempt"), true, [upgrade, for_now, for_now], [upgrade, upgrade, "undecided"]),
+        (Some("keys"), false, [for_now, for_now, "unknown"], [for_now, for_now, by_end]),
+    ];
+
+    let stage = without_pump().await;
+    run_script(&stage.broker, &written_by("v0_13_0", "sql/tables.sql")).await;
+    let mut expected = Vec::new();
+    for (row, (setting, is_recorded, here, elsewhere)) in rows.into_iter().enumerate() {
+        for (place, rules) in [("here", here), ("elsewhere", elsewhere)] {
+            for (waves, rule) in rules.into_iter().enumerate() {
+                let service = format!("{place}_{row}_{waves}");
+                stage.sql(&stored_target(&service, setting, is_recorded, waves)).await;
+                expected.push((service, rule, setting));
+            }
+        }
+    }
+    stage.succeed(&["setup", "upgrade", "--yes"]).await;
+
+    let rule_of = async |service: &str| -> String {
+        stage.sql(&format!("SELECT ssbroker_internal.target_rule(N'{service}');")).await[0].get(0).unwrap()
+    };
+    for (service, rule, _) in &expected {
+        assert_eq!(rule_of(service).await, *rule, "{service}");
+    }
+
+    // One handled message makes each local target shared again.
+    stage.sql("EXEC ssbroker_internal.note_reading N'dbo.Orders';").await;
+    for (service, _, setting) in expected.iter().filter(|(service, ..)| service.starts_with("here")) {
+        assert_eq!(rule_of(service).await.starts_with("shared"), *setting != Some("separate"), "{service}");
+    }
+}
+
+/// A service that is elsewhere has a route to another server.
+fn stored_target(service: &str, setting: Option<&str>, is_recorded: bool, waves: usize) -> String {
+    let mut sql = if service.starts_with("here") {
+        format!("CREATE SERVICE {service} ON QUEUE dbo.Orders (Classic);")
+    } else {
+        format!(
+            "CREATE ROUTE {service} WITH SERVICE_NAME = N'{service}', ADDRESS = N'TCP://far.example:4022';"
+        )
+    };
+    if let Some(setting) = setting {
+        let queue = if is_recorded { "OBJECT_ID(N'dbo.Orders')" } else { "NULL" };
+        sql += &format!(
+            "INSERT INTO ssbroker_internal.targets (service_name, setting, queue_id) VALUES (N'{service}', '{setting}', {queue});"
+        );
+    }
+    for is_repeat in 0..waves {
+        sql += &format!(
+            "INSERT INTO ssbroker_internal.foreign_ends (to_service_name, id, from_service_name, may_have_lost, had_keys, noted, is_repeat)
+             VALUES (N'{service}', NEWID(), N'web', 1, 0, DATEADD(day, -1, SYSUTCDATETIME()), {is_repeat});"
+        );
+    }
+    sql
+}

@@ -27,10 +27,9 @@ pub(super) async fn follow(desk: &Desk) {
     desk.run_sql(&page.next("sql"));
 
     page.next_ends_file(include_str!("../../error_messages/example.rs"));
-    let orders = broker.sender("//orders/client", "//orders/service");
     desk.run_sql(&page.next("sql"));
     tokio::select! {
-        stopped = record_errors(broker, &orders) => panic!("{stopped:?}"),
+        stopped = record_errors(broker) => panic!("{stopped:?}"),
         () = until_number(broker, "SELECT COUNT(*) FROM dbo.Problems WHERE code = -8489", |count| count == 1) => {}
     }
     page.finish();
