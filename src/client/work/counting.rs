@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::client::engine::Counters;
-use crate::client::report::Report;
+use crate::client::report::ReportWriter;
 use crate::client::report::format::MessageCounts;
 
 /// The counts are written at most once in this time. So a crash can lose the outcomes of this long.
@@ -17,14 +17,14 @@ const INTERVAL: Duration = Duration::from_millis(100);
 
 /// Writes the counts a last time when it is dropped.
 pub(super) struct Counting {
-    report: Arc<Report>,
+    report: Arc<ReportWriter>,
     counters: Arc<Counters>,
     reported: MessageCounts,
 }
 
 impl Counting {
     /// Writes the first counts, which tell the activator that this program has any.
-    pub(super) fn start(report: Arc<Report>, counters: Arc<Counters>) -> Self {
+    pub(super) fn start(report: Arc<ReportWriter>, counters: Arc<Counters>) -> Self {
         report.add_counts(MessageCounts::default());
         Self { report, counters, reported: MessageCounts::default() }
     }
@@ -66,7 +66,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_workers_of_a_process_add_up_their_counts_when_they_are_idle_and_when_they_stop() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let report = Arc::new(Report::open(file.path()).unwrap());
+        let report = Arc::new(ReportWriter::open(file.path()).unwrap());
         let written = || Events::decode(&std::fs::read(file.path()).unwrap()).unwrap().counts;
 
         let running = Arc::new(Counters::default());

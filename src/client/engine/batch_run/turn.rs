@@ -15,9 +15,9 @@ use crate::client::values::MessageKey;
 const WHILE_CROWDED: Duration = Duration::from_secs(2);
 
 /// Counts a batch as running until it is dropped.
-pub(super) struct Turn<'a>(&'a Engine, MessageKey);
+pub(super) struct BatchTurn<'a>(&'a Engine, MessageKey);
 
-impl Drop for Turn<'_> {
+impl Drop for BatchTurn<'_> {
     fn drop(&mut self) {
         let Self(engine, key) = *self;
         let turns = &mut engine.state().turns;
@@ -31,7 +31,7 @@ impl Drop for Turn<'_> {
 
 impl<'a> BatchRun<'a> {
     /// Returns `None` while a last attempt runs, or while the readers drain for one.
-    pub(super) fn take_turn(&self) -> Option<Turn<'a>> {
+    pub(super) fn take_turn(&self) -> Option<BatchTurn<'a>> {
         let key = self.messages[0].key();
         let turns = &mut self.engine.state().turns;
         if turns.gate(Instant::now()) != Gate::Open {
@@ -39,17 +39,17 @@ impl<'a> BatchRun<'a> {
         }
 
         turns.start(key);
-        Some(Turn(self.engine, key))
+        Some(BatchTurn(self.engine, key))
     }
 
     /// Returns `None` unless no other batch runs. The readers then drain if they can, and receive the message again.
-    pub(super) fn take_turn_alone(&self, batch: &Batch) -> Option<Turn<'a>> {
+    pub(super) fn take_turn_alone(&self, batch: &Batch) -> Option<BatchTurn<'a>> {
         let message = &self.messages[0];
         let now = Instant::now();
         let mut state = self.engine.state();
         if state.turns.is_idle() {
             state.turns.start_alone(message.key());
-            return Some(Turn(self.engine, message.key()));
+            return Some(BatchTurn(self.engine, message.key()));
         }
 
         // Behind a closed gate, no reader receives the message again for now.
