@@ -3,7 +3,9 @@
 //! `worker.rs` starts the readers, `reader.rs` runs each of them on the delivery engine, and `running.rs` holds their
 //! shared state. `handlers.rs` calls the handler that `routes.rs` picks for a message. `handler.rs` has the trait that
 //! a program implements, and `delivery.rs` has the value that its handlers receive. `long_worker` is for handlers that
-//! run too long for an open transaction. `counting.rs` passes the counts of a launched worker on to the activator.
+//! run too long for an open transaction.
+//!
+//! A launched worker reports to the activator: `reported_calls.rs` its calls, and `counting.rs` its counts.
 //!
 //! `engine` decides which messages are committed, retried or dead-lettered, and which conversations are ended.
 
@@ -22,6 +24,7 @@ mod handlers;
 mod long_worker;
 mod needed_tables;
 mod reader;
+mod reported_calls;
 mod routes;
 mod running;
 mod running_handlers;
