@@ -191,3 +191,15 @@ async fn every_request_names_the_open_transaction_whoever_has_heard_of_it() {
         assert_eq!(session.transaction().unwrap_or_default(), open, "{step}");
     }
 }
+
+#[test]
+fn a_request_takes_little_more_memory_than_its_large_value() {
+    let body = vec![7; 3_000_000];
+    let statement = Statement::new("SELECT @body, @last")
+        .bind("@body", "varbinary(max)", Argument::Bytes(&body))
+        .bind("@last", "nvarchar(32)", Argument::Text("after it"));
+
+    let mut request = Vec::new();
+    Request::Statement(&statement).write(Default::default(), 4096, &mut request).unwrap();
+    assert!((body.len()..3_100_000).contains(&request.capacity()), "{}", request.capacity());
+}
