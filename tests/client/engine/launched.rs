@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use ssbroker::client::PoisonPolicy;
 use ssbroker::client::test_hooks::{Simulation, with_launch_defaults};
+use ssbroker::client::{PoisonAction, PoisonPolicy};
 use ssbroker::{Broker, Delivery, Handler, HandlerError, HandlerResult, Worker};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -206,6 +206,78 @@ async fn an_explicit_policy_and_jobs_keep_their_own_rules() {
     shop.begin_with(&["bad"]).await;
     worker().jobs(1).run_until(sleep(20 * SECOND)).await.unwrap();
     assert_eq!(shop.count("SELECT COUNT(*) AS n FROM ssbroker.work_items WHERE attempts > 3").await, 1);
+}
+
+/// Runs a launched worker with this policy for five seconds, and then drops it as a kill would.
+async fn run_until_killed(shop: &Objects, policy: PoisonPolicy, handler: impl Handler) {
+    let worker = with_launch_defaults(shop.broker.worker(shop.queue(), handler)).poison(policy);
+    tokio::time::timeout(5 * SECOND, worker.run_forever()).await.unwrap_err();
+}
+
+async fn hang(_: Delivery) -> HandlerResult {
+    std::future::pending().await
+}
+
+#[tokio::test(start_paused = true)]
+async fn neither_a_kill_nor_a_postponement_after_it_takes_the_only_attempt() {
+    let shop = shop_without_poison_handling().await;
+    let policy = PoisonPolicy::new(1, PoisonAction::EndConversation);
+    shop.begin_with(&["unlucky"]).await;
+
+    run_until_killed(&shop, policy, hang).await;
+    run_until_killed(&shop, policy, async |_: Delivery| Err(HandlerError::retry_after(9 * SECOND, "later")))
+        .await;
+    run_until_killed(&shop, policy, obey).await;
+    assert_eq!(
+        (shop.stored().await.len(), shop.rows("attempts").await),
+        (0, 1),
+        "its delay outlasts a restart"
+    );
+
+    run_until_killed(&shop, policy, obey).await;
+    assert_eq!(shop.stored().await, ["unlucky"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn crashes_make_a_dead_letter_although_the_policy_discards() {
+    let discarding = PoisonPolicy::new(1, PoisonAction::EndConversation);
+    for (policy, crashes) in [(discarding, 3), (discarding.with_ledger(), 1)] {
+        let shop = shop_without_poison_handling().await;
+        shop.begin_with(&["crashing"]).await;
+        for _ in 0..crashes {
+            run_until_killed(&shop, policy, hang).await;
+        }
+        assert_eq!(shop.rows("dead_letters").await, 0);
+
+        run_until_killed(&shop, policy, obey).await;
+        assert_eq!((shop.stored().await.len(), shop.rows("dead_letters").await), (0, 1));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_policy_that_needs_no_table_still_needs_none() {
+    let shop = virtual_shop(NO_TABLES).await;
+    shop.begin_with(&["good"]).await;
+    run_until_killed(&shop, PoisonPolicy::new(1, PoisonAction::EndConversation), obey).await;
+    assert_eq!(shop.stored().await, ["good"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_job_whose_dead_letter_is_rejected_stops_no_other_job() {
+    let shop = virtual_shop(ALL_TABLES).await;
+    let trigger =
+        "CREATE TRIGGER ssbroker.no_room ON ssbroker.dead_letters AFTER INSERT AS THROW 50001, N'no room', 1";
+    shop.broker.batch(trigger).await.unwrap();
+    shop.begin_with(&["bad", "good"]).await;
+
+    let policy = PoisonPolicy::new(1, PoisonAction::Park);
+    let worker = || with_launch_defaults(shop.broker.worker(shop.queue(), obey)).poison(policy).jobs(1);
+    worker().run_until(sleep(20 * SECOND)).await.unwrap();
+    assert_eq!((shop.stored().await.len(), shop.rows("work_items").await), (1, 1));
+
+    shop.broker.batch("DROP TRIGGER ssbroker.no_room").await.unwrap();
+    worker().run_until(sleep(60 * SECOND)).await.unwrap();
+    assert_eq!((shop.rows("dead_letters").await, shop.rows("work_items").await), (1, 0));
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::super::failure::Counted;
+use super::super::failure::{Counted, Decision};
 use super::super::location::Location;
 use super::BatchRun;
 use crate::client::error::{Error, ErrorKind, Result};
@@ -24,6 +24,10 @@ impl BatchRun<'_> {
         if is_lost && !is_rolled_back {
             self.note_lost_connection();
         }
+        if is_rolled_back && self.keeps_failed() {
+            return self.keep_after_rollback(batch).await;
+        }
+
         let held = self.held;
         self.not_committed();
         if is_rolled_back && self.undecided.is_some() {
@@ -38,6 +42,23 @@ impl BatchRun<'_> {
             return self.handle_alone(held, &error).await;
         }
         self.record_elsewhere().await.and(Err(error))
+    }
+
+    /// Whether the failed message stays because its dead letter cannot be stored.
+    fn keeps_failed(&self) -> bool {
+        let returned = self.failure.as_ref().filter(|failure| failure.verdict.decision == Decision::Return);
+        returned.is_some_and(|it| self.engine.state().failures.is_kept(self.messages[it.position].key()))
+    }
+
+    /// Defers a message whose rejected dead letter has ended the transaction. The next batch would take it again otherwise.
+    async fn keep_after_rollback(&mut self, batch: Batch) -> Result<()> {
+        let failure = self.failure.take();
+        self.not_committed();
+        self.failure = failure;
+
+        // Another replica may have the message already, so recording must not wait for anything else.
+        let (given_back, recorded) = tokio::join!(biased; batch.give_back(), self.record_elsewhere());
+        given_back.and(recorded)
     }
 
     /// Counts a statement that has broken its own connection like a deadlock, because it would do so for ever.

@@ -10,7 +10,7 @@ use super::super::consumer::EndRequest;
 use super::super::endings::WantedEnd;
 use super::super::failure::{Disposal, PoisonAction};
 use super::super::rejection;
-use super::settle::Setback;
+use super::settle::{Setback, store};
 use super::{BatchRun, NOT_NOW};
 use crate::client::conversation::Ending;
 use crate::client::conversation::guard::{self, EndReport, EndReports, EndRule};
@@ -236,8 +236,7 @@ impl BatchRun<'_> {
                 retries: 0,
                 reason: reason.clone(),
             };
-            batch
-                .run(statements::park_if_possible(&failed, DeadLetterCause::Refused.as_str()).into_owned())
+            store(batch, failed, |it| statements::park_if_possible(it, DeadLetterCause::Refused.as_str()))
                 .await?;
         }
         Ok(ControlFlow::Continue(rejected.into_values().collect()))

@@ -9,6 +9,7 @@ use super::super::consumer::{Consumer, Failed, Outcome};
 use super::super::delivery::{DeliveryRef, MessageScope};
 use super::super::effects::Effects;
 use super::super::failure::{Decision, FailedAttempt, FailureKind, HandlerError, JobHistory, Verdict};
+use super::super::is_rejection;
 use super::super::reader::pooled_session;
 use super::super::settings::JOB_DELAYS;
 use super::super::shared::Engine;
@@ -395,7 +396,14 @@ impl Attempt<'_> {
                         ..lease.untried.clone()
                     };
                     self.end_lease(lease, Change::Release(release), note_retry).await;
-                    return Err(error.during("moving a job to the dead letters"));
+                    if !is_rejection(&error) {
+                        return Err(error.during("moving a job to the dead letters"));
+                    }
+
+                    let queue = &*self.engine.queue;
+                    let job = self.row.key.0;
+                    tracing::error!(queue, job, %error, "the server has rejected the dead letter of a job, which is tried again later");
+                    return Ok(End::Retried { failure, is_counted: true });
                 }
             }
         }

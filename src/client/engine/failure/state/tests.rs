@@ -166,7 +166,7 @@ fn a_rollback_after_the_verdict_replaces_that_verdict_and_counts_the_failure_onc
 /// A row of `ssbroker.attempts` that the statement of this batch has inserted.
 fn entry(batch: u64, attempts: u32, reason: Option<&str>) -> LedgerEntry {
     let last_attempt = Some(SqlDateTime { days: 0, nanoseconds: batch, offset_minutes: None });
-    LedgerEntry { attempts, reason: reason.map(str::to_owned), last_attempt }
+    LedgerEntry { attempts, reason: reason.map(str::to_owned), last_attempt, postponed_for: None }
 }
 
 #[test]
