@@ -149,6 +149,25 @@ impl Outcome {
     }
 }
 
+/// What a worker from `Launch` has reported about the end of its process. It takes precedence over the [`Outcome`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum WorkerEnd {
+    /// The process has ended while its worker ran, or the worker has ended with an error. That is a failure, even if a
+    /// start script hides the exit code.
+    Failed,
+    /// The worker had stopped, and the activator has ended the rest of the process. That is no failure.
+    Stopped,
+}
+
+impl WorkerEnd {
+    /// Whether a process has failed that has ended in this way.
+    pub(crate) fn is_failure(worker: Option<Self>, outcome: Outcome) -> bool {
+        worker.map_or(outcome.is_failure(), |worker| worker == Self::Failed)
+    }
+}
+
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -63,6 +63,21 @@ pub async fn reload(events: &EventSender, config: Config) -> Result<(), NotHandl
     events.act(Event::Reconfigured { config: Arc::new(config) }).await
 }
 
+/// Pauses or resumes an application, as the operator's commands do.
+///
+/// # Errors
+/// The activator has stopped.
+pub async fn set_paused(events: &EventSender, app: &str, is_paused: bool) -> Result<(), NotHandled> {
+    let app = app.to_owned();
+    events.act(if is_paused { Event::Paused { app } } else { Event::Resumed { app } }).await
+}
+
+/// Returns a function that reads `handler_failures_total` of the first application, once the activator runs.
+pub fn failed_runs_reader(activator: &Activator) -> impl Fn() -> Option<u64> + use<> {
+    let board = Arc::clone(&activator.board);
+    move || board.get()?.counts().0.first().map(|counts| counts.failed_exits)
+}
+
 /// Whether a warning says that its application can handle no message.
 #[must_use]
 pub fn blocks_work(app: &AppStatus, warning: &Warning) -> bool {

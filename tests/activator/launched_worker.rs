@@ -5,14 +5,15 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use ssbroker::activator::config;
-use ssbroker::activator::launch::Outcome;
+use ssbroker::activator::control::{Answer, Request, ask};
+use ssbroker::activator::launch::{Outcome, WorkerEnd};
+use ssbroker::activator::{Record, config};
 use ssbroker::{BrokerOptions, Delivery, HandlerResult, Launch, Table};
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::daemon::{Daemon, NoReferences, eventually, outcomes, shell};
-use super::site::Site;
+use super::site::{Site, order};
 use crate::support::signals::{self, Signal};
 
 /// Says what the program's handler does before it succeeds.
@@ -89,8 +90,15 @@ impl Stage {
     }
 
     fn start(&self, work: &str, prelude: &str, keys: &str) -> Daemon {
-        let command = format!("exec sh {:?}", self.script(work, prelude));
-        self.site.daemon(&self.folder.path().join("state"), &shell("orders", &command, keys))
+        self.start_command(&format!("exec sh {:?}", self.script(work, prelude)), keys)
+    }
+
+    fn start_command(&self, command: &str, keys: &str) -> Daemon {
+        self.site.daemon(&self.state(), &shell("orders", command, keys))
+    }
+
+    fn state(&self) -> PathBuf {
+        self.folder.path().join("state")
     }
 
     fn start_from_xml(&self, prelude: &str) -> Daemon {
@@ -100,7 +108,7 @@ impl Stage {
         let loaded =
             config::parse(Path::new("EAService.config"), Path::new("/"), text.as_bytes(), &NoReferences);
         let mut config = loaded.unwrap().config;
-        config.state.dir = self.folder.path().join("state");
+        config.state.dir = self.state();
         Daemon::start(config)
     }
 
@@ -193,4 +201,41 @@ async fn crashes_between_successes_do_not_add_up() {
     assert_eq!(stage.site.waiting("orders").await, 0);
     daemon.stop().await;
     assert_eq!(fs::read_dir(stage.folder.path().join("state/reports")).unwrap().count(), 0);
+}
+
+#[tokio::test]
+async fn the_history_shows_a_crash_that_a_pipe_hides() {
+    let stage = Stage::new().await;
+    stage.site.send("orders", 1).await;
+    let daemon =
+        stage.start_command(&format!("sh {:?} | cat", stage.script("crash-after-a-success", "")), PASS);
+    assert_eq!(daemon.outcomes(1).await[0], Outcome::Code(0));
+
+    let request = Request::History { app: "orders".to_owned(), count: 9 };
+    let Answer::History(runs) = ask(&stage.state(), request).await.unwrap() else { panic!("no history") };
+    assert_eq!(runs.last().unwrap().worker, Some(WorkerEnd::Failed));
+    daemon.stop().await;
+}
+
+#[tokio::test]
+async fn a_pause_stops_a_resident_worker_without_a_signal() {
+    let stage = Stage::new().await;
+    let daemon = stage.start("nothing", "", RESIDENT);
+    stage.site.drained("orders").await;
+
+    order(&stage.state(), Request::Pause { app: None }).await;
+    assert_eq!(daemon.outcomes(1).await, [Outcome::Code(0)]);
+    stage.expect("reason", "Shutdown").await;
+    assert!(!daemon.stop().await.iter().any(|record| matches!(record, Record::Terminating { .. })));
+}
+
+#[tokio::test]
+async fn a_pause_says_how_many_other_programs_still_run() {
+    let stage = Stage::new().await;
+    let daemon = stage.start_command("exec sleep 600", "kind = 'resident'\nmin = 2\nmax = 2");
+    daemon.launched(2).await;
+
+    let answer = order(&stage.state(), Request::Pause { app: None }).await;
+    assert!(answer.starts_with("paused: orders\norders: 2 other programs still running;"), "{answer}");
+    daemon.stop().await;
 }

@@ -149,6 +149,7 @@ impl EventLoop {
             ended,
             seconds: None,
             outcome,
+            worker: None,
             timed_out: false,
             stderr_tail: String::new(),
         });

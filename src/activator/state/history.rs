@@ -4,7 +4,7 @@
 //! are kept, and the file is rewritten when it holds twice as many lines. An unreadable line is ignored. A write
 //! error loses history, but never fails a launch.
 
-use crate::activator::launch::{LaunchId, Outcome, outcome_fields};
+use crate::activator::launch::{LaunchId, Outcome, WorkerEnd, outcome_fields};
 use crate::activator::platform;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -33,6 +33,9 @@ pub struct Run {
     /// `code`, `signal`, or `outcome` when unknown.
     #[serde(flatten, with = "outcome_fields")]
     pub outcome: Outcome,
+    /// What its worker has reported, if that decides whether it has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub worker: Option<WorkerEnd>,
     /// Whether the activator has stopped it for `timeout` or `hang.end`. It is false for a feed-mode handler, whose limits
     /// apply to single messages.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -42,15 +45,20 @@ pub struct Run {
 }
 
 impl Run {
-    /// Whether it has timed out, or is known not to have exited with 0.
+    /// Whether it has timed out, or has failed according to its worker or else to its exit status.
     pub(crate) fn is_failure(&self) -> bool {
-        self.timed_out || self.outcome.is_failure()
+        self.timed_out || WorkerEnd::is_failure(self.worker, self.outcome)
     }
 
     /// How it ended, in a short form for a table cell.
     pub(crate) fn in_brief(&self) -> String {
         let outcome = self.outcome.in_brief();
-        if self.timed_out { format!("timed out, {outcome}") } else { outcome }
+        match self.worker {
+            _ if self.timed_out => format!("timed out, {outcome}"),
+            Some(WorkerEnd::Failed) if !self.outcome.is_failure() => format!("worker failed, {outcome}"),
+            Some(WorkerEnd::Stopped) => format!("worker stopped, {outcome}"),
+            _ => outcome,
+        }
     }
 }
 
@@ -161,7 +169,7 @@ fn lock(book: &Mutex<Book>) -> MutexGuard<'_, Book> {
 #[cfg(test)]
 mod tests {
     use super::{History, KEEP, Run};
-    use crate::activator::launch::{LaunchId, Outcome};
+    use crate::activator::launch::{LaunchId, Outcome, WorkerEnd};
 
     fn run(app: &str, number: u128) -> Run {
         Run {
@@ -171,6 +179,7 @@ mod tests {
             ended: "2026-01-01T00:00:00.000Z".to_owned(),
             seconds: Some(0.25),
             outcome: Outcome::Signal(9),
+            worker: None,
             timed_out: false,
             stderr_tail: "no\nmore".to_owned(),
         }
@@ -213,6 +222,21 @@ mod tests {
         let runs = History::open(folder.path()).last("a", 2);
         let read: Vec<_> = runs.iter().map(|run| (run.in_brief(), run.is_failure())).collect();
         assert_eq!(read, [("timed out, exit 0".to_owned(), true), ("exit 0".to_owned(), false)]);
+    }
+
+    #[test]
+    fn the_report_of_a_worker_takes_precedence_over_the_exit_status() {
+        let folder = tempfile::tempdir().unwrap();
+        let history = History::open(folder.path());
+        history.note(Run { outcome: Outcome::Signal(9), worker: Some(WorkerEnd::Stopped), ..run("a", 1) });
+        history.note(Run { outcome: Outcome::Code(0), worker: Some(WorkerEnd::Failed), ..run("a", 2) });
+
+        let runs = History::open(folder.path()).last("a", 2);
+        let read: Vec<_> = runs.iter().map(|run| (run.in_brief(), run.is_failure())).collect();
+        assert_eq!(
+            read,
+            [("worker failed, exit 0".to_owned(), true), ("worker stopped, signal 9".to_owned(), false)]
+        );
     }
 
     #[test]

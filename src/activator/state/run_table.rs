@@ -152,6 +152,7 @@ mod tests {
             ended: "2026-01-01T00:00:00.000Z".to_owned(),
             seconds: Some(0.25),
             outcome,
+            worker: None,
             timed_out: false,
             stderr_tail: "no\nmore".to_owned(),
         }

@@ -4,7 +4,7 @@
 
 use super::record::Record;
 use crate::activator::config::{Change, LogLevel};
-use crate::activator::launch::Outcome;
+use crate::activator::launch::{Outcome, WorkerEnd};
 use std::fmt;
 
 impl Record {
@@ -26,6 +26,7 @@ impl Record {
             Self::Process(record) => record.level(),
             // A busy queue notifies all the time. The status shows that a notification waits.
             Self::AtMax { .. } | Self::LaunchFailed { repeated: true, .. } => LogLevel::Debug,
+            Self::Exited { worker: Some(WorkerEnd::Failed), .. } => LogLevel::Warn,
             Self::Exited { outcome: Outcome::Code(0), .. } | Self::Exited { asked: true, .. } => {
                 LogLevel::Info
             }
@@ -119,10 +120,13 @@ impl Record {
                     None => f.write_str("there is no further attempt"),
                 }
             }
-            Self::Exited { launch, app, pid, outcome, lasted, running, asked: _ } => {
+            Self::Exited { launch, app, pid, outcome, worker, lasted, running, asked: _ } => {
                 write!(f, "{app}{} ({launch}) ended with {outcome}", OfPid(*pid))?;
                 if let Some(lasted) = lasted {
                     write!(f, " after {:.3} s", lasted.as_secs_f64())?;
+                }
+                if *worker == Some(WorkerEnd::Failed) && !outcome.is_failure() {
+                    f.write_str(", but its worker has crashed or failed")?;
                 }
                 write!(f, ", {running} still running")
             }

@@ -78,7 +78,7 @@ mod tests {
             Action::Listen { listener } => Some(format!("listen {listener}")),
             Action::StopListening { listener } => Some(format!("stop listening {listener}")),
             Action::Stop => Some("stop".to_owned()),
-            Action::Forget { .. } | Action::UseConfig(_) | Action::Log(_) => None,
+            Action::Forget { .. } | Action::Order { .. } | Action::UseConfig(_) | Action::Log(_) => None,
         };
         actions.iter().filter_map(word).collect()
     }

@@ -5,7 +5,7 @@
 use super::operator::OperatorRecord;
 use super::process_record::ProcessRecord;
 use crate::activator::config::Change;
-use crate::activator::launch::{LaunchId, Outcome, Target};
+use crate::activator::launch::{LaunchId, Outcome, Target, WorkerEnd};
 use crate::activator::notification::QueueEvent;
 use std::time::Duration;
 
@@ -129,6 +129,8 @@ pub enum Record {
         pid: Option<u32>,
         /// How it ended.
         outcome: Outcome,
+        /// What its worker has reported, if that decides whether it has failed.
+        worker: Option<WorkerEnd>,
         /// Whether it had been asked to end.
         asked: bool,
         /// How long it ran; `None` for an adopted process.

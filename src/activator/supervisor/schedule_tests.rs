@@ -75,6 +75,7 @@ impl World {
                     self.ended += 1;
                 }
                 Action::Terminate { .. }
+                | Action::Order { .. }
                 | Action::UseConfig(_)
                 | Action::Listen { .. }
                 | Action::StopListening { .. }

@@ -1,21 +1,37 @@
-//! What the reports of workers change: the backoff, the count of failures, and the count after a cold start.
+//! What the reports of workers change: the backoff, the verdict on an exit, the time limits, a pause, and the count after
+//! a cold start.
 
 use super::Progress;
-use crate::activator::launch::LaunchId;
-use crate::activator::supervisor::tests::{Bench, id};
-use crate::activator::supervisor::{Event, FeedEvent};
+use crate::activator::launch::{LaunchId, Outcome, Target, WorkerEnd};
+use crate::activator::supervisor::tests::{Bench, adopted, id, notice, orders};
+use crate::activator::supervisor::{Action, Event, FeedEvent, Record};
+use crate::client::report::format::WorkerState;
+use crate::client::report::order::Order;
 use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
 const POLL: Duration = Duration::from_millis(500);
 
-const STARTED: Progress = Progress { has_called: false, has_handled: false };
-const CALLED: Progress = Progress { has_called: true, has_handled: false };
-const HANDLED: Progress = Progress { has_called: false, has_handled: true };
+const STARTED: Progress = Progress { has_called: false, has_handled: false, workers: None };
+const CALLED: Progress = Progress { has_called: true, ..STARTED };
+const HANDLED: Progress = Progress { has_handled: true, ..STARTED };
+
+const IDLE: WorkerState = WorkerState::Running { longest_call: Duration::ZERO };
 
 impl Bench {
     fn hear(&mut self, launch: LaunchId, progress: Progress) {
         self.supervisor.handle(Event::Reported { launch, progress }, self.now);
+    }
+
+    fn hear_state(&mut self, launch: LaunchId, state: WorkerState) {
+        self.hear(launch, Progress { workers: Some(state), ..STARTED });
+    }
+
+    /// Ends a process, and returns what its report says about that.
+    fn end(&mut self, launch: LaunchId, outcome: Outcome) -> Option<WorkerEnd> {
+        let actions = self.handle(Event::Exited { launch, outcome });
+        let Some(Action::Log(Record::Exited { worker, .. })) = actions.first() else { panic!("{actions:?}") };
+        *worker
     }
 
     /// Lets a worker and its successors crash in their handlers this many times, and returns the last successor.
@@ -159,7 +175,7 @@ fn a_cold_start_requests_one_count_once_a_worker_has_succeeded_and_is_still_busy
     let mut bench = Bench::new(&["scale = 'backlog'\nmin = 2\nmax = 8"]);
     for _ in 0..2 {
         let [first, second] = bench.notify_and_run("q0")[..] else { panic!("two are launched") };
-        bench.hear(first, Progress { has_called: true, has_handled: true });
+        bench.hear(first, Progress { has_handled: true, ..CALLED });
         bench.hear(second, CALLED);
         assert!(!bench.has_count_request(), "a small burst may be over");
 
@@ -207,4 +223,104 @@ fn a_process_has_timed_out_only_if_a_limit_is_the_first_reason_to_stop_it() {
         bench.handle(Event::Tick);
         assert_eq!(bench.supervisor.has_timed_out(launch), has_timed_out, "{stop:?}");
     }
+}
+
+#[test]
+fn an_exit_with_zero_is_a_failure_unless_the_worker_has_reported_its_stop() {
+    for (state, has_failed) in [(IDLE, true), (WorkerState::Broke, true), (WorkerState::Stopped, false)] {
+        let mut bench = Bench::new(&[""]);
+        let launch = bench.notify_and_run("q0")[0];
+        bench.hear_state(launch, state);
+
+        assert_eq!(bench.end(launch, Outcome::Code(0)), has_failed.then_some(WorkerEnd::Failed));
+        assert_eq!(bench.reported_failures(), u32::from(has_failed), "{state:?}");
+    }
+}
+
+#[test]
+fn the_report_shows_the_crash_of_an_adopted_worker() {
+    let mut bench = Bench::new(&[""]);
+    bench.handle(adopted(id(9), "app0", 7));
+    bench.hear_state(id(9), IDLE);
+
+    assert_eq!(bench.end(id(9), Outcome::Unknown), Some(WorkerEnd::Failed));
+    assert_eq!(bench.reported_failures(), 1);
+}
+
+#[test]
+fn a_process_that_outlives_its_worker_is_stopped_only_for_waiting_messages() {
+    for (state, end) in [(WorkerState::Stopped, WorkerEnd::Stopped), (WorkerState::Broke, WorkerEnd::Failed)]
+    {
+        let mut bench = Bench::new(&["stop_grace = '5s'"]);
+        let launch = bench.notify_and_run("q0")[0];
+        bench.hear_state(launch, state);
+        assert_eq!(bench.supervisor.wake_at(), None);
+
+        bench.notify("q0");
+        assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 5 * SECOND));
+        assert!(bench.tick_when_due().contains(&Action::Terminate { launch, pid: 100 }));
+
+        assert_eq!(bench.end(launch, Outcome::Signal(9)), Some(end));
+        assert_eq!(bench.reported_failures(), u32::from(end == WorkerEnd::Failed));
+    }
+}
+
+#[test]
+fn polling_launches_beside_a_process_whose_worker_has_stopped() {
+    let mut bench = Bench::new(&["max = 2"]);
+    let launch = bench.notify_and_run("q0")[0];
+    let due = || Event::from(FeedEvent::Due { listener: 0, target: Target::from(&notice("S", "q0")) });
+
+    bench.hear_state(launch, IDLE);
+    assert_eq!(orders(&bench.handle(due())).len(), 0);
+    bench.hear_state(launch, WorkerState::Stopped);
+    assert_eq!(orders(&bench.handle(due())).len(), 1);
+}
+
+#[test]
+fn the_timeout_limits_each_call_of_a_worker_and_its_silence() {
+    for is_silent in [false, true] {
+        let mut bench = Bench::new(&["timeout = '10s'"]);
+        let launch = bench.notify_and_run("q0")[0];
+        for _ in 0..5 {
+            bench.now += 9 * SECOND;
+            bench.hear_state(launch, WorkerState::Running { longest_call: 9 * SECOND });
+            assert_eq!(bench.supervisor.wake_at(), Some(bench.now + 12 * SECOND));
+        }
+        if !is_silent {
+            bench.hear_state(launch, WorkerState::Running { longest_call: 10 * SECOND });
+            assert_eq!(bench.supervisor.wake_at(), Some(bench.now));
+        }
+
+        bench.tick_when_due();
+        assert_eq!(bench.supervisor.order_for_time_limit(launch), Some(Order::Overdue(10 * SECOND)));
+    }
+}
+
+#[test]
+fn a_worker_that_hangs_learns_the_limit_unless_it_is_too_old_to_understand_it() {
+    for (workers, order) in [(Some(IDLE), Order::Overdue(40 * SECOND)), (None, Order::OverdueWithoutLimit)] {
+        let mut bench = Bench::new(&["hang = { after = '40s', end = true }"]);
+        let launch = bench.notify_and_run("q0")[0];
+        bench.hear(launch, Progress { workers, ..CALLED });
+
+        bench.handle(Event::Unfit { launch, reason: "it hangs".to_owned() });
+        assert_eq!(bench.supervisor.order_for_time_limit(launch), Some(order));
+    }
+}
+
+#[test]
+fn a_pause_orders_even_an_adopted_worker_to_finish_and_its_exit_is_no_failure() {
+    let mut bench = Bench::new(&["kind = 'resident'"]);
+    let launch = id(9);
+    bench.handle(Event::Paused { app: "app0".to_owned() });
+
+    let actions = bench.handle(adopted(launch, "app0", 7));
+    assert_eq!(actions[1..], [Action::Order { launch, order: Some(Order::Finish) }]);
+    let actions = bench.handle(Event::Resumed { app: "app0".to_owned() });
+    assert_eq!(actions[1..], [Action::Order { launch, order: None }]);
+
+    bench.hear_state(launch, WorkerState::Stopped);
+    assert_eq!(orders(&bench.exit(launch)).len(), 1);
+    assert_eq!(bench.reported_failures(), 0);
 }

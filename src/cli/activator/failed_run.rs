@@ -57,6 +57,7 @@ mod tests {
             ended: "noon".to_owned(),
             seconds: None,
             outcome,
+            worker: None,
             timed_out: false,
             stderr_tail: output.to_owned(),
         };

@@ -23,9 +23,7 @@ pub(super) struct Counting {
 }
 
 impl Counting {
-    /// Writes the first counts, which tell the activator that this program has any.
     pub(super) fn start(report: Arc<ReportWriter>, counters: Arc<Counters>) -> Self {
-        report.add_counts(MessageCounts::default());
         Self { report, counters, reported: MessageCounts::default() }
     }
 
@@ -69,6 +67,7 @@ mod tests {
         let report = Arc::new(ReportWriter::open(file.path()).unwrap());
         let written = || Events::decode(&std::fs::read(file.path()).unwrap()).unwrap().counts;
 
+        let _run = report.begin_run();
         let running = Arc::new(Counters::default());
         tokio::spawn(Counting::run(Some(Counting::start(Arc::clone(&report), Arc::clone(&running)))));
         assert_eq!(written(), Some(MessageCounts::default()));
@@ -82,7 +81,7 @@ mod tests {
         assert_eq!(written().unwrap().handled, 6);
 
         let stopping = Arc::new(Counters::default());
-        let counting = Counting::start(report, Arc::clone(&stopping));
+        let counting = Counting::start(Arc::clone(&report), Arc::clone(&stopping));
         stopping.succeeded(1);
         stopping.retried();
         stopping.dead_lettered("orders", 2);

@@ -5,7 +5,8 @@
 //! a program implements, and `delivery.rs` has the value that its handlers receive. `long_worker` is for handlers that
 //! run too long for an open transaction.
 //!
-//! A launched worker reports to the activator: `reported_calls.rs` its calls, and `counting.rs` its counts.
+//! A launched worker reports to the activator: `heartbeat.rs` that it runs, `reported_calls.rs` its calls, and
+//! `counting.rs` its counts.
 //!
 //! `engine` decides which messages are committed, retried or dead-lettered, and which conversations are ended.
 
@@ -21,6 +22,7 @@ mod executor;
 mod handled_messages;
 mod handler;
 mod handlers;
+mod heartbeat;
 mod long_worker;
 mod needed_tables;
 mod reader;

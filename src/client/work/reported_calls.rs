@@ -9,7 +9,7 @@ use crate::client::values::Message;
 /// The calls for one batch or job, which is in flight until this is dropped.
 pub(super) struct ReportedCalls<'a> {
     report: &'a ReportWriter,
-    _in_flight: InFlight<'a>,
+    in_flight: InFlight<'a>,
     /// How many messages, from the first, have been handed over.
     count: usize,
     /// Whether the last of them has failed in a way that says nothing against the handler, such as a rejection.
@@ -18,7 +18,7 @@ pub(super) struct ReportedCalls<'a> {
 
 impl<'a> ReportedCalls<'a> {
     pub(super) fn new(report: &'a ReportWriter) -> Self {
-        Self { report, _in_flight: report.begin_work(), count: 0, is_blameless: false }
+        Self { report, in_flight: report.begin_work(), count: 0, is_blameless: false }
     }
 
     /// Records that the next message is handed to its handler.
@@ -26,6 +26,7 @@ impl<'a> ReportedCalls<'a> {
         if self.count == 0 {
             self.report.called();
         }
+        self.in_flight.begin_call();
         self.count += 1;
     }
 

@@ -53,8 +53,8 @@ pub struct Application {
     pub group: Option<Account>,
     /// File mode creation mask, 0 to 0o777; `None` (the default) is the daemon's own.
     pub umask: Option<u32>,
-    /// The longest time that one process may run; for [`Kind::Feed`], the time limit for answering one message. Never
-    /// zero, and never set for [`Kind::Resident`]. `None` (the default) means no limit. On timeout, the process is
+    /// The longest time that one process may run; for [`Kind::Feed`], the time limit for answering one message. For a worker
+    /// from `Launch`, it limits each call and the time without a report. Never zero, and never set for [`Kind::Resident`]. `None` (the default) means no limit. On timeout, the process is
     /// asked to exit, and is killed after `stop_grace`.
     pub timeout: Option<Duration>,
     /// Time between the request to exit and the kill. Default 30 s; zero kills at once.

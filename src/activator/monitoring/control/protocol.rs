@@ -33,8 +33,8 @@ pub enum Request {
         /// Name of the application.
         app: String,
     },
-    /// Stop launching handlers for one application or all, and stop their feeds, until resumed. The pause survives a
-    /// restart.
+    /// Stop launching handlers for one application or all, and stop their feeds and workers, until resumed. The pause
+    /// survives a restart.
     Pause {
         /// Name of the application; `None` means all.
         app: Option<String>,

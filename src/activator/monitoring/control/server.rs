@@ -12,6 +12,7 @@ use crate::activator::state::state_file::is_disk_full;
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::blocking::blocking;
 use crate::activator::text::nearest::nearest;
+use crate::client::counted;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -116,9 +117,7 @@ impl ControlServer {
             }
             Request::Kick { app } => self.kick(app).await,
             Request::Pause { app } => self.pause(app).await,
-            Request::Resume { app } => {
-                self.each(app, |app| Event::Resumed { app }, "resumed").await.map(Answer::Done)
-            }
+            Request::Resume { app } => self.resume(app).await,
             Request::Reload => self.reload().await,
             Request::Restart { app } => self.restart(app).await.map(Answer::Done),
         };
@@ -183,7 +182,10 @@ impl ControlServer {
     }
 
     async fn pause(&self, app: Option<String>) -> Result<Answer, String> {
-        let paused = self.each(app, |app| Event::Paused { app }, "paused").await?;
+        let apps = self.selected(app)?;
+        let paused = self.each(&apps, |app| Event::Paused { app }, "paused").await?;
+        let unaffected: String = apps.iter().filter_map(|app| self.describe_unaffected(app)).collect();
+
         let of_pair = match self.board.pair_status().map(|pair| pair.role) {
             None => "\nother activators continue; `ssbroker jobs pause QUEUE` pauses jobs on all replicas",
             Some(PairRole::Standby) => {
@@ -194,20 +196,40 @@ impl ControlServer {
                 "\nthis activator is one of a pair, and a takeover ends the pause; pause the standby too"
             }
         };
-        Ok(Answer::Done(paused + of_pair))
+        Ok(Answer::Done(format!("{paused}{unaffected}{of_pair}")))
+    }
+
+    /// A further line about the processes that a pause does not stop, if an application has any.
+    fn describe_unaffected(&self, app: &str) -> Option<String> {
+        let count = self.board.processes_ignoring_pause(app);
+        let programs = counted(count, "other program");
+        (count > 0).then(|| {
+            format!(
+                "\n{app}: {programs} still running; a pause stops only feed-mode handlers and Rust workers"
+            )
+        })
+    }
+
+    async fn resume(&self, app: Option<String>) -> Result<Answer, String> {
+        let apps = self.selected(app)?;
+        self.each(&apps, |app| Event::Resumed { app }, "resumed").await.map(Answer::Done)
+    }
+
+    /// The application of this name, or all of them.
+    fn selected(&self, app: Option<String>) -> Result<Vec<String>, String> {
+        match app {
+            Some(app) => self.known(&app).map(|()| vec![app]),
+            None => Ok(self.board.app_names()),
+        }
     }
 
     async fn each(
         &self,
-        app: Option<String>,
+        apps: &[String],
         event: impl Fn(String) -> Event,
         word: &str,
     ) -> Result<String, String> {
-        let apps = match app {
-            Some(app) => self.known(&app).map(|()| vec![app])?,
-            None => self.board.app_names(),
-        };
-        for app in &apps {
+        for app in apps {
             self.act(event(app.clone())).await?;
         }
         Ok(format!("{word}: {}", apps.join(", ")))

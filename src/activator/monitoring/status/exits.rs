@@ -1,7 +1,7 @@
 //! The recent exits of an application's processes, and whether their failures deserve a warning. Pure: the time is passed
 //! in.
 
-use crate::activator::launch::Outcome;
+use crate::activator::launch::{Outcome, WorkerEnd};
 use crate::client::runtime::HashMap;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -25,6 +25,7 @@ const AFTER_OUTAGE: Duration = Duration::from_secs(30);
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Exit<'a> {
     pub(super) outcome: Outcome,
+    pub(super) worker: Option<WorkerEnd>,
     /// Whether the activator had asked for it.
     pub(super) was_asked: bool,
     /// Whether it is a legacy handler's exit code, which starts no backoff.
@@ -93,7 +94,7 @@ impl Exits {
     }
 
     pub(super) fn record(&mut self, exit: Exit<'_>, now: Instant) {
-        let has_failed = !exit.was_asked && exit.outcome.is_failure();
+        let has_failed = !exit.was_asked && WorkerEnd::is_failure(exit.worker, exit.outcome);
         if has_failed && self.is_due_to_outage(exit, now) {
             return;
         }
@@ -175,6 +176,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
     const CRASH: Exit<'_> = Exit {
         outcome: Outcome::Signal(11),
+        worker: None,
         was_asked: false,
         is_ignored: false,
         started: None,

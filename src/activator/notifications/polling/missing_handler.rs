@@ -82,9 +82,9 @@ impl MissingHandler {
         Self { launches, has_taken_over, ..Self::default() }
     }
 
-    /// Whether the queue needs polling: no process is running or pending, and the application is not paused.
+    /// Whether the queue needs polling: no process is reading or pending, and the application is not paused.
     pub(super) fn is_idle(handlers: Handlers) -> bool {
-        handlers.running == 0 && !handlers.pending && !handlers.paused
+        !handlers.has_reader() && !handlers.pending && !handlers.paused
     }
 
     /// Evaluates a poll that was made at `now`, with the state of `handlers` at that time.
@@ -165,7 +165,7 @@ impl MissingHandler {
     /// Records that the handlers which have exited so far are not to blame: the queue was disabled, or they have received.
     pub(super) fn discount_exits(&mut self, handlers: Handlers) {
         self.exits_without_receive = 0;
-        if handlers.running == 0 {
+        if !handlers.has_reader() {
             self.launches = handlers.launches;
         }
     }

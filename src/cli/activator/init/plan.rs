@@ -215,7 +215,7 @@ impl Plan<'_> {
         )
     }
 
-    /// A launched worker runs its jobs by itself. For it, `timeout` would limit the whole process.
+    /// A launched worker runs its jobs by itself.
     pub(super) fn activator_runs_jobs(&self) -> bool {
         self.runs_jobs && !self.handler.is_launched_reader()
     }

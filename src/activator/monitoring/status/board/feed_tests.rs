@@ -31,6 +31,7 @@ fn exit_with(board: &Board, launch: u128, outcome: Outcome) {
         app: "app0".to_owned(),
         pid: None,
         outcome,
+        worker: None,
         asked: false,
         lasted: None,
         running: 0,

@@ -23,6 +23,7 @@ fn exit(board: &Board, times: usize, code: i32, asked: bool) -> Vec<Warning> {
             app: "app0".to_owned(),
             pid: None,
             outcome: Outcome::Code(code),
+            worker: None,
             asked,
             lasted: None,
             running: 0,

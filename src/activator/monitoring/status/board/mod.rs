@@ -478,9 +478,9 @@ impl State {
                 board.failed_launches += 1;
                 board.set_obstacle(Some(reason.clone()), now);
             }),
-            Record::Exited { launch, app, outcome, asked, .. } => {
+            Record::Exited { launch, app, outcome, worker, asked, .. } => {
                 self.follow_outage(app);
-                self.with(app, |board| board.end(*launch, *outcome, *asked, now));
+                self.with(app, |board| board.end(*launch, *outcome, *worker, *asked, now));
             }
             Record::LeftBehind { launch, app, .. } => {
                 self.with(app, |board| board.forget(*launch));

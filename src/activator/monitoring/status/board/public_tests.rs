@@ -124,6 +124,7 @@ fn the_output_of_a_handler_is_hidden() {
             app,
             pid: None,
             outcome,
+            worker: None,
             asked: false,
             lasted: None,
             running: 0,

@@ -42,6 +42,7 @@ fn reports_crashes(board: &Board, listener: usize) -> bool {
             app,
             pid: None,
             outcome,
+            worker: None,
             asked: false,
             lasted: None,
             running: 0,

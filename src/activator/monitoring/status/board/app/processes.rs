@@ -22,6 +22,8 @@ pub(crate) struct Process {
     pub(crate) lacks_pipes: bool,
     /// Whether `timeout` or `hang.end` has stopped it.
     pub(crate) has_timed_out: bool,
+    /// Whether its latest report says that a worker runs.
+    pub(crate) has_running_worker: bool,
     /// The progress of its feed.
     pub(crate) feed: Option<Arc<FeedProgress>>,
     /// Its last lines on standard error, once it has exited.
@@ -77,6 +79,12 @@ impl Processes {
         self.0.iter().filter_map(|process| process.feed.as_deref())
     }
 
+    /// How many processes are neither feed-mode handlers nor running workers, and so go on during a pause.
+    pub(crate) fn ignoring_pause(&self) -> usize {
+        let started = self.0.iter().filter(|process| process.start.is_some());
+        started.filter(|process| process.feed.is_none() && !process.has_running_worker).count()
+    }
+
     /// The processes whose output shows only in their files.
     pub(crate) fn without_pipes(&self) -> Vec<LaunchId> {
         self.0.iter().filter(|process| process.lacks_pipes).map(|process| process.launch).collect()
@@ -105,6 +113,7 @@ impl Process {
             server: None,
             lacks_pipes: false,
             has_timed_out: false,
+            has_running_worker: false,
             feed: None,
             tail: String::new(),
         }
