@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use ssbroker::activator::config::{self, Config, Resolver};
 use ssbroker::activator::status::Status;
-use ssbroker::activator::test_hooks::{blocks_work, reload, status_reader};
+use ssbroker::activator::test_hooks::{blocks_work, failed_runs_reader, reload, set_paused, status_reader};
 use ssbroker::activator::{Activator, ActivatorError, EventSender};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep_until};
 
-use super::plan::Settings;
+use super::plan::{Pause, Settings};
 use super::workers::{ACTIVATOR, Shop};
 use crate::support::PROGRAM;
 
@@ -27,6 +28,7 @@ pub(super) struct Alarm {
 
 pub(super) struct Running {
     status: Box<dyn Fn() -> Option<Status>>,
+    failed_runs: Box<dyn Fn() -> Option<u64>>,
     events: EventSender,
     /// The configuration that a reload brings.
     next_config: Config,
@@ -47,6 +49,7 @@ impl Running {
         let (shutdown, requests) = mpsc::channel(1);
         Self {
             status: Box::new(status_reader(&activator)),
+            failed_runs: Box::new(failed_runs_reader(&activator)),
             events: activator.event_sender(),
             next_config: config_of(2),
             shutdown,
@@ -60,6 +63,22 @@ impl Running {
         let events = self.events.clone();
         let config = self.next_config.clone();
         async move { reload(&events, config).await.unwrap() }
+    }
+
+    /// Returns a future that pauses the application, and resumes it. The times of `pause` count from `start`.
+    pub(super) fn pause(&self, pause: Pause, start: Instant) -> impl Future<Output = ()> + use<> {
+        let events = self.events.clone();
+        async move {
+            for (at, is_paused) in [(pause.from, true), (pause.until, false)] {
+                sleep_until(start + at).await;
+                set_paused(&events, "orders", is_paused).await.unwrap();
+            }
+        }
+    }
+
+    /// How many of its processes have failed, according to its metrics.
+    pub(super) fn failed_runs(&self) -> u64 {
+        (self.failed_runs)().expect("the activator has not started")
     }
 
     /// Notes which warnings have begun or ended.
@@ -115,6 +134,7 @@ fn configuration(shop: &Shop, number: usize, release: usize) -> String {
         time.map(|time| format!("{key} = '{}s'", time.as_secs())).unwrap_or_default()
     };
     let timeout = time("timeout", settings.timeout);
+    let stop_grace = time("stop_grace", settings.stop_grace);
     let hang_after = time("hang.after", settings.hang_after);
     let longest_backoff = time("backoff.max", settings.longest_backoff);
 
@@ -137,6 +157,7 @@ fn configuration(shop: &Shop, number: usize, release: usize) -> String {
         hang.end = {ends_hangs}
         {hang_after}
         {timeout}
+        {stop_grace}
         {longest_backoff}
         {scale}"
     )

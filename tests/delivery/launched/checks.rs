@@ -3,18 +3,22 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::plan::{Outage, Plan, SECOND, Symptom, Trouble};
+use super::plan::{Outage, Pause, Plan, SECOND, Symptom, Trouble};
 use super::run::Outcome;
-use super::workers::Crash;
+use super::workers::{Call, Crash};
 
 const LONGEST_WAIT: Duration = Duration::from_secs(180);
 const WARNED_WITHIN: Duration = Duration::from_secs(120);
 /// One message explains fewer crashes than this.
 const CRASHES_OF_A_RELEASE: usize = 4;
+/// An ordered message may crash or hang this often.
+const MOST_CRASHES: u32 = 3;
+/// A worker notices a pause within this time.
+const PAUSE_NOTICED: Duration = Duration::from_millis(1_100);
 
 type Check = fn(&Plan, &Outcome) -> Vec<String>;
 
-const CHECKS: [Check; 12] = [
+const CHECKS: [Check; 17] = [
     every_message_is_in_one_place,
     every_message_is_finished,
     dialogs_keep_their_order,
@@ -27,6 +31,11 @@ const CHECKS: [Check; 12] = [
     a_healthy_run_raises_no_warning,
     no_worker_is_wrongly_said_to_hang,
     the_activators_count_every_outcome,
+    the_activators_count_exactly_the_failed_runs,
+    crashes_and_hangs_are_bounded,
+    a_pause_starts_no_call_and_repeats_none,
+    a_rejected_dead_letter_is_warned,
+    no_call_comes_before_its_delay_is_over,
 ];
 
 pub(super) fn violations(plan: &Plan, outcome: &Outcome) -> Vec<String> {
@@ -39,9 +48,10 @@ pub(super) fn good_dead_letters(plan: &Plan, outcome: &Outcome) -> usize {
     outcome.dead.iter().chain(&outcome.requeued).filter(|number| plan.is_good(**number)).count()
 }
 
-/// The longest time from the arrival of a good message to its success.
+/// The longest time from the arrival of a good message to its success, unless a rejected dead letter holds it up.
 pub(super) fn longest_wait(plan: &Plan, outcome: &Outcome) -> Duration {
-    let waits = outcome.facts.successes.iter().map(|(number, at)| at.saturating_sub(plan.arrival(*number)));
+    let successes = outcome.facts.successes.iter().filter(|(number, _)| !plan.is_behind_rejection(**number));
+    let waits = successes.map(|(number, at)| at.saturating_sub(plan.arrival(*number)));
     waits.max().unwrap_or_default()
 }
 
@@ -179,7 +189,8 @@ fn warnings_end_when_all_is_well(plan: &Plan, outcome: &Outcome) -> Vec<String> 
 }
 
 fn a_healthy_run_raises_no_warning(plan: &Plan, outcome: &Outcome) -> Vec<String> {
-    if plan.outage.is_some() || plan.troubles.iter().any(|(_, trouble)| *trouble != Trouble::Postponed) {
+    let is_harmless = |trouble| matches!(trouble, Trouble::Postponed | Trouble::Long(_));
+    if plan.outage.is_some() || !plan.troubles.iter().all(|(_, trouble)| is_harmless(*trouble)) {
         return Vec::new();
     }
     outcome.alarms.iter().map(|alarm| format!("{alarm:?} was raised")).collect()
@@ -212,4 +223,57 @@ fn the_activators_count_every_outcome(plan: &Plan, outcome: &Outcome) -> Vec<Str
     vec![format!(
         "{handled} of {stored} handled messages and {failed} of {failed_calls} failed attempts were counted"
     )]
+}
+
+/// Neither a pause, nor a program that outlives its worker, nor a long run under `timeout` is a failure.
+fn the_activators_count_exactly_the_failed_runs(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    let failed = (outcome.facts.crashes.len() + outcome.facts.failed_starts) as u64;
+    let is_right =
+        if plan.has_hangs() { outcome.failed_runs >= failed } else { outcome.failed_runs == failed };
+    if is_right {
+        return Vec::new();
+    }
+    vec![format!("{} failed runs were counted instead of {failed}", outcome.failed_runs)]
+}
+
+fn calls_of(outcome: &Outcome, number: usize) -> u32 {
+    outcome.facts.calls.iter().filter(|call| call.number == number).count() as u32
+}
+
+/// Jobs have a limit of their own.
+fn crashes_and_hangs_are_bounded(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    if plan.jobs.is_some() {
+        return Vec::new();
+    }
+
+    let hanging = (0..plan.messages()).filter(|number| plan.trouble_of(*number) == Some(Trouble::Hangs));
+    let hangs = hanging.map(|number| (number, calls_of(outcome, number)));
+    let crashes = outcome.facts.crashes_by_message.clone().into_iter();
+
+    let excesses = hangs.chain(crashes).filter(|(_, times)| *times > MOST_CRASHES);
+    excesses.map(|(number, times)| format!("message {number} has crashed or hung {times} times")).collect()
+}
+
+fn a_pause_starts_no_call_and_repeats_none(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    let Some(Pause { from, until }) = plan.pause else { return Vec::new() };
+    let started = outcome.facts.calls.iter().filter(|call| (from + PAUSE_NOTICED..until).contains(&call.at));
+    let started = started.map(|call| format!("{call:?} was made during the pause"));
+
+    let repeated = (0..plan.messages()).filter(|number| calls_of(outcome, *number) > 1);
+    started.chain(repeated.map(|number| format!("message {number} was called again"))).collect()
+}
+
+/// A job shows its error in the log and in its row.
+fn a_rejected_dead_letter_is_warned(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    let is_warned = outcome.alarms.iter().any(|alarm| alarm.id == "cannot-receive");
+    if plan.rejection.is_none() || plan.jobs.is_some() || is_warned {
+        return Vec::new();
+    }
+    vec!["the rejected dead letter was not warned".to_owned()]
+}
+
+fn no_call_comes_before_its_delay_is_over(_plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    // The server rounds its times to milliseconds.
+    let is_early = |call: &&Call| call.due.is_some_and(|due| call.at + Duration::from_millis(1) < due);
+    outcome.facts.calls.iter().find(is_early).map(|call| format!("{call:?} was early")).into_iter().collect()
 }

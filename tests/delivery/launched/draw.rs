@@ -7,14 +7,17 @@ use std::time::Duration;
 
 use fastrand::Rng;
 
-use super::plan::{JobSetting, OLD, Outage, Plan, SECOND, Settings, Symptom, Trouble, Work};
+use super::plan::{
+    JobSetting, OLD, Outage, Pause, Plan, Policy, Program, Rejection, SECOND, Settings, Symptom, Trouble,
+    Work,
+};
 
 /// Changes a plan in which all is well.
 type Story = fn(&mut Plan, &mut Dice);
 /// Gives a number of messages a trouble.
 type Placement = fn(&mut Plan, &mut Dice, Trouble, usize);
 
-const STORIES: [Story; 20] = [
+const STORIES: [Story; 30] = [
     healthy,
     troubled_backlog,
     fresh_backlog,
@@ -35,6 +38,16 @@ const STORIES: [Story; 20] = [
     job_that_hangs_until_the_timeout,
     hang_until_it_is_noticed,
     jobs_that_are_held_back,
+    program_that_outlives_its_worker,
+    broken_release_behind_a_script,
+    long_messages_within_the_timeout,
+    hang_in_lasting_traffic,
+    paused_application,
+    paused_resident_program,
+    denied_dead_letter,
+    dead_letter_that_a_trigger_rejects,
+    crashes_under_an_own_policy,
+    outage_that_processes_share,
 ];
 
 /// How many seeds the first round has.
@@ -70,6 +83,7 @@ fn without_trouble(dice: &mut Dice) -> Plan {
     Plan {
         activators: dice.pick(&[1, 1, 2]),
         settings: Settings { min, max, is_resident, scales_by_backlog, ..Settings::default() },
+        program: Program { hides_crashes: dice.pick(&[false, false, true]), ..Program::default() },
         jobs: dice.pick(&[None, None, None, None, None, None, Some(1), Some(4)]),
         job_setting: None,
         readers: dice.pick(&[1, 1, 1, 2, 4]),
@@ -84,6 +98,8 @@ fn without_trouble(dice: &mut Dice) -> Plan {
         traffic: dice.random.usize(20..50),
         gap: dice.pick(&[SECOND, SECOND, SECOND / 5, 3 * SECOND]),
         outage: None,
+        pause: None,
+        rejection: None,
         troubles: Vec::new(),
     }
 }
@@ -339,4 +355,97 @@ fn jobs_that_are_held_back(plan: &mut Plan, dice: &mut Dice) {
         plan.backlog = 0;
         plan.traffic = 3;
     }
+}
+
+/// More messages arrive than there are slots, and the worker of each process stops before the next one.
+fn program_that_outlives_its_worker(plan: &mut Plan, dice: &mut Dice) {
+    plan.settings.is_resident = false;
+    plan.program.outlives_worker = true;
+    make_quiet(plan, dice);
+    plan.gap = dice.pick(&[20, 5, 60]) * SECOND;
+}
+
+fn broken_release_behind_a_script(plan: &mut Plan, dice: &mut Dice) {
+    plan.program.hides_crashes = true;
+    keep_failing(plan, dice, Symptom::Crash);
+}
+
+/// The processes are busy for several times their `timeout`, and a call that is cancelled has no time to finish.
+fn keep_busy_under_a_timeout(plan: &mut Plan, dice: &mut Dice) {
+    plan.settings.is_resident = false;
+    plan.settings.timeout = Some(10 * SECOND);
+    plan.settings.stop_grace = Some(2 * SECOND);
+    plan.traffic = dice.random.usize(50..60);
+    plan.gap = SECOND;
+}
+
+fn long_messages_within_the_timeout(plan: &mut Plan, dice: &mut Dice) {
+    prefer_one_process(plan, dice);
+    keep_busy_under_a_timeout(plan, dice);
+    let count = dice.pick(&[4, 1, 8]);
+    let place = dice.pick::<Placement>(&[line_up, scatter]);
+    place(plan, dice, Trouble::Long(9 * SECOND), count);
+}
+
+/// The message goes from one old process to the next.
+fn hang_in_lasting_traffic(plan: &mut Plan, dice: &mut Dice) {
+    keep_busy_under_a_timeout(plan, dice);
+    plan.jobs = None;
+    plan.troubles.push((plan.backlog + dice.random.usize(30..40), Trouble::Hangs));
+}
+
+/// The first message takes longer than a shutdown would allow.
+fn paused_application(plan: &mut Plan, dice: &mut Dice) {
+    let from = dice.random.u32(3..8) * SECOND;
+    plan.pause = Some(Pause { from, until: from + dice.pick(&[60 * SECOND, 10 * SECOND, SECOND / 2]) });
+    plan.program.outlives_worker = dice.pick(&[false, false, true]);
+    plan.troubles.push((0, Trouble::Long(45 * SECOND)));
+}
+
+/// The program stays when its worker has stopped, and no message arrives after the pause.
+fn paused_resident_program(plan: &mut Plan, dice: &mut Dice) {
+    prefer_one_process(plan, dice);
+    plan.settings.is_resident = true;
+    plan.settings.scales_by_backlog = false;
+    plan.program.outlives_worker = dice.pick(&[true, false]);
+    plan.work = Work::Slow;
+    plan.backlog = 40;
+    plan.traffic = 0;
+    plan.pause = Some(Pause { from: 2 * SECOND, until: dice.pick(&[20, 60]) * SECOND });
+}
+
+fn denied_dead_letter(plan: &mut Plan, dice: &mut Dice) {
+    plan.is_restricted = true;
+    reject_dead_letter(plan, dice, Rejection::Denied);
+}
+
+fn dead_letter_that_a_trigger_rejects(plan: &mut Plan, dice: &mut Dice) {
+    prefer_one_process(plan, dice);
+    reject_dead_letter(plan, dice, Rejection::ByTrigger);
+}
+
+/// One of the first messages needs a dead letter, and the others arrive after the queue was quiet.
+fn reject_dead_letter(plan: &mut Plan, dice: &mut Dice, rejection: Rejection) {
+    plan.rejection = Some(rejection);
+    plan.gap = dice.pick(&[5, 1]) * SECOND;
+    let trouble = dice.pick(&[Trouble::Refused, Trouble::Refused, Trouble::AlwaysCrashes]);
+    plan.troubles.push((dice.random.usize(..4), trouble));
+}
+
+/// No message follows the one that always crashes, so its conversation could be ended.
+fn crashes_under_an_own_policy(plan: &mut Plan, dice: &mut Dice) {
+    plan.jobs = None;
+    let policy = Policy { attempts: dice.pick(&[1, 2, 3]), discards: dice.pick(&[true, false]) };
+    plan.program.policy = Some(policy);
+    plan.troubles.push((dice.random.usize(..5), Trouble::CrashesOnce));
+    put_last(plan, dice, Trouble::AlwaysCrashes, 1);
+}
+
+/// No process calls the handler for enough of the messages to recognise the outage by itself.
+fn outage_that_processes_share(plan: &mut Plan, dice: &mut Dice) {
+    plan.jobs = None;
+    plan.settings.max = dice.pick(&[8, 4]);
+    plan.settings.min = plan.settings.max;
+    let delay = dice.pick(&[60, 30, 300]) * SECOND;
+    keep_failing(plan, dice, Symptom::RetryAfter(delay));
 }

@@ -10,9 +10,15 @@
 //!    longer run of them, messages may be left at the end. Five bad messages that hold up every dialog count as an outage.
 //! 4. An outage of 16 busy dialogs is warned within two minutes. From the fourth crash of a broken release, a warning
 //!    lasts while messages wait, on any number of dialogs.
-//! 5. Two minutes after all is well, no warning that blocks work remains, unless the worker is resident.
+//! 5. Two minutes after all is well, no warning that blocks work remains, unless the worker is resident. After a job
+//!    that hangs, that may take `backoff.reset_after`.
 //! 6. A healthy run raises no warning, and only a handler that hangs raises `handler-hangs`.
 //! 7. Unless a process has crashed, the activators have counted exactly the handled messages and the failed attempts.
+//! 8. They have counted exactly the processes that crashed, even if a script hides the exit code. A program that outlives
+//!    its worker has not failed, and neither has a busy worker under `timeout`.
+//! 9. Under any policy, an ordered message crashes or hangs only a few times, and is not discarded for that.
+//! 10. No handler is called during a pause, or before the end of a delay that it has asked for.
+//! 11. A dead letter that the server rejects holds up only its dialog, and is warned.
 //!
 //! The tests with a fixed plan check the figures of "A launched worker" in `docs/reference/outages.md`.
 
@@ -67,7 +73,27 @@ fn crashing_jobs_neither_spoil_nor_starve_good_ones() {
 
 #[test]
 fn only_a_handler_that_hangs_is_stopped_and_uses_attempts() {
-    play_seeds(16..FIRST_ROUND);
+    play_seeds(16..20);
+}
+
+#[test]
+fn a_process_is_judged_by_the_report_of_its_worker() {
+    play_seeds(20..24);
+}
+
+#[test]
+fn a_pause_lets_workers_finish_and_stops_them() {
+    play_seeds(24..26);
+}
+
+#[test]
+fn a_rejected_dead_letter_holds_up_only_its_dialog() {
+    play_seeds(26..28);
+}
+
+#[test]
+fn crashes_count_under_any_policy_and_a_delay_binds_all_processes() {
+    play_seeds(28..FIRST_ROUND);
 }
 
 #[test]

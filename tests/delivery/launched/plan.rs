@@ -5,6 +5,7 @@ use std::time::Duration;
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 /// From this age on, a message no longer waits for an outage to show.
 pub(super) const OLD: Duration = Duration::from_secs(120);
+pub(super) const REJECTED_FOR: Duration = Duration::from_secs(240);
 
 /// How a handler stores a good message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +21,8 @@ pub(super) enum Work {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Trouble {
     Bad,
+    /// Its handler rejects it, so it needs no further attempt.
+    Refused,
     AlwaysCrashes,
     CrashesOnce,
     /// It is good, and takes this much longer.
@@ -73,6 +76,40 @@ pub(super) enum JobSetting {
     MaxRunning(usize),
 }
 
+/// A time in which an operator has paused the application on all activators.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pause {
+    /// The time since the start of the activators.
+    pub(super) from: Duration,
+    pub(super) until: Duration,
+}
+
+/// How the server rejects dead letters, for the first [`REJECTED_FOR`] of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rejection {
+    Denied,
+    /// This also ends the transaction.
+    ByTrigger,
+}
+
+/// A policy of the user's own.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Policy {
+    pub(super) attempts: u32,
+    /// Whether its action is `EndConversation`.
+    pub(super) discards: bool,
+}
+
+/// How the launched program differs from that of the manual.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Program {
+    /// Whether it runs until it is killed, although its worker has stopped.
+    pub(super) outlives_worker: bool,
+    /// Whether a start script turns its crashes into exits with 0.
+    pub(super) hides_crashes: bool,
+    pub(super) policy: Option<Policy>,
+}
+
 /// The settings of the application, which all activators share. `None` keeps a key's default, as all other keys do.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Settings {
@@ -81,6 +118,7 @@ pub(super) struct Settings {
     pub(super) is_resident: bool,
     pub(super) scales_by_backlog: bool,
     pub(super) timeout: Option<Duration>,
+    pub(super) stop_grace: Option<Duration>,
     pub(super) hang_after: Option<Duration>,
     pub(super) ends_hangs: bool,
     pub(super) longest_backoff: Option<Duration>,
@@ -90,6 +128,7 @@ pub(super) struct Settings {
 pub(super) struct Plan {
     pub(super) activators: usize,
     pub(super) settings: Settings,
+    pub(super) program: Program,
     /// How many jobs a worker runs at once, or `None` for ordered messages.
     pub(super) jobs: Option<usize>,
     pub(super) job_setting: Option<JobSetting>,
@@ -115,6 +154,8 @@ pub(super) struct Plan {
     /// The time before each of those.
     pub(super) gap: Duration,
     pub(super) outage: Option<Outage>,
+    pub(super) pause: Option<Pause>,
+    pub(super) rejection: Option<Rejection>,
     /// The numbers of the messages that cause trouble.
     pub(super) troubles: Vec<(usize, Trouble)>,
 }
@@ -125,6 +166,7 @@ impl Plan {
         Self {
             activators: 1,
             settings: Settings { min: processes, max: processes, ..Settings::default() },
+            program: Program::default(),
             jobs: None,
             job_setting: None,
             readers: 1,
@@ -139,6 +181,8 @@ impl Plan {
             traffic: 0,
             gap: SECOND,
             outage: None,
+            pause: None,
+            rejection: None,
             troubles: Vec::new(),
         }
     }
@@ -158,10 +202,15 @@ impl Plan {
         self.gap * (number + 1).saturating_sub(self.backlog) as u32
     }
 
-    /// When the last message has arrived, and the outage is over.
+    /// When the last message has arrived, and the outage, the pause and the rejection of dead letters are over.
     pub(super) fn end(&self) -> Duration {
         let last_arrival = self.arrival(self.messages() - 1);
-        self.outage.map_or(last_arrival, |outage| outage.end().max(last_arrival))
+        let ends = [
+            self.outage.map(|outage| outage.end()),
+            self.pause.map(|pause| pause.until),
+            self.rejection.map(|_| REJECTED_FOR),
+        ];
+        ends.into_iter().flatten().fold(last_arrival, Duration::max)
     }
 
     pub(super) fn trouble_of(&self, number: usize) -> Option<Trouble> {
@@ -169,7 +218,16 @@ impl Plan {
     }
 
     pub(super) fn is_good(&self, number: usize) -> bool {
-        !matches!(self.trouble_of(number), Some(Trouble::Bad | Trouble::AlwaysCrashes | Trouble::Hangs))
+        !matches!(
+            self.trouble_of(number),
+            Some(Trouble::Bad | Trouble::Refused | Trouble::AlwaysCrashes | Trouble::Hangs)
+        )
+    }
+
+    /// Whether a message follows one on its dialog whose dead letter the server rejects.
+    pub(super) fn is_behind_rejection(&self, number: usize) -> bool {
+        let mut earlier = (number % self.dialogs..number).step_by(self.dialogs);
+        self.rejection.is_some() && self.jobs.is_none() && earlier.any(|each| !self.is_good(each))
     }
 
     pub(super) fn has_hangs(&self) -> bool {

@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until};
 
 use super::activators::{Alarm, Running};
-use super::plan::{JobSetting, Outage, Plan, SECOND, Symptom, Work};
+use super::plan::{JobSetting, Outage, Plan, REJECTED_FOR, Rejection, SECOND, Symptom, Work};
 use super::workers::{self, Facts, Shop, USER};
 use crate::delivery::logins::{create_user, run_printed_grants};
 use crate::delivery::seeds::Selection;
@@ -20,6 +20,8 @@ use crate::support::{Embedded, Log, PROGRAM, recording};
 const STUCK: Duration = Duration::from_secs(1_800);
 /// How long a run continues when all is well.
 const AFTERMATH: Duration = Duration::from_secs(120);
+/// The default of `backoff.reset_after`.
+const RESET_AFTER: Duration = Duration::from_secs(600);
 /// How often the warnings are read, and the finished messages counted.
 const STEP: Duration = Duration::from_secs(2);
 /// When a pause of the jobs begins.
@@ -37,7 +39,9 @@ const SEND: &str = "
 
 const REJECT_ATTEMPTS: &str =
     "CREATE TRIGGER ssbroker.no_room ON ssbroker.attempts AFTER INSERT AS THROW 50001, N'no room', 1";
-const ACCEPT_ATTEMPTS: &str = "DROP TRIGGER ssbroker.no_room";
+const REJECT_DEAD_LETTERS: &str =
+    "CREATE TRIGGER ssbroker.no_room ON ssbroker.dead_letters AFTER INSERT AS THROW 50001, N'no room', 1";
+const DROP_TRIGGER: &str = "DROP TRIGGER ssbroker.no_room";
 
 /// The state of a run at one moment.
 #[derive(Debug, PartialEq, Eq)]
@@ -65,6 +69,8 @@ pub(super) struct Outcome {
     pub(super) alarms: Vec<Alarm>,
     /// The handled messages and the failed attempts that each activator has counted.
     pub(super) counts: Vec<(u64, u64)>,
+    /// The failed processes that all activators have counted.
+    pub(super) failed_runs: u64,
 }
 
 pub(super) async fn play(plan: &Plan, seed: u64, server: Embedded) -> Outcome {
@@ -89,6 +95,14 @@ pub(super) async fn play(plan: &Plan, seed: u64, server: Embedded) -> Outcome {
     if let Some(JobSetting::Pause(length)) = plan.job_setting {
         surroundings.spawn(pause_jobs(length, observer.clone()));
     }
+    if let Some(pause) = plan.pause {
+        for activator in &activators {
+            surroundings.spawn(activator.pause(pause, shop.start));
+        }
+    }
+    if let Some(rejection) = plan.rejection {
+        surroundings.spawn(reject_dead_letters(rejection, observer.clone()));
+    }
     if plan.reloads {
         surroundings.spawn(reload(Arc::clone(&shop), activators.iter().map(Running::reload).collect()));
     }
@@ -105,6 +119,7 @@ pub(super) async fn play(plan: &Plan, seed: u64, server: Embedded) -> Outcome {
     surroundings.join_all().await;
 
     let counts = activators.iter().map(Running::counts).collect();
+    let failed_runs = activators.iter().map(Running::failed_runs).sum();
     let mut alarms = Vec::new();
     for activator in activators {
         alarms.extend(activator.stop().await);
@@ -119,7 +134,7 @@ pub(super) async fn play(plan: &Plan, seed: u64, server: Embedded) -> Outcome {
     }
 
     let facts = shop.facts().clone();
-    Outcome { stored, dead, left, requeued, samples, facts, alarms, counts }
+    Outcome { stored, dead, left, requeued, samples, facts, alarms, counts, failed_runs }
 }
 
 /// Creates the database, and lets the backlog reach its age.
@@ -186,8 +201,22 @@ async fn cause(outage: Outage, shop: Arc<Shop>, broker: Broker) {
         broker.batch(REJECT_ATTEMPTS).await.unwrap();
 
         sleep_until(shop.start + outage.end()).await;
-        broker.batch(ACCEPT_ATTEMPTS).await.unwrap();
+        broker.batch(DROP_TRIGGER).await.unwrap();
     }
+}
+
+async fn reject_dead_letters(rejection: Rejection, broker: Broker) {
+    let [begin, end] = match rejection {
+        Rejection::Denied => [
+            format!("DENY INSERT ON ssbroker.dead_letters TO {USER}"),
+            format!("REVOKE INSERT ON ssbroker.dead_letters TO {USER}"),
+        ],
+        Rejection::ByTrigger => [REJECT_DEAD_LETTERS.to_owned(), DROP_TRIGGER.to_owned()],
+    };
+
+    broker.batch(&begin).await.unwrap();
+    sleep(REJECTED_FOR).await;
+    broker.batch(&end).await.unwrap();
 }
 
 async fn pause_jobs(length: Duration, broker: Broker) {
@@ -247,6 +276,16 @@ impl Watch<'_> {
         // The finished messages include rows that have yet to be committed.
         let end = self.now() + SECOND + AFTERMATH;
         while self.now() < end {
+            self.step().await;
+        }
+
+        // A job hangs more often than one message explains, and in processes that may have waited for minutes before.
+        // `crash-loop` then lasts for as long as those runs.
+        let has_hanging_job = self.shop.plan.jobs.is_some() && self.shop.plan.has_hangs();
+        while has_hanging_job
+            && self.now() < end + RESET_AFTER
+            && self.activators.iter().any(Running::is_blocked)
+        {
             self.step().await;
         }
     }

@@ -8,11 +8,12 @@ use std::time::Duration;
 use fastrand::Rng;
 use ssbroker::activator::launch::Outcome;
 use ssbroker::activator::test_hooks::Task;
+use ssbroker::client::{PoisonAction, PoisonPolicy};
 use ssbroker::{BrokerOptions, Delivery, HandlerError, HandlerResult, with_state};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::plan::{Plan, SECOND, Symptom, Trouble, Work};
+use super::plan::{Plan, Policy, SECOND, Symptom, Trouble, Work};
 use crate::delivery::logins::as_user;
 use crate::support::{Embedded, Link};
 
@@ -37,6 +38,15 @@ pub(super) struct Crash {
     pub(super) follows_success: bool,
 }
 
+/// One call of the handler. Its times count from the start of the activators.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Call {
+    pub(super) number: usize,
+    pub(super) at: Duration,
+    /// The end of the delay that the latest earlier call for its message has asked for.
+    pub(super) due: Option<Duration>,
+}
+
 /// What the processes have done.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Facts {
@@ -44,7 +54,11 @@ pub(super) struct Facts {
     pub(super) successes: BTreeMap<usize, Duration>,
     /// How often a handler has returned an error.
     pub(super) failed_calls: u64,
+    pub(super) calls: Vec<Call>,
+    /// How often each message has crashed a process.
+    pub(super) crashes_by_message: BTreeMap<usize, u32>,
     pub(super) launches: usize,
+    pub(super) failed_starts: usize,
     pub(super) crashes: Vec<Crash>,
     /// The most processes that each activator had at once.
     pub(super) peaks: BTreeMap<String, usize>,
@@ -53,6 +67,8 @@ pub(super) struct Facts {
     running: BTreeMap<String, usize>,
     /// The messages that have reached their trouble before.
     seen: BTreeSet<usize>,
+    /// The end of each message's latest postponement.
+    postponed: BTreeMap<usize, Duration>,
 }
 
 /// What all processes share.
@@ -94,6 +110,17 @@ impl Shop {
         let now = self.start.elapsed();
         let outage = self.plan.outage.filter(|outage| (outage.from..outage.end()).contains(&now))?;
         (self.random.lock().unwrap().u8(..100) < outage.percent).then_some(outage.symptom)
+    }
+
+    fn note_call(&self, number: usize) {
+        let mut facts = self.facts();
+        let due = facts.postponed.get(&number).copied();
+        facts.calls.push(Call { number, at: self.start.elapsed(), due });
+    }
+
+    fn postpone(&self, number: usize, delay: Duration, reason: &'static str) -> HandlerResult {
+        self.facts().postponed.insert(number, self.start.elapsed() + delay);
+        Err(HandlerError::retry_after(delay, reason))
     }
 
     async fn link(&self) -> Link {
@@ -146,6 +173,13 @@ impl Process {
             Some(count) => worker.jobs(count),
             None => worker.readers(self.shop.plan.readers),
         };
+        let worker = match self.shop.plan.program.policy {
+            Some(Policy { attempts, discards }) => {
+                let action = if discards { PoisonAction::EndConversation } else { PoisonAction::Park };
+                worker.poison(PoisonPolicy::new(attempts, action))
+            }
+            None => worker,
+        };
         worker.run_forever().await.map(drop)
     }
 }
@@ -172,20 +206,31 @@ pub(super) async fn main(shop: Arc<Shop>, task: Task) -> Outcome {
     let process = Process::start(&shop, activator.clone()).await;
     sleep(START_UP).await;
     if shop.symptom() == Some(Symptom::FailedStart) {
+        shop.facts().failed_starts += 1;
         return Outcome::Code(1);
     }
 
     let calls = Arc::new(Calls::default());
+    let report = task.variable("SSBROKER_REPORT").unwrap();
+    let mut work = Box::pin(process.work(task, Arc::clone(&calls)));
     let stopped = tokio::select! {
         biased;
         () = calls.crash.cancelled() => {
             let follows_success = calls.has_succeeded.load(Ordering::Relaxed);
             let crash = Crash { activator, launched, at: shop.start.elapsed(), follows_success };
             shop.facts().crashes.push(crash);
-            return ABORTED;
+
+            // A real crash runs no destructor, so the worker must not report that it has stopped.
+            let last_report = std::fs::read(&report).unwrap();
+            drop(work);
+            std::fs::write(&report, last_report).unwrap();
+            return if shop.plan.program.hides_crashes { Outcome::Code(0) } else { ABORTED };
         }
-        stopped = process.work(task, Arc::clone(&calls)) => stopped,
+        stopped = &mut work => stopped,
     };
+    if shop.plan.program.outlives_worker {
+        std::future::pending::<()>().await;
+    }
 
     let Err(error) = stopped else { return Outcome::Code(0) };
     shop.facts().errors.push(error.to_string());
@@ -204,11 +249,12 @@ async fn handle(delivery: Delivery, (shop, calls): (Arc<Shop>, Arc<Calls>)) -> H
 async fn attempt(shop: &Shop, delivery: &Delivery, crash: &CancellationToken) -> HandlerResult {
     let body = delivery.message().body.as_bytes().to_vec();
     let number: usize = delivery.message().body.to_utf8()?.parse()?;
+    shop.note_call(number);
     if shop.plan.work == Work::Slow {
         sleep(shop.plan.work_time).await;
     }
 
-    meet_outage(shop, delivery, crash).await?;
+    meet_outage(shop, number, delivery, crash).await?;
     meet_trouble(shop, number, delivery, crash).await?;
 
     match shop.plan.work {
@@ -220,10 +266,15 @@ async fn attempt(shop: &Shop, delivery: &Delivery, crash: &CancellationToken) ->
     Ok(())
 }
 
-async fn meet_outage(shop: &Shop, delivery: &Delivery, crash: &CancellationToken) -> HandlerResult {
+async fn meet_outage(
+    shop: &Shop,
+    number: usize,
+    delivery: &Delivery,
+    crash: &CancellationToken,
+) -> HandlerResult {
     match shop.symptom() {
         Some(Symptom::Error) => Err("the warehouse is down".into()),
-        Some(Symptom::RetryAfter(delay)) => Err(HandlerError::retry_after(delay, "the warehouse is down")),
+        Some(Symptom::RetryAfter(delay)) => shop.postpone(number, delay, "the warehouse is down"),
         Some(Symptom::LostTransaction) => Err(delivery.execute(END_TRANSACTION, &[]).await.unwrap_err()),
         Some(Symptom::Crash) => abort(crash).await,
         Some(Symptom::UncountedAttempts | Symptom::FailedStart) | None => Ok(()),
@@ -243,7 +294,11 @@ async fn meet_trouble(
         // A job that merely fails is retried for a day.
         Some(Trouble::Bad) if shop.plan.jobs.is_some() => Err(HandlerError::refuse("no such customer")),
         Some(Trouble::Bad) => Err("no such customer".into()),
-        Some(Trouble::AlwaysCrashes) => abort(crash).await,
+        Some(Trouble::Refused) => Err(HandlerError::refuse("no such customer")),
+        Some(Trouble::AlwaysCrashes) => {
+            *shop.facts().crashes_by_message.entry(number).or_default() += 1;
+            abort(crash).await
+        }
         Some(Trouble::CrashesOnce) if is_first_call => abort(crash).await,
         Some(Trouble::Long(time)) => {
             sleep(time).await;
@@ -256,7 +311,7 @@ async fn meet_trouble(
             sleep(SECOND).await;
             Err(HandlerError::retry_after(SECOND, "the stock is being counted"))
         }
-        Some(Trouble::Postponed) if is_young => Err(HandlerError::retry_after(10 * SECOND, "not paid yet")),
+        Some(Trouble::Postponed) if is_young => shop.postpone(number, 10 * SECOND, "not paid yet"),
         _ => Ok(()),
     }
 }
