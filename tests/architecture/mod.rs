@@ -244,6 +244,7 @@ const ABSENCES: &[Absence] = &[
             "src/client/send/dialog_pool/queue/waiting_calls.rs",
             "src/client/engine/lifecycle.rs",
             "src/client/engine/state.rs",
+            "src/client/engine/streak.rs",
             "src/client/engine/turns.rs",
             "src/client/engine/reader/listing.rs",
             "src/client/engine/reader/state.rs",

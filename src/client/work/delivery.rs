@@ -67,7 +67,8 @@ impl Delivery {
     }
 
     /// The number of this attempt, starting at 1, as far as it is known. If it is above 1, effects outside the
-    /// transaction may already have happened.
+    /// transaction may already have happened. They may also have at 1, because a crash is not always counted. Within a
+    /// backlog, even a launched worker can miss the first one.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.attempt

@@ -292,7 +292,7 @@ async fn it_does_not_start_without_the_dead_letter_table() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn counting_crashes_costs_one_more_request_for_a_message() {
+async fn with_poison_message_handling_counting_crashes_costs_one_more_request_for_a_message() {
     let shop = virtual_shop(DEAD_LETTERS).await;
     for (defers, is_launched, expected) in
         [(false, false, 2), (false, true, 3), (true, false, 1), (true, true, 2)]
@@ -310,6 +310,72 @@ async fn counting_crashes_costs_one_more_request_for_a_message() {
         assert_eq!((shop.broker.requests_sent() - before) / 50, expected);
     }
     assert_eq!((shop.stored().await.len(), shop.rows("attempts").await), (200, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backlog_needs_no_request_for_counting_unless_the_worker_has_a_policy() {
+    let shop = shop_without_poison_handling().await;
+    let bodies = ["order"; 100];
+    let own = PoisonPolicy::default();
+
+    for (policy, expected) in [(None, 2), (Some(own), 3), (Some(own.with_ledger()), 3)] {
+        let worker = with_launch_defaults(shop.broker.worker(shop.queue(), obey)).drain_then_exit(SECOND);
+        let worker = if let Some(policy) = policy { worker.poison(policy) } else { worker };
+
+        shop.begin_with(&bodies).await;
+        shop.begin_with(&bodies).await;
+        let before = shop.broker.requests_sent();
+        worker.run_forever().await.unwrap();
+        assert_eq!((shop.broker.requests_sent() - before) / 200, expected);
+    }
+    assert_eq!((shop.stored().await.len(), shop.rows("attempts").await), (600, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_message_within_a_backlog_crashes_once_without_a_count() {
+    let shop = shop_without_poison_handling().await;
+    shop.begin_with(&["first", "second", "crashing", "last"]).await;
+
+    let attempts = Arc::new(Mutex::new(Vec::new()));
+    let noted = Arc::clone(&attempts);
+    let handler = move |delivery: Delivery| {
+        let noted = Arc::clone(&noted);
+        async move {
+            if text_of(&delivery) != "crashing" {
+                return store(&delivery).await;
+            }
+            noted.lock().unwrap().push(delivery.attempt());
+            hang(delivery).await
+        }
+    };
+    for _ in 0..5 {
+        let worker = with_launch_defaults(shop.broker.worker(shop.queue(), handler.clone()));
+        tokio::time::timeout(10 * SECOND, worker.run_forever()).await.unwrap_err();
+    }
+
+    assert_eq!(*attempts.lock().unwrap(), [1, 1, 2, 3]);
+    assert_eq!(shop.stored().await, ["first", "second", "last"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reader_prefers_a_dialog_for_200_milliseconds() {
+    let shop = shop_without_poison_handling().await;
+    let busy = shop.begin_with(&["busy", "busy"]).await;
+    shop.begin_with(&["other"]).await;
+    for _ in 0..20 {
+        busy.send(&*shop.request, "busy").await.unwrap();
+    }
+
+    let handler = async |delivery: Delivery| {
+        sleep(Duration::from_millis(45)).await;
+        store(&delivery).await
+    };
+    let worker = with_launch_defaults(shop.broker.worker(shop.queue(), handler));
+    worker.drain_then_exit(SECOND).run_forever().await.unwrap();
+
+    // Two calls are for older messages, and five begin within 200 ms.
+    let position = shop.stored().await.iter().position(|text| text == "other").unwrap();
+    assert!((5..=7).contains(&position), "{position}");
 }
 
 /// Sends 20 messages a second on 16 shared dialogs, of which 1 % are bad. Returns the sorted delays of the good ones.
