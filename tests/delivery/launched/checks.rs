@@ -11,8 +11,10 @@ const LONGEST_WAIT: Duration = Duration::from_secs(180);
 const WARNED_WITHIN: Duration = Duration::from_secs(120);
 /// One message explains fewer crashes than this.
 const CRASHES_OF_A_RELEASE: usize = 4;
-/// An ordered message may crash or hang this often.
+/// An ordered message may crash or hang this often, and once more if an attempt goes uncounted.
 const MOST_CRASHES: u32 = 3;
+/// A commit and the RECEIVE that goes with it take less than this.
+const COMMIT_TIME: Duration = Duration::from_millis(100);
 /// A worker notices a pause within this time.
 const PAUSE_NOTICED: Duration = Duration::from_millis(1_100);
 
@@ -240,17 +242,27 @@ fn calls_of(outcome: &Outcome, number: usize) -> u32 {
     outcome.facts.calls.iter().filter(|call| call.number == number).count() as u32
 }
 
+/// Whether a message may have come with the commit of its predecessor, under the default policy. A crash repeats the calls of
+/// a whole batch, so their times prove nothing.
+fn may_go_uncounted(plan: &Plan, outcome: &Outcome, number: usize) -> bool {
+    let committed = number.checked_sub(plan.dialogs).and_then(|before| outcome.facts.successes.get(&before));
+    let follows =
+        |call: &Call| call.number == number && committed.is_some_and(|at| call.at < *at + COMMIT_TIME);
+    plan.program.policy.is_none() && (plan.batch.is_some() || outcome.facts.calls.iter().any(follows))
+}
+
 /// Jobs have a limit of their own.
 fn crashes_and_hangs_are_bounded(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     if plan.jobs.is_some() {
         return Vec::new();
     }
 
+    let most = |number| MOST_CRASHES + u32::from(may_go_uncounted(plan, outcome, number));
     let hanging = (0..plan.messages()).filter(|number| plan.trouble_of(*number) == Some(Trouble::Hangs));
     let hangs = hanging.map(|number| (number, calls_of(outcome, number)));
     let crashes = outcome.facts.crashes_by_message.clone().into_iter();
 
-    let excesses = hangs.chain(crashes).filter(|(_, times)| *times > MOST_CRASHES);
+    let excesses = hangs.chain(crashes).filter(|(number, times)| *times > most(*number));
     excesses.map(|(number, times)| format!("message {number} has crashed or hung {times} times")).collect()
 }
 

@@ -17,7 +17,7 @@ type Story = fn(&mut Plan, &mut Dice);
 /// Gives a number of messages a trouble.
 type Placement = fn(&mut Plan, &mut Dice, Trouble, usize);
 
-const STORIES: [Story; 30] = [
+const STORIES: [Story; 34] = [
     healthy,
     troubled_backlog,
     fresh_backlog,
@@ -48,6 +48,10 @@ const STORIES: [Story; 30] = [
     dead_letter_that_a_trigger_rejects,
     crashes_under_an_own_policy,
     outage_that_processes_share,
+    crashes_within_a_backlog,
+    crashes_within_batches,
+    hang_within_a_backlog,
+    postponements_within_a_backlog,
 ];
 
 /// How many seeds the first round has.
@@ -87,6 +91,7 @@ fn without_trouble(dice: &mut Dice) -> Plan {
         jobs: dice.pick(&[None, None, None, None, None, None, Some(1), Some(4)]),
         job_setting: None,
         readers: dice.pick(&[1, 1, 1, 2, 4]),
+        batch: None,
         work: dice.pick(&[Work::Slow, Work::Slow, Work::Deferred, Work::Quick]),
         work_time: SECOND / 2,
         is_restricted: dice.pick(&[false, false, true]),
@@ -448,4 +453,50 @@ fn outage_that_processes_share(plan: &mut Plan, dice: &mut Dice) {
     plan.settings.min = plan.settings.max;
     let delay = dice.pick(&[60, 30, 300]) * SECOND;
     keep_failing(plan, dice, Symptom::RetryAfter(delay));
+}
+
+/// Several processes work so quickly on few dialogs that they leave most attempts uncounted.
+fn quick_backlog(plan: &mut Plan, dice: &mut Dice) {
+    plan.jobs = None;
+    plan.settings.min = plan.settings.max;
+    plan.work = dice.pick(&[Work::Deferred, Work::Slow, Work::Quick]);
+    plan.work_time = Duration::from_millis(5);
+    plan.batch = dice.pick(&[None, None, Some(4), Some(8)]);
+    plan.dialogs = dice.pick(&[2, 1, 4]);
+    plan.backlog = dice.random.usize(80..120);
+    plan.traffic = 0;
+}
+
+/// The messages before them have begun a streak.
+fn scatter_late(plan: &mut Plan, dice: &mut Dice, trouble: Trouble, count: usize) {
+    let messages = plan.messages();
+    plan.troubles.extend((0..count).map(|_| (dice.random.usize(messages / 2..messages), trouble)));
+}
+
+fn crashes_within_a_backlog(plan: &mut Plan, dice: &mut Dice) {
+    quick_backlog(plan, dice);
+    for trouble in [Trouble::AlwaysCrashes, Trouble::CrashesOnce] {
+        let count = dice.pick(&[2, 1, 3]);
+        scatter_late(plan, dice, trouble, count);
+    }
+}
+
+fn crashes_within_batches(plan: &mut Plan, dice: &mut Dice) {
+    crashes_within_a_backlog(plan, dice);
+    plan.batch = Some(dice.pick(&[4, 8, 16]));
+    plan.dialogs = dice.pick(&[1, 2, 4]);
+    plan.work = dice.pick(&[Work::Quick, Work::Deferred, Work::Slow]);
+}
+
+fn hang_within_a_backlog(plan: &mut Plan, dice: &mut Dice) {
+    quick_backlog(plan, dice);
+    plan.settings.is_resident = false;
+    plan.settings.timeout = Some(10 * SECOND);
+    scatter_late(plan, dice, Trouble::Hangs, 1);
+}
+
+fn postponements_within_a_backlog(plan: &mut Plan, dice: &mut Dice) {
+    quick_backlog(plan, dice);
+    let count = dice.pick(&[2, 1, 3]);
+    scatter_late(plan, dice, Trouble::Postponed, count);
 }

@@ -16,7 +16,8 @@
 //! 7. Unless a process has crashed, the activators have counted exactly the handled messages and the failed attempts.
 //! 8. They have counted exactly the processes that crashed, even if a script hides the exit code. A program that outlives
 //!    its worker has not failed, and neither has a busy worker under `timeout`.
-//! 9. Under any policy, an ordered message crashes or hangs only a few times, and is not discarded for that.
+//! 9. An ordered message crashes or hangs at most four times, or three under a policy of the user's own, and is not
+//!    discarded for that.
 //! 10. No handler is called during a pause, or before the end of a delay that it has asked for.
 //! 11. A dead letter that the server rejects holds up only its dialog, and is warned.
 //!
@@ -93,7 +94,12 @@ fn a_rejected_dead_letter_holds_up_only_its_dialog() {
 
 #[test]
 fn crashes_count_under_any_policy_and_a_delay_binds_all_processes() {
-    play_seeds(28..FIRST_ROUND);
+    play_seeds(28..30);
+}
+
+#[test]
+fn uncounted_attempts_add_at_most_one_crash_and_keep_their_delays() {
+    play_seeds(30..FIRST_ROUND);
 }
 
 #[test]

@@ -134,6 +134,8 @@ pub(super) struct Plan {
     pub(super) job_setting: Option<JobSetting>,
     /// The readers of a worker for ordered messages.
     pub(super) readers: usize,
+    /// Its `max_messages`.
+    pub(super) batch: Option<u32>,
     pub(super) work: Work,
     /// How long [`Work::Slow`] takes.
     pub(super) work_time: Duration,
@@ -170,6 +172,7 @@ impl Plan {
             jobs: None,
             job_setting: None,
             readers: 1,
+            batch: None,
             work: Work::Slow,
             work_time: SECOND / 2,
             is_restricted: false,

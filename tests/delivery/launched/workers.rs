@@ -173,6 +173,10 @@ impl Process {
             Some(count) => worker.jobs(count),
             None => worker.readers(self.shop.plan.readers),
         };
+        let worker = match self.shop.plan.batch {
+            Some(count) => worker.max_messages(count),
+            None => worker,
+        };
         let worker = match self.shop.plan.program.policy {
             Some(Policy { attempts, discards }) => {
                 let action = if discards { PoisonAction::EndConversation } else { PoisonAction::Park };
