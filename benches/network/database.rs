@@ -12,7 +12,8 @@ use crate::support::{Outcome, PROGRAM};
 
 const TOPOLOGY: &str = "--from //b/i --from-queue bi --from-user producer --from-login producer \
     --to //b/t --to-queue bt --to-user consumer --to-login consumer";
-const OWN_TABLE: &str = "CREATE TABLE dbo.bs (body varbinary(100)); GRANT INSERT ON dbo.bs TO consumer;";
+const OWN_TABLE: &str =
+    "CREATE TABLE dbo.bs (body varbinary(100)); GRANT INSERT ON dbo.bs TO consumer, producer;";
 /// A worker stores this when it starts, but none runs while senders are measured. The peers share their dialogs too.
 const SHARE_TARGET: &str = "EXEC ssbroker.set_target N'//b/t', N'shared';";
 /// The application name of all sessions but those of the measured client.
@@ -122,6 +123,13 @@ impl Database {
         Ok(results.first_row().ok_or("the client has no session")?.get(0)?)
     }
 
+    /// Turns the poison message handling of the target's queue off, as `init --kind worker` does.
+    pub(super) async fn prepare_for_launched_worker(&self) -> Outcome {
+        let broker = self.connect(Login::Administrator).await?;
+        broker.batch("ALTER QUEUE dbo.bt WITH POISON_MESSAGE_HANDLING (STATUS = OFF)").await?;
+        Ok(())
+    }
+
     pub(super) async fn fill(&mut self, dialogs: u32, messages_on_each: u32) -> Outcome {
         let values = [i64::from(dialogs).into(), i64::from(messages_on_each).into()];
         // A million messages take longer than the default timeout.
@@ -139,6 +147,7 @@ impl Database {
         let received = Contents { waiting: i64::try_from(self.backlog)? - done, ..Contents::default() };
         let expected = match task {
             Task::Send => Contents { waiting: done, ..Contents::default() },
+            Task::Transaction => Contents { waiting: done, inserted: done, ..Contents::default() },
             Task::Request => Contents { ended_by_target: done, ..Contents::default() },
             Task::Empty | Task::Wait => received,
             Task::Reply => Contents { replies: done, ..received },

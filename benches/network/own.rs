@@ -86,7 +86,11 @@ impl Library {
             Setting::Replicas(count) => (count, true),
             _ => (1, false),
         };
-        let callers = if row.task == Task::Request { REQUESTING_TASKS } else { SENDING_TASKS };
+        let callers = match row.task {
+            Task::Request => REQUESTING_TASKS,
+            Task::Transaction => 1,
+            _ => SENDING_TASKS,
+        };
         let (mut tasks, calls) = (JoinSet::new(), Arc::<Calls>::default());
         let mut brokers = Vec::new();
         for _ in 0..replicas {
@@ -129,7 +133,7 @@ impl Client for Library {
 async fn handle(task: Task, delivery: Delivery) -> HandlerResult {
     let body = || delivery.message().body.as_bytes().to_vec();
     match task {
-        Task::Empty | Task::Send | Task::Bulk => Ok(()),
+        Task::Empty | Task::Send | Task::Transaction | Task::Bulk => Ok(()),
         Task::Reply => delivery.reply("DEFAULT", body()).await,
         Task::End => delivery.end().await,
         Task::Request => {
@@ -170,6 +174,11 @@ async fn call_in_a_loop(task: Task, has_keys: bool, broker: Broker, calls: Arc<C
             if reply.body.as_bytes() != body {
                 return Err(Error::handler("a reply does not match its request"));
             }
+        } else if task == Task::Transaction {
+            let mut transaction = broker.begin().await?;
+            transaction.execute(INSERT, &[body.to_vec().into()]).await?;
+            transaction.send(&sender, "DEFAULT", &body).await?;
+            transaction.commit().await?;
         } else if has_keys {
             sender.key(fastrand::u32(..KEYS)).send("DEFAULT", &body).await?;
         } else {

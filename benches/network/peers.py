@@ -92,7 +92,7 @@ class Client:
         self.is_batched = style in ("batched", "guarded")
         self.handle_type = "binary(16)" if style == "guarded" else "char(36)"
         self.callers = max(1, CALLERS.get(task, 0) // connections)
-        self.handle = self.run(sql("begin"))[0][0] if task == "send" else ""
+        self.handle = self.run(sql("begin"))[0][0] if task in ("send", "transaction") else ""
         self.group = uuid.uuid4()
         # In the style `each`: the messages of the open transaction, and their statement that has not run yet.
         self.uncommitted = 0
@@ -134,6 +134,13 @@ class Client:
         else:
             self.run(send_statement(self.handle, new_body()))
             self.progress.add(1)
+        return True
+
+    def transaction(self) -> bool:
+        body = new_body()
+        self.run("BEGIN TRANSACTION; " + insert_statement(body))
+        self.run(send_statement(self.handle, body) + " COMMIT;")
+        self.progress.add(1)
         return True
 
     def request_one(self) -> bool:
@@ -196,7 +203,7 @@ class Client:
     def work_until(self, stop: threading.Event) -> None:
         consume = self.consume_one if self.style == "each" else self.consume_many
         request = self.request_many if self.is_batched else self.request_one
-        step = {"send": self.send, "request": request}.get(self.task, consume)
+        step = {"send": self.send, "transaction": self.transaction, "request": request}.get(self.task, consume)
         while not stop.is_set() and step():
             pass
         self.run(self.deferred + "IF @@TRANCOUNT > 0 COMMIT;")

@@ -7,6 +7,8 @@ pub(super) enum Task {
     Empty,
     /// Sends it. There are 256 callers.
     Send,
+    /// Inserts its body, waits for the result, and sends it in the same transaction. There is one caller.
+    Transaction,
     /// Replies with its body.
     Reply,
     /// Ends its dialog.
@@ -29,6 +31,7 @@ impl Task {
         match self {
             Self::Empty => "empty",
             Self::Send => "send",
+            Self::Transaction => "transaction",
             Self::Reply => "reply",
             Self::End => "end",
             Self::Request => "request",
@@ -41,7 +44,7 @@ impl Task {
 
     /// Whether the client begins the dialogs. Otherwise it receives a backlog.
     pub(super) fn is_initiator(self) -> bool {
-        matches!(self, Self::Send | Self::Request)
+        matches!(self, Self::Send | Self::Transaction | Self::Request)
     }
 }
 
@@ -54,10 +57,16 @@ pub(super) enum Setting {
     MaxMessages(u32),
     Readers(usize),
     Jobs(usize),
-    /// The defaults of `Launch`, which count each attempt in advance.
+    /// The defaults of `Launch`, which count attempts in advance, on a queue like that of `init --kind worker`.
     Launched,
     /// The same, with `max_messages`.
     LaunchedBatches(u32),
+}
+
+impl Setting {
+    pub(super) fn is_launched(self) -> bool {
+        matches!(self, Self::Launched | Self::LaunchedBatches(_))
+    }
 }
 
 /// How a peer's code is written.
@@ -219,6 +228,14 @@ const SINGLE_MESSAGES: &[Row] = &[
     single("deferred", "the same, deferred", Task::Deferred, Setting::Default, 1),
     single("deferred-readers", "the same, with `readers(4)`", Task::Deferred, Setting::Readers(4), 4),
     single("launched", "a worker from `Launch` with one INSERT", Task::Insert, Setting::Launched, 1),
+    single("launched-deferred-each", "the same, deferred", Task::Deferred, Setting::Launched, 1),
+    single(
+        "transaction",
+        "a sender that commits one row with each message",
+        Task::Transaction,
+        Setting::Default,
+        1,
+    ),
     single("insert-job", "`jobs(16)` with one INSERT", Task::Insert, Setting::Jobs(16), 16),
     single("deferred-job", "the same, deferred", Task::Deferred, Setting::Jobs(16), 16),
     single("insert-job-32", "`jobs(32)` with one INSERT", Task::Insert, Setting::Jobs(32), 32),

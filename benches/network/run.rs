@@ -90,7 +90,11 @@ impl Conditions<'_> {
         start: impl AsyncFnOnce(&str) -> Outcome<C>,
     ) -> Outcome<Figures> {
         let mut database = self.setup.start(self.server_threads).await?;
+        if self.row.setting.is_launched() {
+            database.prepare_for_launched_worker().await?;
+        }
         self.fill(&mut database).await?;
+
         // The responder has no delay, and is the same for every client.
         let responder = match self.row.task {
             Task::Request => {
@@ -120,7 +124,7 @@ impl Conditions<'_> {
         // A peer locks a conversation group on each of its connections.
         let dialogs = SHARED_DIALOGS.max(self.peer_connections);
         match self.row.task {
-            Task::Send | Task::Request => Ok(()),
+            Task::Send | Task::Transaction | Task::Request => Ok(()),
             Task::End => database.fill(messages, 1).await,
             _ => database.fill(dialogs, messages.div_ceil(dialogs)).await,
         }

@@ -79,7 +79,7 @@ async function connect() {
   });
   await new Promise((resolve, reject) => client.connection.connect((error) => (error ? reject(error) : resolve())));
   await run(client, 'SET NOCOUNT ON;');
-  if (task === 'send') [[client.handle]] = await run(client, sql('begin'));
+  if (['send', 'transaction'].includes(task)) [[client.handle]] = await run(client, sql('begin'));
   return client;
 }
 
@@ -104,6 +104,14 @@ async function send(client) {
     await run(client, sendStatement(client.handle, newBody()));
     addCommitted(1);
   }
+  return true;
+}
+
+async function transaction(client) {
+  const body = newBody();
+  await run(client, `BEGIN TRANSACTION; ${insertStatement(body)}`);
+  await run(client, `${sendStatement(client.handle, body)} COMMIT;`);
+  addCommitted(1);
   return true;
 }
 
@@ -162,7 +170,7 @@ async function consumeOne(client) {
 
 async function work(client) {
   const consume = style === 'each' ? consumeOne : consumeMany;
-  const step = { send, request: isBatched ? requestMany : requestOne }[task] ?? consume;
+  const step = { send, transaction, request: isBatched ? requestMany : requestOne }[task] ?? consume;
   for (let hasMore = true; hasMore && !isStopped;) hasMore = await step(client);
   await run(client, `${client.deferred}IF @@TRANCOUNT > 0 COMMIT;`);
   addCommitted(client.uncommitted);
