@@ -77,9 +77,12 @@ pub use inbox::{EventSender, NotHandled};
 pub use monitoring::control::{ReloadHandle, Reloaded};
 #[cfg(feature = "cli")]
 pub(crate) use monitoring::log_lines::{DROPPED_LOG_LINES, set_log_failure};
-#[cfg(feature = "console")]
-pub(crate) use monitoring::page::{STYLE, moment};
 pub use monitoring::{control, status};
+#[cfg(feature = "console")]
+pub(crate) use monitoring::{
+    fix_markup,
+    page::{STYLE, moment},
+};
 pub use notifications::live_check::{LiveFinding, Severity, check_live};
 pub use pair::guard;
 #[doc(hidden)]

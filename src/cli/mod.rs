@@ -28,7 +28,6 @@ mod outage;
 mod preview;
 mod progress;
 mod purge;
-mod recipe;
 mod reroute;
 mod routes;
 #[cfg(feature = "scaler")]

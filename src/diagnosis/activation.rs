@@ -2,7 +2,7 @@
 
 use super::facts::{DBO, Facts, OWNER, age};
 use super::finding::Sightings;
-use super::fix;
+use super::fix::{self, Purpose};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{Permission, Queue};
 use crate::client::quote;
@@ -100,6 +100,7 @@ pub(super) fn not_allowed(facts: &Facts<'_>, found: &mut Sightings) {
             quote(&user),
             restart(facts, queue)
         ));
+        let grant = grant.with_purpose(Purpose::Grant);
         let (evidence, cure) = match denial {
             None => ("no EXECUTE in sys.database_permissions for that user or its roles".to_owned(), grant),
             Some(denial) => {
@@ -163,7 +164,7 @@ pub(super) fn fails(facts: &Facts<'_>, found: &mut Sightings) {
             ),
             format!("monitor NOTIFIED, no activated task, {} ready", counted(ready, "message")),
             match facts.lacks_owner(&facts.here) {
-                true => format!("{}\n{restart}", fix::new_owner(facts, &facts.here.name)),
+                true => fix::new_owner(facts, &facts.here.name).then(restart),
                 false => fix::after_note(
                     "First find the procedure's error in the SQL Server error log (9724, 28087) and fix it.",
                     &restart,

@@ -69,7 +69,7 @@ pub(super) fn managed_route(facts: &Facts<'_>, found: &mut Sightings) {
             (false, _) => (
                 "a Managed Instance can route only to itself or to the DNS name of another Managed Instance",
                 "Set the route's ADDRESS to LOCAL, or to TCP://<instance>.<zone>.database.windows.net:4022."
-                    .to_owned(),
+                    .into(),
             ),
         };
         let evidence = format!("SERVERPROPERTY('EngineEdition') = 8, sys.routes.address = {}", route.address);

@@ -79,8 +79,9 @@ impl Check {
     }
 
     pub(super) fn finding(&self, sighting: Sighting) -> Finding {
-        let Sighting { subject, seen, evidence, cure } = sighting;
-        Finding { id: self.id, severity: self.severity, subject: subject.label, seen, evidence, cure }
+        let Sighting { subject, seen, evidence, cure: fix } = sighting;
+        let cure = fix.to_string();
+        Finding { id: self.id, severity: self.severity, subject: subject.label, seen, evidence, cure, fix }
     }
 }
 

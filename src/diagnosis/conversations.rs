@@ -2,6 +2,7 @@
 
 use super::facts::{Facts, age, typed};
 use super::finding::{Sightings, Subject, with_safe_order};
+use super::fix::Fix;
 use super::outbox::{Undelivered, explain};
 use super::targets::separate_dialogs;
 use super::{fix, unread_errors};
@@ -73,18 +74,18 @@ fn end_command(facts: &Facts<'_>, it: &Conversations, state: &str) -> String {
 }
 
 /// Previews ending these conversations, or shows the unread messages that have to be handled first.
-fn end_safely(facts: &Facts<'_>, it: &Conversations, state: &str, advice: &str) -> String {
+fn end_safely(facts: &Facts<'_>, it: &Conversations, state: &str, advice: &str) -> Fix {
     let end = end_command(facts, it, state);
     match (unread_on(facts, it), facts.seen.queue_of(it.service)) {
         (Unread::Exactly(1..) | Unread::AtLeast(1..), Some(queue)) => fix::command(
             &format!("ssbroker peek {}", typed(queue)),
-            &format!(
+            format!(
                 "{advice} Handle the unread messages first, because END CONVERSATION deletes them. Then run: {end}"
             ),
         ),
         _ => fix::command(
             &end,
-            &format!(
+            format!(
                 "{advice} This dry run counts the messages that ending them deletes. Add --yes to end them."
             ),
         ),
@@ -309,8 +310,7 @@ pub(super) fn asked_over(facts: &Facts<'_>, found: &mut Sightings) {
             &format!("ssbroker end {}", shell_word(&it.handle)),
             "Without --yes, this command deletes no unread or pending message.",
         ),
-        _ => with_safe_order!("Let the reader handle the unread messages, then end the conversation")
-            .to_owned(),
+        _ => with_safe_order!("Let the reader handle the unread messages, then end the conversation").into(),
     };
 
     let (seen, cure) = match it.state.as_str() {
@@ -324,11 +324,11 @@ pub(super) fn asked_over(facts: &Facts<'_>, found: &mut Sightings) {
         ),
         "DO" => (
             "this side has ended the conversation, and the peer has not confirmed that".to_owned(),
-            "Run ssbroker doctor in the peer's database.".to_owned(),
+            "Run ssbroker doctor in the peer's database.".into(),
         ),
         "CD" => (
             "both sides have ended the conversation".to_owned(),
-            "Begin a new dialog. The server removes this one by itself.".to_owned(),
+            "Begin a new dialog. The server removes this one by itself.".into(),
         ),
         _ => return,
     };

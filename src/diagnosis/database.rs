@@ -28,8 +28,8 @@ pub(super) fn offline(facts: &Facts<'_>, found: &mut Sightings) {
         format!("the database is {state}"),
         format!("sys.databases.state_desc = {state}"),
         match state.as_str() {
-            "OFFLINE" => format!("ALTER DATABASE {} SET ONLINE;", quote(&facts.here.name)),
-            _ => "Wait for the restore or recovery to finish, and check the SQL Server error log.".to_owned(),
+            "OFFLINE" => fix::sql(format!("ALTER DATABASE {} SET ONLINE;", quote(&facts.here.name))),
+            _ => "Wait for the restore or recovery to finish, and check the SQL Server error log.".into(),
         },
     );
 }
@@ -93,7 +93,7 @@ pub(super) fn single_user(facts: &Facts<'_>, found: &mut Sightings) {
             facts.database(),
             "the database is in single-user mode, which stops message delivery",
             "sys.databases.user_access_desc = SINGLE_USER",
-            format!("ALTER DATABASE {} SET MULTI_USER;", quote(&facts.here.name)),
+            fix::sql(format!("ALTER DATABASE {} SET MULTI_USER;", quote(&facts.here.name))),
         );
     }
 }
@@ -106,10 +106,10 @@ pub(super) fn read_only(facts: &Facts<'_>, found: &mut Sightings) {
             "sys.databases.is_read_only = 1",
             // Otherwise it would wait for as long as any consumer is connected.
             fix::with_note(
-                &format!(
+                &fix::sql(format!(
                     "ALTER DATABASE {} SET READ_WRITE WITH ROLLBACK IMMEDIATE;",
                     quote(&facts.here.name)
-                ),
+                )),
                 "this ends every other session in it",
             ),
         );
@@ -153,7 +153,7 @@ pub(super) fn priority_ignored(facts: &Facts<'_>, found: &mut Sightings) {
                 first.name
             ),
             "sys.databases.is_honor_broker_priority_on = 0, rows in sys.conversation_priorities",
-            format!("ALTER DATABASE {} SET HONOR_BROKER_PRIORITY ON;", quote(&facts.here.name)),
+            fix::sql(format!("ALTER DATABASE {} SET HONOR_BROKER_PRIORITY ON;", quote(&facts.here.name))),
         );
     }
 }

@@ -1,7 +1,7 @@
 //! A snapshot with the queries that several checks share.
 
 use super::finding::Subject;
-use super::fix;
+use super::fix::{self, Fix};
 use super::routing::{Host, RouteEnd, RouteExplanation, Wanted, explain};
 use super::watching::Watcher;
 use crate::client::inspect::snapshot::read::services_part;
@@ -222,12 +222,12 @@ impl<'a> Facts<'a> {
     }
 
     /// Statements that run in the snapshot's database.
-    pub(super) fn sql(&self, statements: &str) -> String {
+    pub(super) fn sql(&self, statements: &str) -> Fix {
         fix::in_database(&self.here.name, statements)
     }
 
     /// Changes a queue: `ALTER QUEUE .. WITH settings`.
-    pub(super) fn alter_queue(&self, queue: &Queue, settings: &str) -> String {
+    pub(super) fn alter_queue(&self, queue: &Queue, settings: &str) -> Fix {
         self.sql(&self.alter_queue_statement(queue, settings))
     }
 

@@ -2,6 +2,8 @@
 
 use serde::Serialize;
 
+use super::fix::Fix;
+
 /// Completes a suggestion to end a conversation with what that deletes, and with the safe order. It is a macro
 /// so that constants can use it.
 macro_rules! with_safe_order {
@@ -56,6 +58,9 @@ pub struct Finding {
     pub evidence: String,
     /// The suggested fix: a T-SQL batch, a shell command, or advice.
     pub cure: String,
+    /// The parts of `cure`.
+    #[serde(skip)]
+    pub(crate) fix: Fix,
 }
 
 /// Something that was not checked because the login cannot see it.
@@ -117,7 +122,7 @@ pub(super) struct Sighting {
     pub(super) subject: Subject,
     pub(super) seen: String,
     pub(super) evidence: String,
-    pub(super) cure: String,
+    pub(super) cure: Fix,
 }
 
 /// Collects the findings of one check.
@@ -130,7 +135,7 @@ impl Sightings {
         subject: Subject,
         seen: impl Into<String>,
         evidence: impl Into<String>,
-        cure: impl Into<String>,
+        cure: impl Into<Fix>,
     ) {
         self.0.push(Sighting { subject, seen: seen.into(), evidence: evidence.into(), cure: cure.into() });
     }

@@ -2,7 +2,7 @@
 
 use super::facts::Facts;
 use super::finding::Sightings;
-use super::fix;
+use super::fix::{self, Fix};
 use crate::client::{Inventory, Part, SCHEMA_VERSION, quote};
 
 /// A finding names at most this many objects.
@@ -54,11 +54,11 @@ pub(super) fn incomplete(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-pub(super) fn upgrade(facts: &Facts<'_>) -> String {
+pub(super) fn upgrade(facts: &Facts<'_>) -> Fix {
     let database = &facts.here.name;
     fix::command(
         "ssbroker setup upgrade --yes",
-        &format!(
+        format!(
             "Run it in database {database} as a member of db_owner. Writers and consumers can keep running."
         ),
     )

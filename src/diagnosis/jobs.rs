@@ -4,6 +4,7 @@
 
 use super::facts::{Facts, age, typed_name};
 use super::finding::Sightings;
+use super::fix::Fix;
 use super::sessions::is_stalled;
 use super::{fix, summary};
 use crate::client::inspect::snapshot::{Failures, Jobs, Queue, Snapshot};
@@ -112,7 +113,7 @@ fn short_name(seen: &Snapshot, quoted: &str) -> String {
     if is_meant && !name.starts_with('-') { shell_word(name) } else { full }
 }
 
-fn list(facts: &Facts<'_>, jobs: &Jobs, options: &str, then: &str) -> String {
+fn list(facts: &Facts<'_>, jobs: &Jobs, options: &str, then: &str) -> Fix {
     fix::command(
         &format!("ssbroker jobs list --queue {}{options}", short_name(facts.seen, &jobs.queue)),
         then,
@@ -124,7 +125,7 @@ fn jobs_have(count: i64) -> String {
 }
 
 /// The command that ends the pause of the queue with this quoted name.
-pub(super) fn resume(seen: &Snapshot, queue: &str) -> String {
+pub(super) fn resume(seen: &Snapshot, queue: &str) -> Fix {
     fix::command(
         &format!("ssbroker jobs resume {}", short_name(seen, queue)),
         "This lets its jobs start again.",
@@ -165,7 +166,7 @@ pub(super) fn limited(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 /// The advice for a backlog behind the limits of the queue with this quoted name.
-pub(crate) fn raise_limit(seen: &Snapshot, queue: &str) -> String {
+pub(crate) fn raise_limit(seen: &Snapshot, queue: &str) -> Fix {
     fix::command(
         &format!("ssbroker jobs set {}", short_name(seen, queue)),
         "This shows the limits. If the jobs should not wait, raise --max-running or --rate.",

@@ -12,8 +12,8 @@
 //! ```
 
 // Pure: no server, no file, no clock. `facts` has the queries that checks share, `checks` is the table of all checks,
-// and the other modules hold the checks by subject. `routing` also serves the command that explains routes, and
-// `watching` runs the same checks for the activator.
+// and the other modules hold the checks by subject. `fix` is the type of their suggestions. `routing` also serves the
+// command that explains routes, and `watching` runs the same checks for the activator.
 
 mod activation;
 mod availability;
@@ -22,7 +22,8 @@ mod conversations;
 mod database;
 mod facts;
 mod finding;
-mod fix;
+#[cfg_attr(not(feature = "console"), allow(dead_code, unused_imports))]
+pub(crate) mod fix;
 mod focus;
 mod held_reasons;
 mod hidden;

@@ -70,7 +70,9 @@ pub(super) fn peer_off(facts: &Facts<'_>, found: &mut Sightings) {
         let (seen, cure) = match (peer.state.as_str(), peer.is_broker_enabled) {
             ("ONLINE", true) => continue,
             ("ONLINE", false) => ("where Service Broker is disabled", fix::enable_broker(facts, peer)),
-            _ => ("which is not online", format!("ALTER DATABASE {} SET ONLINE;", quote(&peer.name))),
+            _ => {
+                ("which is not online", fix::sql(format!("ALTER DATABASE {} SET ONLINE;", quote(&peer.name))))
+            }
         };
         found.add(
             Subject::pair(pair.from, pair.to),
@@ -99,8 +101,7 @@ pub(super) fn peer_gone(facts: &Facts<'_>, found: &mut Sightings) {
             ),
             false => with_safe_order!(
                 "If the target database was given a new broker identifier, begin new dialogs and end these with an error"
-            )
-            .to_owned(),
+            ).into(),
         };
         found.add(
             Subject::pair(pair.from, pair.to),

@@ -2,6 +2,7 @@
 
 use super::facts::{EVENT_CONTRACT, Facts, age};
 use super::finding::{Sightings, Subject};
+use super::fix::{Fix, Purpose, commands};
 use super::outbox::explain;
 use super::routing::{RouteEnd, is_local};
 use super::{fix, watching};
@@ -69,8 +70,13 @@ pub(super) fn recreate(
     queue: &Queue,
     service: &str,
     broker: &str,
-) -> String {
-    facts.sql(&drop_and_create(facts, it, queue, service, broker))
+) -> Fix {
+    creating(facts, &drop_and_create(facts, it, queue, service, broker))
+}
+
+/// The fix that consists of these statements, which create a notification.
+pub(super) fn creating(facts: &Facts<'_>, statements: &str) -> Fix {
+    facts.sql(statements).with_purpose(Purpose::CreateNotification)
 }
 
 fn drop_and_create(
@@ -88,7 +94,7 @@ fn drop_and_create(
 
 /// Drops and creates the notifications that go to a service, for one queue or for all. The server does not show which
 /// conversation belongs to which, so none is left out. `None` if none is visible.
-fn recreate_all(facts: &Facts<'_>, service: &str, only: Option<&Queue>) -> Option<String> {
+fn recreate_all(facts: &Facts<'_>, service: &str, only: Option<&Queue>) -> Option<Fix> {
     let mut statements = Vec::new();
     for queue in facts.seen.queues.iter().filter(|queue| only.is_none_or(|only| only.id == queue.id)) {
         for it in facts.seen.notifications.iter().filter(|it| it.queue == queue.id && it.service == service) {
@@ -98,7 +104,7 @@ fn recreate_all(facts: &Facts<'_>, service: &str, only: Option<&Queue>) -> Optio
             }
         }
     }
-    (!statements.is_empty()).then(|| facts.sql(&statements.join(" ")))
+    (!statements.is_empty()).then(|| creating(facts, &statements.join(" ")))
 }
 
 pub(super) fn service_missing(facts: &Facts<'_>, found: &mut Sightings) {
@@ -113,7 +119,7 @@ pub(super) fn service_missing(facts: &Facts<'_>, found: &mut Sightings) {
                  create the event notification again.",
                 quote(&database.name),
                 quote(&it.service)
-            ),
+            ).into(),
         };
         found.add(
             facts.queue(queue),
@@ -151,7 +157,7 @@ fn lacks_contract(facts: &Facts<'_>, service: &str, database: &Database) -> Opti
     let add = format!("ALTER SERVICE {} (ADD CONTRACT [{EVENT_CONTRACT}]);", quote(service));
     Some((
         format!("service {service} lacks the contract {EVENT_CONTRACT}: {why}"),
-        fix::in_database(&database.name, &add),
+        format!("USE {}; {add}", quote(&database.name)),
     ))
 }
 
@@ -159,13 +165,14 @@ pub(super) fn contract_missing(facts: &Facts<'_>, found: &mut Sightings) {
     const EVIDENCE: &str = "no such row in sys.service_contract_usages";
     if let Some(watcher) = facts.watcher {
         if let Some((seen, add)) = lacks_contract(facts, watcher.service, &facts.here) {
-            found.add(facts.database(), seen, EVIDENCE, add);
+            found.add(facts.database(), seen, EVIDENCE, fix::sql(add));
         }
         return;
     }
     for (it, queue, database) in of_server(facts) {
         if let Some((seen, add)) = lacks_contract(facts, &it.service, database) {
-            let cure = format!("{add} {}", recreate(facts, it, queue, &it.service, &it.broker));
+            let recreate = recreate(facts, it, queue, &it.service, &it.broker);
+            let cure = fix::sql(format!("{add} {recreate}")).with_purpose(Purpose::CreateNotification);
             found.add(facts.queue(queue), seen, EVIDENCE, cure);
         }
     }
@@ -296,7 +303,11 @@ pub(super) fn held(facts: &Facts<'_>, found: &mut Sightings) {
             Some("held-no-access") if !facts.here.is_trustworthy => trust(),
             // The server owns the failed conversation, so only a new notification replaces it.
             Some("held-peer-failed") => recreate_all(facts, &it.to_service, None).unwrap_or_else(|| {
-                format!("Run DROP and CREATE EVENT NOTIFICATION for each notification to {}.", it.to_service)
+                let service = &it.to_service;
+                Fix::from(format!(
+                    "Run DROP and CREATE EVENT NOTIFICATION for each notification to {service}."
+                ))
+                .with_purpose(Purpose::CreateNotification)
             }),
             _ => explanation.cure,
         };
@@ -362,7 +373,7 @@ pub(super) fn disabling_unheard(facts: &Facts<'_>, found: &mut Sightings) {
             facts.queue(queue),
             format!("no event notification reports when a poison message disables the queue{consequence}"),
             "no event notification for BROKER_QUEUE_DISABLED",
-            facts.sql(&create(&format!("{}Disabled", queue.name), queue, DISABLED, service, &broker)),
+            creating(facts, &create(&format!("{}Disabled", queue.name), queue, DISABLED, service, &broker)),
         );
     }
 }
@@ -398,7 +409,7 @@ pub(super) fn untaken(facts: &Facts<'_>, found: &mut Sightings) {
                 ),
                 "messages of type http://schemas.microsoft.com/SQL/Notifications/EventNotification",
                 fix::command(
-                    "ssbroker activator status",
+                    commands::status(),
                     "Start the activator if it is not running. Otherwise see why its listener fails.",
                 ),
             );

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::facts::{EVENT_CONTRACT, Facts, age};
 use super::finding::{Sightings, Subject};
+use super::fix::Fix;
 use super::held_reasons::{Reason, by_id, reason};
 use super::neighbours::USE_CERTIFICATES;
 use super::routing::RouteEnd;
@@ -43,17 +44,17 @@ pub(super) struct Explanation {
     /// `None` for a status that is not known.
     pub(super) reason: Option<&'static Reason>,
     pub(super) cause: String,
-    pub(super) cure: String,
+    pub(super) cure: Fix,
 }
 
 pub(super) fn explain(facts: &Facts<'_>, it: Undelivered<'_>) -> Explanation {
     let target = facts.database_with(it.to, it.broker);
     let Some(reason) = real_reason(facts, it.status, target) else {
         let cause = "the server gives a reason that ssbroker does not know".to_owned();
-        return Explanation { reason: None, cause, cure: LOOK_IT_UP.to_owned() };
+        return Explanation { reason: None, cause, cure: LOOK_IT_UP.into() };
     };
     let user = user_in(it.status).map(|user| format!(" ({})", facts.user(user))).unwrap_or_default();
-    let cure = exact_fix(facts, reason, it, target).unwrap_or_else(|| reason.cure.to_owned());
+    let cure = exact_fix(facts, reason, it, target).unwrap_or_else(|| reason.cure.into());
     let leaves =
         || facts.way_to(it.to, it.broker).choices.iter().any(|choice| choice.end == RouteEnd::Leaves);
     let means = match reason.id {
@@ -81,7 +82,7 @@ fn exact_fix(
     reason: &Reason,
     it: Undelivered<'_>,
     target: Option<&Database>,
-) -> Option<String> {
+) -> Option<Fix> {
     let here = &facts.here;
     match reason.id {
         "held-owner" => Some(new_owners(facts, it.status, target)),
@@ -93,7 +94,10 @@ fn exact_fix(
             if target.is_none()
                 && it.broker.is_some_and(|broker| facts.has_pooled_dialogs(it.to, broker)) =>
         {
-            Some(format!("Create a route to the server that has the broker instance. {}", if_moved(it.to)))
+            Some(
+                format!("Create a route to the server that has the broker instance. {}", if_moved(it.to))
+                    .into(),
+            )
         }
         "held-no-route" => target.map(|_| fix::local_route(facts)),
         "held-queue-off" => {
@@ -135,7 +139,7 @@ fn if_moved(service: &str) -> String {
 
 /// Gives a new owner to each database of the dialog that lacks one, or that the status points to by its name or
 /// its owner. Without any such sign, it is the sender's database.
-fn new_owners(facts: &Facts<'_>, status: &str, target: Option<&Database>) -> String {
+fn new_owners(facts: &Facts<'_>, status: &str, target: Option<&Database>) -> Fix {
     let is_meant = |it: &&Database| {
         facts.lacks_owner(it) || it.owner.as_ref().is_some_and(|owner| status.contains(&format!("'{owner}'")))
     };
@@ -144,7 +148,7 @@ fn new_owners(facts: &Facts<'_>, status: &str, target: Option<&Database>) -> Str
     if names.is_empty() {
         names.insert(&facts.here.name);
     }
-    names.iter().map(|name| fix::new_owner(facts, name)).collect::<Vec<_>>().join("\n")
+    names.iter().map(|name| fix::new_owner(facts, name)).fold(Fix::default(), Fix::then)
 }
 
 /// The database that a status names.

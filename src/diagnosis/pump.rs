@@ -2,6 +2,7 @@
 
 use super::facts::{DBO, Facts, age};
 use super::finding::{Sightings, Subject};
+use super::fix::{Fix, Purpose};
 use super::{fix, installation, table_changes, targets};
 use crate::client::inspect::snapshot::read::{DELIVERY, REJECTIONS};
 use crate::client::inspect::snapshot::{HoldCause, Obstacle, Pump, Snapshot, WatchState};
@@ -23,7 +24,7 @@ pub(super) fn lacks_role(facts: &Facts<'_>) -> bool {
 }
 
 /// Why the pump does not run, the evidence, and the fix.
-fn stoppage(facts: &Facts<'_>) -> Option<(&'static str, &'static str, String)> {
+fn stoppage(facts: &Facts<'_>) -> Option<(&'static str, &'static str, Fix)> {
     let pump = facts.seen.pumps.first()?;
     let alter = |settings: &str| {
         facts.sql(&format!("ALTER QUEUE [ssbroker_internal].[pump_queue] WITH {settings}, POISON_MESSAGE_HANDLING (STATUS = OFF);"))
@@ -75,7 +76,7 @@ fn denied_principal(facts: &Facts<'_>) -> Option<String> {
     Some(facts.user(denial.to))
 }
 
-fn reveal_definitions(facts: &Facts<'_>) -> String {
+fn reveal_definitions(facts: &Facts<'_>) -> Fix {
     let revoke = |principal: &str| format!("REVOKE VIEW DEFINITION FROM {};", quote(principal));
     // A login that cannot see the DENY gets the statements for both usual cases.
     let statements = denied_principal(facts)
@@ -84,7 +85,7 @@ fn reveal_definitions(facts: &Facts<'_>) -> String {
         "No GRANT overrides a DENY. To keep the definitions hidden from other users, first deny the permission to a role \
          that does not contain ssbroker_pump.",
         &facts.sql(&format!("{statements} EXEC ssbroker.wake_pump;")),
-    )
+    ).with_purpose(Purpose::Grant)
 }
 
 fn is_forgotten(facts: &Facts<'_>, pump: &Pump) -> bool {
@@ -139,8 +140,8 @@ pub(super) fn late(facts: &Facts<'_>, found: &mut Sightings) {
             Some(reason) if matches!(waiting.cause, Some(HoldCause::Receive | HoldCause::Key)) => {
                 (format!(": {reason}"), targets::fix_backlog(facts, &waiting.service))
             }
-            Some(reason) => (format!("; its last attempt failed: {reason}"), FIX_OTHERS_FIRST.to_owned()),
-            None => (String::new(), FIX_OTHERS_FIRST.to_owned()),
+            Some(reason) => (format!("; its last attempt failed: {reason}"), FIX_OTHERS_FIRST.into()),
+            None => (String::new(), FIX_OTHERS_FIRST.into()),
         };
         found.add(
             watch.map_or_else(|| Subject::service(&waiting.service), table_changes::subject),
@@ -172,7 +173,7 @@ pub(super) fn delayed_overdue(facts: &Facts<'_>, found: &mut Sightings) {
             if facts.seen.pumps.is_empty() && !facts.seen.server.has_pump {
                 install
             } else {
-                FIX_OTHERS_FIRST.to_owned()
+                FIX_OTHERS_FIRST.into()
             },
         );
     }

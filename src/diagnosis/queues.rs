@@ -3,6 +3,8 @@
 use super::conversations::unread_in;
 use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
+use super::fix::commands::{self, SOME_APP};
+use super::fix::{Fix, prose};
 use super::jobs::explains_backlog;
 use super::sessions::is_stalled;
 use super::{fix, recipes, unread_errors, watch_queues};
@@ -15,8 +17,8 @@ const STUCK_SECONDS: i64 = 600;
 const BACKLOG: i64 = 100;
 
 /// The fix that enables a queue, preceded by advice on how to keep it from being disabled again.
-pub(super) fn enable(facts: &Facts<'_>, queue: &Queue) -> String {
-    fix::after_note(&recipes::poison_message(&typed(queue)), &facts.alter_queue(queue, "STATUS = ON"))
+pub(super) fn enable(facts: &Facts<'_>, queue: &Queue) -> Fix {
+    Fix::from(recipes::poison_message(&typed(queue))).then(facts.alter_queue(queue, "STATUS = ON"))
 }
 
 pub(super) fn off(facts: &Facts<'_>, found: &mut Sightings) {
@@ -82,11 +84,9 @@ pub(super) fn poison_suspected(facts: &Facts<'_>, found: &mut Sightings) {
             format!("monitor RECEIVES_OCCURRING, {} ready", counted(facts.contents(queue).ready, "message")),
             fix::command(
                 &format!("ssbroker peek {}", typed(queue)),
-                &format!(
-                    "Check whether the readers keep rolling back. {}",
-                    recipes::poison_message(&typed(queue))
-                ),
-            ),
+                "Check whether the readers keep rolling back.",
+            )
+            .then(recipes::poison_message(&typed(queue))),
         );
     }
 }
@@ -125,8 +125,7 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
             None => (
                 "the queue has no activation".to_owned(),
                 "no row in sys.dm_broker_queue_monitors",
-                "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator."
-                    .to_owned(),
+                "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator.".into(),
             ),
             Some(monitor) => {
                 let Some(notified) = unanswered_seconds(monitor) else { continue };
@@ -134,9 +133,12 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
                     format!("no reader has answered the notification that was sent {} ago", age(notified)),
                     "monitor NOTIFIED",
                     fix::command(
-                        "ssbroker activator status",
-                        "This names the application, and shows whether it is paused. `ssbroker activator status --history \
-                         APP` shows why its program exits before its RECEIVE. Start the activator if it is not running.",
+                        commands::status(),
+                        prose![
+                            "This names the application, and shows whether it is paused. ",
+                            commands::history(SOME_APP),
+                            " shows why its program exits before its RECEIVE. Start the activator if it is not running.",
+                        ],
                     ),
                 )
             }
@@ -146,7 +148,7 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
             facts.queue(queue),
             format!("a message has waited for {}, and {cause}", age(seconds)),
             format!("{} ready, {evidence}", counted(contents.ready, "message")),
-            of_watch.map_or(cure, watch_queues::unread_advice),
+            of_watch.map_or(cure, |it| watch_queues::unread_advice(it).into()),
         );
     }
     watch_queues::unread(facts, found);

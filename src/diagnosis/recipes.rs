@@ -2,6 +2,8 @@
 //!
 //! `docs/operations/troubleshooting.md` has those steps in full, and `tests/manual` follows them.
 
+use super::fix::commands::{self, SOME_APP};
+use super::fix::{Steps, prose};
 use crate::client::CREATE_TABLES;
 
 /// Accompanies an advice to requeue, where it is not known how the queue is read.
@@ -14,17 +16,22 @@ pub(crate) const TAKE_BACK_A_REQUEUE: &str = "To take back a requeue without `--
     it, and `--all` does not requeue it.";
 
 /// How an operator gets past a poison message without changing its reader. `queue_word` is quoted for a shell.
-pub(crate) fn poison_message(queue_word: &str) -> String {
-    format!(
-        "If a message keeps failing, move it to the dead letters: \
-         1. If their table is missing, install it with {CREATE_TABLES}. \
-         2. Pause every activator with `ssbroker activator pause APP`. \
-         3. Stop the readers that still run; `ssbroker activator status` lists their process ids. \
-         4. Find the message (ssbroker peek {queue_word}). The first one is only a suspect, so compare it with the \
-         reader's error. \
-         5. Enable the queue if it is disabled. \
-         6. Run `ssbroker dlq add {queue_word} CONVERSATION SEQUENCE`. \
-         7. Resume every activator with `ssbroker activator resume APP`. \
-         Do not end its conversation, because that deletes the other unread messages too."
-    )
+pub(crate) fn poison_message(queue_word: &str) -> Steps {
+    Steps {
+        introduction: "If a message keeps failing, move it to the dead letters:".to_owned(),
+        items: vec![
+            format!("If their table is missing, install it with {CREATE_TABLES}.").into(),
+            prose!["Pause every activator with ", commands::pause(SOME_APP), "."],
+            prose!["Stop the readers that still run; ", commands::status(), " lists their process ids."],
+            format!(
+                "Find the message (ssbroker peek {queue_word}). The first one is only a suspect, so compare it with \
+                 the reader's error."
+            )
+            .into(),
+            "Enable the queue if it is disabled.".into(),
+            format!("Run `ssbroker dlq add {queue_word} CONVERSATION SEQUENCE`.").into(),
+            prose!["Resume every activator with ", commands::resume(SOME_APP), "."],
+        ],
+        remark: "Do not end its conversation, because that deletes the other unread messages too.".to_owned(),
+    }
 }

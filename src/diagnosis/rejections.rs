@@ -2,6 +2,7 @@
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
+use super::fix::Fix;
 use super::{fix, summary};
 use crate::client::counted;
 use crate::client::inspect::snapshot::Rejections;
@@ -60,7 +61,7 @@ fn describe(it: &Rejections) -> String {
     }
 }
 
-fn clear(facts: &Facts<'_>, pairs: &[&Rejections]) -> String {
+fn clear(facts: &Facts<'_>, pairs: &[&Rejections]) -> Fix {
     let delete = |it: &&Rejections| {
         format!(
             "DELETE FROM [ssbroker_internal].[rejections] WHERE from_service_name = {} AND to_service_name = {};",

@@ -3,12 +3,12 @@
 
 use super::facts::{Facts, of_route};
 use super::finding::{Sightings, Subject};
-use super::fix;
+use super::fix::{self, Fix};
 use super::routing::{RouteEnd, is_local};
 use crate::client::inspect::snapshot::Route;
 use crate::client::quote;
 
-fn drop_route(facts: &Facts<'_>, name: &str) -> String {
+fn drop_route(facts: &Facts<'_>, name: &str) -> Fix {
     facts.sql(&format!("DROP ROUTE {};", quote(name)))
 }
 
@@ -146,7 +146,7 @@ pub(super) fn shadowed(facts: &Facts<'_>, found: &mut Sightings) {
                     "Dialogs use {}, so keep it. Set its BROKER_INSTANCE to the service_broker_guid of the database \
                      that it leads to.",
                     winner.routes.join(", ")
-                )
+                ).into()
             } else {
                 let drops: Vec<_> =
                     winner.routes.iter().map(|name| format!("DROP ROUTE {};", quote(name))).collect();
@@ -179,7 +179,7 @@ pub(super) fn twice(facts: &Facts<'_>, found: &mut Sightings) {
         };
         if let Some(first) = facts.seen.routes[..at].iter().find(is_same) {
             let cure = match facts.is_in_use(route) {
-                true => "Dialogs take both routes, which does no harm.".to_owned(),
+                true => "Dialogs take both routes, which does no harm.".into(),
                 false => drop_route(facts, &route.name),
             };
             found.add(
@@ -221,7 +221,7 @@ pub(super) fn broker_gone(facts: &Facts<'_>, found: &mut Sightings) {
                 format!("sys.routes.broker_instance = {broker}"),
                 match host {
                     Some(host) => facts.sql(&format!("ALTER ROUTE {} WITH BROKER_INSTANCE = {};", quote(&route.name), fix::literal(host.broker))),
-                    None => "Set the route's BROKER_INSTANCE to the service_broker_guid of the target database.".to_owned(),
+                    None => "Set the route's BROKER_INSTANCE to the service_broker_guid of the target database.".into(),
                 },
             );
         }
@@ -243,8 +243,7 @@ pub(super) fn hides_local(facts: &Facts<'_>, found: &mut Sightings) {
         if way.choices.iter().any(|choice| choice.end == RouteEnd::Leaves) {
             let cure = match can_work {
                 true => "Keep the route if the messages are meant for the other server. The service in this database then \
-                         gets none. To deliver here instead, set the route's ADDRESS to 'LOCAL' when no dialog uses it."
-                    .to_owned(),
+                         gets none. To deliver here instead, set the route's ADDRESS to 'LOCAL' when no dialog uses it.".into(),
                 false => drop_route(facts, &route.name),
             };
             found.add(
@@ -336,7 +335,7 @@ pub(super) fn transport_stopped(facts: &Facts<'_>, found: &mut Sightings) {
             Subject::of_all(format!("endpoint {}", endpoint.name)),
             "the endpoint is not started, so no message goes to other servers or comes from them",
             format!("sys.service_broker_endpoints.state_desc = {}", endpoint.state),
-            format!("ALTER ENDPOINT {} STATE = STARTED;", quote(&endpoint.name)),
+            fix::sql(format!("ALTER ENDPOINT {} STATE = STARTED;", quote(&endpoint.name))),
         );
     }
 }
@@ -352,7 +351,7 @@ pub(super) fn no_way_in(facts: &Facts<'_>, found: &mut Sightings) {
         Subject::of_all("database msdb"),
         "no route accepts messages or acknowledgements from other servers, so they are resent forever",
         "msdb.sys.routes has no LOCAL route",
-        "USE msdb; CREATE ROUTE [AutoCreatedLocal] WITH ADDRESS = 'LOCAL';",
+        fix::sql("USE msdb; CREATE ROUTE [AutoCreatedLocal] WITH ADDRESS = 'LOCAL';"),
     );
 }
 
@@ -363,10 +362,10 @@ pub(super) fn no_forwarding(facts: &Facts<'_>, found: &mut Sightings) {
             Subject::of_all(format!("endpoint {}", endpoint.name)),
             format!("route {} of msdb forwards messages, but forwarding is disabled", onward.name),
             "sys.service_broker_endpoints.is_message_forwarding_enabled = 0",
-            format!(
+            fix::sql(format!(
                 "ALTER ENDPOINT {} FOR SERVICE_BROKER (MESSAGE_FORWARDING = ENABLED);",
                 quote(&endpoint.name)
-            ),
+            )),
         );
     }
 }

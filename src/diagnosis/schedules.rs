@@ -58,7 +58,7 @@ pub(super) fn skipped(facts: &Facts<'_>, found: &mut Sightings) {
                 "Check that a consumer handles the messages to {}, and look for the earlier run with `ssbroker \
                  schedule list`. If a run needs this long, schedule it less often.",
                 schedule.service
-            )),
+            ).into()),
         );
     }
 }

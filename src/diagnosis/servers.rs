@@ -184,15 +184,14 @@ pub(super) fn target_without_certificate(facts: &Facts<'_>, found: &mut Sighting
         let cure = match left_behind.filter(|_| has_sender(service)) {
             Some(certificate) => fix::with_note(
                 &facts.sql(&format!("ALTER AUTHORIZATION ON CERTIFICATE::{} TO {};", quote(&certificate.name), quote(&owner))),
-                &format!(
+                format!(
                     "If {} owned the service before, this hands over the certificate that senders know. Name {owner} as \
                      the user in your topology too.",
                     facts.user(certificate.owner)
                 ),
             ),
             None => "Run the scripts of ssbroker setup print dialog-trust --side to and dialog-security --side to again, in \
-                     this order. If that creates a certificate, run dialog-trust --side from on the sender's server."
-                .to_owned(),
+                     this order. If that creates a certificate, run dialog-trust --side from on the sender's server.".into(),
         };
 
         found.add(

@@ -2,7 +2,7 @@
 
 use super::facts::{DBO, Facts, Pair};
 use super::finding::{Sightings, Subject};
-use super::fix;
+use super::fix::{self, Purpose};
 use super::routing::RouteEnd;
 use crate::client::quote;
 
@@ -41,7 +41,7 @@ pub(super) fn contract_refused(facts: &Facts<'_>, found: &mut Sightings) {
                 format!("ON CONTRACT {}", quoted.join(" or "))
             };
             let advice = fix::after_note(
-                &format!(
+                format!(
                     "Correct the sender to begin its dialogs {correction}. Run the following only if the reader of \
                      the service can handle the messages of {contract}."
                 ),
@@ -182,7 +182,9 @@ pub(super) fn send_denied(facts: &Facts<'_>, found: &mut Sightings) {
             Subject::service(&service.name),
             format!("{user} is denied SEND on the service, so that user's dialogs fail with Error -8494"),
             format!("DENY {} in sys.database_permissions", it.name),
-            facts.sql(&format!("{revoke}GRANT SEND ON {securable} TO {grantee};")),
+            facts
+                .sql(&format!("{revoke}GRANT SEND ON {securable} TO {grantee};"))
+                .with_purpose(Purpose::Grant),
         );
     }
 }
@@ -219,7 +221,9 @@ pub(super) fn send_missing(facts: &Facts<'_>, found: &mut Sightings) {
                     pair.from, pair.to
                 ),
                 "no SEND in sys.database_permissions for that user or its roles",
-                facts.sql(&format!("GRANT SEND ON SERVICE::{} TO {};", quote(pair.to), quote(&owner))),
+                facts
+                    .sql(&format!("GRANT SEND ON SERVICE::{} TO {};", quote(pair.to), quote(&owner)))
+                    .with_purpose(Purpose::Grant),
             );
         }
     }

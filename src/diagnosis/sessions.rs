@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::facts::{Facts, age};
 use super::finding::Sightings;
-use super::fix;
+use super::fix::{self, Fix};
 use super::jobs::{Progress, progress};
 use crate::client::inspect::snapshot::{Queue, Session};
 
@@ -220,11 +220,10 @@ fn described(facts: &Facts<'_>, id: i32) -> String {
 
 /// Makes a session release its locks. The server reuses session ids, so KILL runs only while the session still
 /// has the same transaction.
-fn release(facts: &Facts<'_>, id: i32) -> String {
+fn release(facts: &Facts<'_>, id: i32) -> Fix {
     if id <= 0 {
         return "An orphaned distributed transaction or a recovery holds the lock. Find its request_owner_guid in \
-                sys.dm_tran_locks."
-            .to_owned();
+                sys.dm_tran_locks.".into();
     }
     let kill = match session(facts, id).and_then(|it| it.transaction) {
         Some(transaction) => format!(
@@ -234,8 +233,8 @@ fn release(facts: &Facts<'_>, id: i32) -> String {
         None => format!("KILL {id};"),
     };
     fix::with_note(
-        &kill,
-        &format!(
+        &fix::sql(kill),
+        format!(
             "Prefer to commit or roll back in session {id} itself. KILL undoes all its uncommitted work, including \
              SENDs, and returns the messages that it received to their queue."
         ),

@@ -2,6 +2,8 @@
 
 use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
+use super::fix::commands::{self, SOME_APP};
+use super::fix::prose;
 use super::jobs::{Progress, progress};
 use super::recipes::{REQUEUE_FOR_PLAIN_READERS, TAKE_BACK_A_REQUEUE};
 use super::{fix, watch_queues};
@@ -51,7 +53,7 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
             "the row count of ssbroker.dead_letters",
             fix::command(
                 "ssbroker dlq list",
-                &format!("{REQUEUE} `ssbroker dlq requeue NUMBER`. {REQUEUE_FOR_PLAIN_READERS}"),
+                format!("{REQUEUE} `ssbroker dlq requeue NUMBER`. {REQUEUE_FOR_PLAIN_READERS}"),
             ),
         );
     }
@@ -77,10 +79,12 @@ pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
             "rows of ssbroker.retries whose due time has passed",
             fix::command(
                 &format!("ssbroker retries --queue {}", shell_word(&it.queue)),
-                &format!(
+                prose![
                     "This lists them. Start the queue's worker or feed-mode handler with its retry schedule, or \
-                     launch it with `ssbroker activator kick APP`. {REQUEUE_FOR_PLAIN_READERS} {TAKE_BACK_A_REQUEUE}"
-                ),
+                     launch it with ",
+                    commands::kick(SOME_APP),
+                    format!(". {REQUEUE_FOR_PLAIN_READERS} {TAKE_BACK_A_REQUEUE}"),
+                ],
             ),
         );
     }
@@ -103,7 +107,7 @@ pub(super) fn conversation_blocked(facts: &Facts<'_>, found: &mut Sightings) {
                 "rows of ssbroker.attempts whose messages are still in the queue",
                 fix::command(
                     &format!("ssbroker dlq add {} --failing", typed(queue)),
-                    &format!(
+                    format!(
                         "This lists the messages, and with --yes moves them to the dead letters. Do nothing during an \
                          outage: the consumer keeps trying. For the future, {WITHOUT_ORDER}."
                     ),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::facts::Facts;
 use super::finding::{Sightings, Subject};
-use super::fix::{self, after_note};
+use super::fix::{self, Fix, after_note};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{Jobs, STRANDED_ROWS, Stranded};
 
@@ -125,7 +125,7 @@ impl Remains<'_> {
     }
 
     /// Moves the rows of each service to its queue. `targets` has the quoted name of that queue.
-    fn moving(&self, facts: &Facts<'_>, targets: &BTreeMap<&str, String>) -> String {
+    fn moving(&self, facts: &Facts<'_>, targets: &BTreeMap<&str, String>) -> Fix {
         let mut queues: Vec<&str> = targets.values().map(String::as_str).collect();
         queues.sort_unstable();
         queues.dedup();
@@ -161,7 +161,7 @@ impl Remains<'_> {
         }
 
         after_note(
-            &format!(
+            format!(
                 "This moves them to {}, where their services are now. Run it as a member of db_owner.",
                 queues.join(" and ")
             ),
@@ -192,7 +192,7 @@ impl Remains<'_> {
         })
     }
 
-    fn deleting(&self, facts: &Facts<'_>) -> String {
+    fn deleting(&self, facts: &Facts<'_>) -> Fix {
         let has_letters = self.rows.iter().any(|row| row.table == "dead_letters");
         let letters = has_letters.then_some("dead_letters");
         let of_jobs = [HISTORY.0, "job_queues"].into_iter().filter(|_| facts.rows_in("job_queues") > 0);

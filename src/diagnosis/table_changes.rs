@@ -2,7 +2,7 @@
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
-use super::fix;
+use super::fix::{self, Fix};
 use crate::client::inspect::snapshot::WatchState;
 use crate::client::quote;
 use crate::printable::shell_command;
@@ -18,7 +18,7 @@ pub(super) fn subject(watch: &WatchState) -> Subject {
     Subject { label, queues: watch.queue.into_iter().collect(), services: vec![watch.service()] }
 }
 
-fn refresh(watch: &WatchState, note: &str) -> String {
+fn refresh(watch: &WatchState, note: &str) -> Fix {
     fix::command(&shell_command("watch refresh", &[&watch.name], "--yes"), note)
 }
 
@@ -104,7 +104,7 @@ pub(super) fn without_queue(facts: &Facts<'_>, found: &mut Sightings) {
             "ssbroker_internal.watch_queues has no row for it",
             fix::command(
                 &shell_command("watch subscribe", &[&watch.name, "SUBSCRIBER"], "--yes"),
-                &format!(
+                format!(
                     "Or replace --no-queue with --with-queue in the command that `{}` prints.",
                     shell_command("watch show", &[&watch.name], "")
                 ),
@@ -153,7 +153,7 @@ pub(super) fn nested_triggers(facts: &Facts<'_>, found: &mut Sightings) {
             "the server does not nest triggers, so the watch misses the changes that other triggers make",
             "sys.configurations has nested triggers = 0",
             fix::with_note(
-                "EXEC sp_configure 'nested triggers', 1; RECONFIGURE;",
+                &fix::sql("EXEC sp_configure 'nested triggers', 1; RECONFIGURE;"),
                 "This affects every database of the server. A watch with --capture tracking does not need it.",
             ),
         );
@@ -240,10 +240,10 @@ pub(super) fn tracking_expired(facts: &Facts<'_>, found: &mut Sightings) {
             seen,
             "the minimum valid version of the table has passed the version of the watch",
             fix::with_note(
-                &format!(
+                &fix::sql(format!(
                     "ALTER DATABASE {} SET CHANGE_TRACKING (CHANGE_RETENTION = 7 DAYS);",
                     quote(&facts.here.name)
-                ),
+                )),
                 "Choose a time that is longer than any outage of the broker. A TRUNCATE needs no fix.",
             ),
         );

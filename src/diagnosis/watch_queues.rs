@@ -99,7 +99,7 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
             "ssbroker.dead_letters, as ssbroker.watch_states counts it",
             fix::command(
                 &format!("ssbroker dlq list --queue {}", quoted(it)),
-                &requeue_advice(facts, &full_name(it)),
+                requeue_advice(facts, &full_name(it)),
             ),
         );
     }

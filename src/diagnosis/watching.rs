@@ -7,7 +7,8 @@ use super::checks::InActivator::{CoveredBy, Never, OfBoth, OfService, Raised, Ra
 use super::checks::{CHECKS, Check, check};
 use super::facts::Facts;
 use super::finding::{Finding, Severity, Sightings};
-use super::notifications::{ACTIVATION, create, drop_notification, recreate};
+use super::fix::Fix;
+use super::notifications::{ACTIVATION, create, creating, drop_notification, recreate};
 use super::pump;
 use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::{Notification, Queue};
@@ -104,7 +105,7 @@ impl Watcher<'_> {
 
     /// The statements that create the queue's event notification, or create it again. `None` if the queue's
     /// definition is hidden.
-    pub(crate) fn renew_notification(&self, snapshot: &Snapshot) -> Option<String> {
+    pub(crate) fn renew_notification(&self, snapshot: &Snapshot) -> Option<Fix> {
         let facts = self.facts(snapshot);
         let queue = facts.queues().next()?;
         Some(match activations(&facts).find(|it| it.service == self.service) {
@@ -113,12 +114,12 @@ impl Watcher<'_> {
         })
     }
 
-    fn create_notification(&self, facts: &Facts<'_>, queue: &Queue) -> String {
+    fn create_notification(&self, facts: &Facts<'_>, queue: &Queue) -> Fix {
         let mut name = format!("{}Activation", queue.name);
         while facts.seen.notifications.iter().any(|it| it.name.eq_ignore_ascii_case(&name)) {
             name.push('_');
         }
-        facts.sql(&create(&name, queue, ACTIVATION, self.service, &self.broker.to_uppercase()))
+        creating(facts, &create(&name, queue, ACTIVATION, self.service, &self.broker.to_uppercase()))
     }
 
     /// Runs the checks for which `id_of` gives an id. A subject has one warning for each id, so only the first finding

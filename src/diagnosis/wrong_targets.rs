@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use super::facts::{DBO, Facts, Pair};
 use super::finding::{Sightings, Subject};
+use super::fix::Fix;
 use super::nearest::meant_service;
 use super::routing::RouteEnd;
 use super::{fix, outbox};
@@ -34,7 +35,7 @@ pub(super) fn missing(facts: &Facts<'_>, found: &mut Sightings) {
             Subject::pair(pair.from, pair.to),
             seen,
             "no such row in sys.services",
-            advice.unwrap_or_else(|| fix_sender(facts, pair.to)),
+            advice.unwrap_or_else(|| fix_sender(facts, pair.to).into()),
         );
     }
 }
@@ -91,7 +92,7 @@ fn fix_sender(facts: &Facts<'_>, target: &str) -> String {
 }
 
 /// Says how to deliver or discard these messages. `None` if a new service in this database would not get them.
-pub(super) fn fix_waiting(facts: &Facts<'_>, held: &Held) -> Option<String> {
+pub(super) fn fix_waiting(facts: &Facts<'_>, held: &Held) -> Option<Fix> {
     let target = held.to_service.as_str();
     let names_broker = held.to_broker.as_ref().is_some_and(|broker| !broker.is_empty());
     let is_known = facts.service_names().any(|name| name == target);
@@ -115,7 +116,7 @@ pub(super) fn fix_waiting(facts: &Facts<'_>, held: &Held) -> Option<String> {
             "Correct the target in the sender if it is wrong. To deliver the waiting messages, create the service on \
              the queue that they were meant for: {}{rest}",
             create(facts, target, DBO, "<queue>")
-        ));
+        ).into());
     };
 
     let note = format!(

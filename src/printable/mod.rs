@@ -1,11 +1,11 @@
 //! Makes untrusted text safe in our output: escapes it for terminals and logs, and quotes it for suggested shell
 //! commands.
 
-#[cfg(feature = "cli")]
+#[cfg(feature = "activator")]
 mod escape;
 mod shell;
 
-#[cfg(feature = "cli")]
+#[cfg(feature = "activator")]
 pub(crate) use escape::{line, lines};
 pub(crate) use shell::{shell_command, shell_option, shell_word};
 

@@ -29,7 +29,6 @@ const OTHER_VALUES: [(&str, &str); 12] = [
 /// Texts that name a command without suggesting that the user run it. Warnings and findings have none.
 const MENTIONS: &[(&str, &str)] = &[
     ("src/activator/monitoring/page.rs", "ssbroker activator"),
-    ("src/activator/text/address.rs", "ssbroker activator"),
     ("src/cli/activator/init/objects.rs", "ssbroker activator init --add"),
     ("src/cli/console/pages/find.rs", "ssbroker find"),
     ("src/cli/doctor/report.rs", "activator check --live"),
@@ -278,6 +277,19 @@ fn every_suggested_command_passes_the_parser() {
         problems.extend(found.map(|(command, reason)| format!("{path}: {command}: {reason}")));
     }
     assert!(problems.is_empty(), "{}", problems.join("\n"));
+}
+
+/// Only a command from `diagnosis::fix::commands` gets the `--state` or `--config` of its activator.
+#[test]
+fn no_warning_or_finding_has_a_command_for_the_activator_as_text() {
+    let folders = ["src/diagnosis", "src/activator/monitoring", "src/activator/notifications/polling"];
+    let files = folders.into_iter().flat_map(|folder| super::rust_files(&super::root().join(folder)));
+    for file in files.filter(|file| !super::is_test(&super::relative(file))) {
+        let source = Source::new(&fs::read_to_string(&file).unwrap().replace('\r', ""));
+        for text in source.strings.iter().map(|string| source.printed(string)) {
+            assert!(!text.contains("`ssbroker activator "), "{}: {text}", file.display());
+        }
+    }
 }
 
 #[test]

@@ -18,11 +18,12 @@ use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::clock;
 use crate::activator::tasks::guarded;
+use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
-use crate::activator::text::{commands, errors};
 use crate::client::engine::Engine;
 use crate::client::runtime::HashSet;
 use crate::client::{self, Error, ErrorKind, QueueName, as_in_catalog, random_fraction};
+use crate::diagnosis::fix::commands;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -157,7 +158,7 @@ impl Run {
         }
         self.signals.stop.cancel();
         let app = self.app.name.clone();
-        let resume = self.resources.board.own_address().complete(&commands::resume(&app));
+        let resume = self.resources.board.own_address().line(commands::resume(&app));
         tracing::warn!(target: "activator", app, "pausing {app} until `{resume}` because {reason}");
         progress.set_gone(Some(reason.to_owned()));
         self.resources.events.report(Event::Paused { app }, Receipt::none()).await;

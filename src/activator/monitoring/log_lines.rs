@@ -33,7 +33,7 @@ pub(crate) fn write(record: &Record, address: &Address) {
     let launch = launch.map(display);
     macro_rules! line {
         ($level:ident) => {
-            tracing::$level!(target: "activator", app, launch, pid, "{}", address.complete(&record.to_string()))
+            tracing::$level!(target: "activator", app, launch, pid, "{}", text(record, address))
         };
     }
     match record.level() {
@@ -42,6 +42,13 @@ pub(crate) fn write(record: &Record, address: &Address) {
         LogLevel::Info => line!(info),
         LogLevel::Debug => line!(debug),
         LogLevel::Trace => line!(trace),
+    }
+}
+
+fn text(record: &Record, address: &Address) -> String {
+    match record {
+        Record::Process(record) => record.text_for(address),
+        _ => record.to_string(),
     }
 }
 

@@ -5,9 +5,10 @@
 //!
 //! - `status` keeps the state of the applications, and the warnings. `log_lines` writes the log.
 //! - `control` is the socket that commands such as `activator status` use.
-//! - `web` serves the status `page`, the `metrics` and the `readiness` check.
+//! - `web` serves the status `page`, the `metrics` and the `readiness` check. `fix_markup` sets a fix as HTML.
 
 pub mod control;
+pub(crate) mod fix_markup;
 pub(crate) mod log_lines;
 pub(crate) mod metrics;
 pub(super) mod page;

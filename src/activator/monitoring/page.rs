@@ -3,6 +3,7 @@
 //! Pure: values go in, HTML comes out. The page works without scripts, refreshes itself and is read-only. Like the
 //! other pages, it shows names and numbers, but nothing that a handler wrote.
 
+use super::fix_markup;
 use super::status::{AppStatus, ListenerStatus, PairRole, PairStatus, Status, Warning};
 use crate::activator::state::history::Run;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -78,7 +79,7 @@ fn warning(subject: &str, warning: &Warning) -> Markup {
     html! {
         article.finding.warning id=(warning.id) {
             header { h3 { (subject) ": " (warning.text) } span { "since " (moment(&warning.since)) } }
-            @if !warning.cure.is_empty() { div.code { pre { (warning.cure) } } }
+            (fix_markup::parts(&warning.fix(), fix_markup::preformatted))
         }
     }
 }

@@ -19,6 +19,7 @@ use crate::client::{
     self, Broker, BrokerOptions, DatabaseState, Error, ErrorKind, QueueLocation, QueueName, QueueState,
     ServiceName, ServiceState, Table, Visible,
 };
+use crate::diagnosis::fix::{self, Fix, Purpose};
 use crate::diagnosis::watching::Watcher;
 use serde::Serialize;
 use std::fmt;
@@ -54,6 +55,23 @@ pub struct LiveFinding {
     pub cure: String,
 }
 
+/// A [`LiveFinding`] whose fix still has its parts.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Found {
+    pub(super) severity: Severity,
+    pub(super) subject: String,
+    pub(super) id: WarningId,
+    pub(super) text: String,
+    pub(super) cure: Fix,
+}
+
+impl Found {
+    fn into_finding(self) -> LiveFinding {
+        let Self { severity, subject, id, text, cure } = self;
+        LiveFinding { severity, subject, id: id.as_str(), text, cure: cure.to_string() }
+    }
+}
+
 impl fmt::Display for LiveFinding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let severity = match self.severity {
@@ -72,20 +90,16 @@ impl fmt::Display for LiveFinding {
 /// Dropping the future closes the connections.
 pub async fn check_live(config: &Config) -> Vec<LiveFinding> {
     let (servers, endpoints) = tokio::join!(check_servers(config), endpoint_check::check_endpoints(config));
-    [one_for_each_grant(servers.findings), endpoints].concat()
+    one_for_each_grant(servers.findings).into_iter().map(Found::into_finding).chain(endpoints).collect()
 }
 
 /// The findings that would keep a standby from handling messages after a takeover.
 pub(crate) async fn check_takeover(config: &Config) -> Vec<LiveFinding> {
     let Check { mut findings, with_usable_queue, .. } = check_servers(config).await;
     // This is only a warning if the handler receives with a login of its own.
-    findings
-        .retain(|found| (found.id, found.severity) != (WarningId::RightReceive.as_str(), Severity::Warning));
-    findings.retain(|found| {
-        WarningId::parse(found.id)
-            .is_some_and(|id| id.blocks().stops_work(with_usable_queue.contains(&found.subject)))
-    });
-    findings
+    findings.retain(|found| (found.id, found.severity) != (WarningId::RightReceive, Severity::Warning));
+    findings.retain(|found| found.id.blocks().stops_work(with_usable_queue.contains(&found.subject)));
+    findings.into_iter().map(Found::into_finding).collect()
 }
 
 /// Like `check_live`, but without checking the HTTP endpoints.
@@ -131,7 +145,7 @@ struct TableScope<'a> {
 
 struct Check<'a> {
     config: &'a Config,
-    findings: Vec<LiveFinding>,
+    findings: Vec<Found>,
     /// Whether the queue of the application at the same position was found anywhere.
     placed: Vec<bool>,
     roster: Roster,
@@ -249,7 +263,8 @@ impl Check<'_> {
                 NewWarning {
                     id: WarningId::RightReceive,
                     text: format!("login {} lacks RECEIVE on {}", here.login, state.queue),
-                    cure: format!("GRANT RECEIVE ON {} TO {login};", state.queue),
+                    cure: fix::sql(format!("GRANT RECEIVE ON {} TO {login};", state.queue))
+                        .with_purpose(Purpose::GrantReceive),
                 },
             );
         }
@@ -264,7 +279,11 @@ impl Check<'_> {
                         "login {} cannot see whether {} has the event notification contract",
                         here.login, service.name
                     ),
-                    cure: format!("USE {}; GRANT VIEW DEFINITION TO {login};", bracketed(&here.database)),
+                    cure: fix::sql(format!(
+                        "USE {}; GRANT VIEW DEFINITION TO {login};",
+                        bracketed(&here.database)
+                    ))
+                    .with_purpose(Purpose::Grant),
                 },
             );
         }
@@ -382,7 +401,7 @@ impl Check<'_> {
              message handling disables {} after five in a row, until an administrator enables it",
             app.max, app.on
         );
-        let cure = "add `reenable = {}` to the application, which needs ALTER on the queue".to_owned();
+        let cure = "add `reenable = {}` to the application, which needs ALTER on the queue".into();
         self.add(Severity::Warning, &app.name, NewWarning { id: WarningId::ReenableMissing, text, cure });
         Ok(())
     }
@@ -431,7 +450,7 @@ impl Check<'_> {
         match client::verify_tables(broker.sessions(), &client::JOB_TABLES).await {
             Err(error) if error.kind() == ErrorKind::ObjectMissing => {
                 let text = format!("jobs cannot run in database {}: {error}", app.on.database);
-                let cure = format!("run {} there", client::CREATE_TABLES);
+                let cure = format!("run {} there", client::CREATE_TABLES).into();
                 self.add(Severity::Fault, &app.name, NewWarning { id: WarningId::FeedTables, text, cure });
                 Ok(())
             }
@@ -454,11 +473,11 @@ impl Check<'_> {
         let role = if id == WarningId::FeedTables { " without the role ssbroker_consumer" } else { "" };
         for found in tables.missing() {
             let text = format!("{found} in database {database}, or login {login} cannot see it{role}{lost}");
-            self.add(severity, subject, NewWarning { id, text, cure: found.statement.clone() });
+            self.add(severity, subject, NewWarning { id, text, cure: found.statement.as_str().into() });
         }
         for found in tables.different() {
             let text = found.to_string();
-            let cure = found.statement.clone();
+            let cure = fix::sql(&found.statement);
             self.add(severity, subject, NewWarning { id, text, cure });
         }
         Ok(())
@@ -484,7 +503,7 @@ impl Check<'_> {
                 cure: format!(
                     "set the server to {actual}; to accept any server, remove `server` from a TOML file, or leave \
                      the element ServerName of an EAService.config empty"
-                ),
+                ).into(),
             },
         );
     }
@@ -496,12 +515,12 @@ impl Check<'_> {
         }
         for (position, app) in self.config.applications.iter().enumerate() {
             if app.enabled && !self.placed[position] {
-                self.findings.push(LiveFinding {
+                self.findings.push(Found {
                     severity: Severity::Fault,
                     subject: app.name.clone(),
-                    id: WarningId::DatabaseMissing.as_str(),
+                    id: WarningId::DatabaseMissing,
                     text: format!("no server has a database {} that the login can see", app.on.database),
-                    cure: "correct `on.database`, or add the notification service of its server".to_owned(),
+                    cure: "correct `on.database`, or add the notification service of its server".into(),
                 });
             }
         }
@@ -517,13 +536,13 @@ impl Check<'_> {
             Some(_) => "see the server's error message",
             None => "fix that, or correct the connection string of the notification service",
         };
-        let cure = cure.to_owned();
+        let cure = cure.into();
         self.add(severity, service, NewWarning { id: WarningId::Server, text: errors::chain(error), cure });
     }
 
     fn add(&mut self, severity: Severity, subject: &str, found: NewWarning) {
         let NewWarning { id, text, cure } = found;
-        let finding = LiveFinding { severity, subject: subject.to_owned(), id: id.as_str(), text, cure };
+        let finding = Found { severity, subject: subject.to_owned(), id, text, cure };
         // Two notification services may see the same queue.
         if !self.findings.contains(&finding) {
             self.findings.push(finding);

@@ -11,6 +11,7 @@ use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::admin::activator_checks::Ownership;
 use crate::client::inspect::snapshot::read::look_at;
 use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, QueueName, WATCH_SCHEMA};
+use crate::diagnosis::fix::{self, Fix, Purpose};
 use crate::diagnosis::{Focus, judge};
 
 /// An object in the schema `ssbroker`, and the permissions that its user needs.
@@ -90,12 +91,13 @@ pub(super) async fn hidden_rows(
         found.push(NewWarning {
             id: WarningId::RightReceive,
             text: format!("user {user} lacks RECEIVE on {}, {effect}", app.on),
-            cure: format!(
+            cure: fix::sql(format!(
                 "USE {}; GRANT RECEIVE ON {} TO {};",
                 bracketed(&app.on.database),
                 queue.quoted(),
                 bracketed(&user)
-            ),
+            ))
+            .with_purpose(Purpose::GrantReceive),
         });
     }
     if is_consumer == Some(false) {
@@ -108,12 +110,16 @@ pub(super) async fn hidden_rows(
     Ok(found)
 }
 
-fn join_consumers(app: &Application, user: &str) -> String {
-    format!(
+fn join_consumers(app: &Application, user: &str) -> Fix {
+    grant(format!(
         "USE {}; ALTER ROLE ssbroker_consumer ADD MEMBER {};",
         bracketed(&app.on.database),
         bracketed(user)
-    )
+    ))
+}
+
+fn grant(statements: String) -> Fix {
+    fix::sql(statements).with_purpose(Purpose::Grant)
 }
 
 /// Checks an application that receives with the activator's login: a feed, or a handler that is passed the
@@ -179,7 +185,7 @@ async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<O
     Ok(Some(NewWarning {
         id: WarningId::RightTables,
         text: format!("user {user} in database {database} lacks {}", missing.join("; ")),
-        cure: format!("USE {};{grants}", bracketed(&database)),
+        cure: grant(format!("USE {};{grants}", bracketed(&database))),
     }))
 }
 
@@ -191,7 +197,7 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, New
     let name = bracketed(user);
     let in_database = format!("USE {};", bracketed(&on.database));
     let db_owner = format!("ALTER ROLE db_owner ADD MEMBER {name};");
-    let not_owned = |services: String, cure: String| {
+    let not_owned = |services: String, cure: Fix| {
         let mut text =
             format!("user {user} may not END CONVERSATION on {on}, because it does not own {services}");
         if app.kind.feed().is_none() {
@@ -202,18 +208,21 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, New
     };
 
     if ownership.services_are_hidden {
-        let cure =
-            format!("{in_database} GRANT VIEW DEFINITION TO {name}; -- then check again for the services");
+        let reveal = grant(format!("{in_database} GRANT VIEW DEFINITION TO {name};"));
+        let cure = fix::with_note(&reveal, "then check again for the services");
         return not_owned("any service of that queue".to_owned(), cure);
     }
 
     if !foreign_services.is_empty() {
         let changes: String = foreign_services.iter().map(|service| change_owner(service, user)).collect();
         // The methods of xml need QUOTED_IDENTIFIER, which sqlcmd turns off.
-        let cure = format!(
-            "{in_database} SET QUOTED_IDENTIFIER ON; DECLARE @senders nvarchar(max) = N'';{changes} EXEC (@senders); \
-             -- the new owner needs SEND on every service that these begin dialogs with; instead of all this: {db_owner}"
+        let change = grant(format!(
+            "{in_database} SET QUOTED_IDENTIFIER ON; DECLARE @senders nvarchar(max) = N'';{changes} EXEC (@senders);"
+        ));
+        let note = format!(
+            "the new owner needs SEND on every service that these begin dialogs with; instead of all this: {db_owner}"
         );
+        let cure = fix::with_note(&change, note);
         return not_owned(format!("service {}", foreign_services.join(", ")), cure);
     }
 
@@ -221,7 +230,8 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, New
         "user {user} may not END CONVERSATION on {foreign_conversations} of the open conversations of {on}, \
          because another user began them or owned their service when they began"
     );
-    let cure = format!("{in_database} {db_owner} -- until those conversations have ended");
+    let cure =
+        fix::with_note(&grant(format!("{in_database} {db_owner}")), "until those conversations have ended");
     (*foreign_conversations > 0)
         .then_some((Severity::Warning, NewWarning { id: WarningId::RightEndExisting, text, cure }))
 }
@@ -260,9 +270,10 @@ fn no_procedures(app: &Application, user: &str) -> NewWarning {
              without it a conversation that has failed stays open",
             app.on.database
         ),
-        cure: format!(
+        cure: Fix::from(format!(
             "create it with {CREATE_TABLES}, then ALTER ROLE ssbroker_consumer ADD MEMBER {};",
             bracketed(user)
-        ),
+        ))
+        .with_purpose(Purpose::Grant),
     }
 }

@@ -1,10 +1,11 @@
 //! Merges the findings of `check --live` that one grant fixes. Pure.
 
-use super::live_check::LiveFinding;
+use super::live_check::Found;
+use crate::diagnosis::fix::Purpose;
 
 /// Keeps the most severe finding for each missing grant, and lets its text name the other subjects that need the grant.
-pub(super) fn one_for_each_grant(findings: Vec<LiveFinding>) -> Vec<LiveFinding> {
-    let mut groups: Vec<Vec<LiveFinding>> = Vec::new();
+pub(super) fn one_for_each_grant(findings: Vec<Found>) -> Vec<Found> {
+    let mut groups: Vec<Vec<Found>> = Vec::new();
     for finding in findings {
         match groups.iter_mut().find(|group| asks_for_same_grant(&group[0], &finding)) {
             Some(group) => group.push(finding),
@@ -14,18 +15,13 @@ pub(super) fn one_for_each_grant(findings: Vec<LiveFinding>) -> Vec<LiveFinding>
     groups.into_iter().map(merge).collect()
 }
 
-fn asks_for_same_grant(one: &LiveFinding, other: &LiveFinding) -> bool {
-    let is_grant = one.cure.contains("GRANT ") || one.cure.contains(" ADD MEMBER ");
-    is_grant && statements(one) == statements(other)
-}
-
-/// The fix without its closing comment.
-fn statements(finding: &LiveFinding) -> &str {
-    finding.cure.split_once("; -- ").map_or(finding.cure.trim_end_matches(';'), |(statements, _)| statements)
+fn asks_for_same_grant(one: &Found, other: &Found) -> bool {
+    let is_grant = matches!(one.cure.purpose(), Some(Purpose::Grant | Purpose::GrantReceive));
+    is_grant && one.cure.without_last_note() == other.cure.without_last_note()
 }
 
 /// `group` is not empty.
-fn merge(mut group: Vec<LiveFinding>) -> LiveFinding {
+fn merge(mut group: Vec<Found>) -> Found {
     group.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
     let mut kept = group.remove(0);
 

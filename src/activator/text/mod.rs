@@ -4,7 +4,6 @@
 
 pub(crate) mod address;
 pub(crate) mod command_line;
-pub(crate) mod commands;
 pub(crate) mod errors;
 pub(crate) mod file;
 pub(crate) mod lines;

@@ -1,10 +1,10 @@
 //! The status and the history of a daemon as text for people. Pure.
 
-use super::super::recipe::{Recipe, recipe};
 use super::super::table::table;
 use crate::activator::Run;
 use crate::activator::status::{AppStatus, ListenerStatus, PairRole, PairStatus, Status, Warning};
 use crate::client::counted;
+use crate::diagnosis::fix::Fix;
 use crate::printable::shell_command;
 use std::fmt::Write;
 
@@ -141,36 +141,31 @@ fn listener_row(listener: &ListenerStatus) -> [String; 5] {
 
 fn warnings(text: &mut String, of: &str, warnings: &[Warning]) {
     let mut listed = Vec::new();
-    for Warning { id, since, text: what, cure } in warnings {
-        let fix = lines_of_fix(cure, &mut listed).join("\n    ");
+    for warning in warnings {
+        let Warning { id, since, text: what, .. } = warning;
+        let fix = lines_of_fix(&warning.fix(), &mut listed).join("\n    ");
         write!(text, "\n{of}: {what} [{id}, since {since}]\n    {fix}\n")
             .expect("writing to a string does not fail");
     }
 }
 
-/// Sets the numbered steps of a fix as a list. `listed` has the recipes of the application's earlier warnings, which are
-/// not repeated.
-fn lines_of_fix<'a>(cure: &'a str, listed: &mut Vec<Recipe<'a>>) -> Vec<String> {
-    let commented = cure.strip_prefix("/* ").and_then(|rest| rest.split_once(" */ "));
-    let (prose, statements) = commented.map_or((cure, None), |(prose, statements)| (prose, Some(statements)));
-    let Some(recipe) = recipe(prose) else { return vec![cure.to_owned()] };
+/// Sets the numbered steps of a fix as a list. `listed` has the introductions of the steps in the application's earlier
+/// warnings, which are not repeated.
+fn lines_of_fix(fix: &Fix, listed: &mut Vec<String>) -> Vec<String> {
+    let Some((before, steps, after)) = fix.around_steps() else { return vec![fix.to_string()] };
 
-    // The later steps can differ in how they quote the queue.
-    let is_listed =
-        |other: &Recipe<'_>| other.steps.first() == recipe.steps.first() && other.after == recipe.after;
     let mut lines = Vec::new();
-    if listed.iter().any(is_listed) {
-        // The last sentence before the steps only introduces them.
-        lines.extend(recipe.before.rsplit_once(". ").map(|(own_advice, _)| format!("{own_advice}.")));
-        lines.push("See also the numbered steps above.".to_owned());
+    if listed.contains(&steps.introduction) {
+        lines.extend([before.to_string(), "See also the numbered steps above.".to_owned()]);
     } else {
-        lines.push(recipe.before.to_owned());
-        lines.extend(recipe.steps.iter().zip(1..).map(|(step, number)| format!("  {number}. {step}")));
-        lines.extend(recipe.after.map(str::to_owned));
-        listed.push(recipe);
+        lines.push(format!("{before} {}", steps.introduction).trim_start().to_owned());
+        lines.extend(steps.items.iter().zip(1..).map(|(step, number)| format!("  {number}. {step}")));
+        lines.push(steps.remark.clone());
+        listed.push(steps.introduction.clone());
     }
 
-    lines.extend(statements.map(str::to_owned));
+    lines.push(after.to_string());
+    lines.retain(|line| !line.is_empty());
     lines
 }
 
@@ -178,18 +173,14 @@ fn lines_of_fix<'a>(cure: &'a str, listed: &mut Vec<Recipe<'a>>) -> Vec<String> 
 mod tests {
     use super::{status, warnings};
     use crate::activator::status::{Status, Warning};
+    use crate::diagnosis::fix::{self, Fix};
     use crate::diagnosis::recipes::poison_message;
 
     #[test]
     fn a_recipe_is_listed_once_and_each_warning_keeps_its_own_advice() {
-        let in_comment = format!("/* {} */ ALTER QUEUE q WITH STATUS = ON;", poison_message("dbo.q"));
-        let in_prose = format!("find the cause. {}", poison_message("'[dbo].[q]'"));
-        let warning = |cure: &String| Warning {
-            id: "id".to_owned(),
-            since: "noon".to_owned(),
-            text: "it fails".to_owned(),
-            cure: cure.clone(),
-        };
+        let in_comment = Fix::from(poison_message("dbo.q")).then(fix::sql("ALTER QUEUE q WITH STATUS = ON;"));
+        let in_prose = Fix::from("find the cause.").then(poison_message("'[dbo].[q]'"));
+        let warning = |fix: &Fix| Warning::new("id", "noon".to_owned(), "it fails".to_owned(), fix.clone());
 
         for cures in [[&in_comment, &in_prose], [&in_prose, &in_comment]] {
             let mut text = String::new();

@@ -6,7 +6,6 @@
 
 mod access;
 mod actions;
-mod advice;
 mod body;
 mod counters;
 mod databases;

@@ -62,7 +62,7 @@ impl Error for ControlError {
 /// # Errors
 /// [`ControlError`]. Dropping the future leaves it unknown whether it is done.
 pub async fn ask(state_dir: &Path, request: Request) -> Result<Answer, ControlError> {
-    Ok(send(state_dir, Call { request, last_known: false }).await?.answer)
+    Ok(send(state_dir, Call { request, last_known: false }).await?.into_answer())
 }
 
 /// Asks for the status without making the activator poll its queues. Also returns the age of its oldest inspection.
@@ -70,11 +70,9 @@ pub async fn ask(state_dir: &Path, request: Request) -> Result<Answer, ControlEr
 pub(crate) async fn ask_last_known_status(
     state_dir: &Path,
 ) -> Result<(Answer, Option<Duration>), ControlError> {
-    let mut reply = send(state_dir, Call { request: Request::Status, last_known: true }).await?;
-    if let Answer::Status(status) = &mut reply.answer {
-        status.apps.iter_mut().zip(reply.details).for_each(|(app, details)| app.details = details);
-    }
-    Ok((reply.answer, reply.age_seconds.map(Duration::from_secs)))
+    let reply = send(state_dir, Call { request: Request::Status, last_known: true }).await?;
+    let age = reply.age_seconds.map(Duration::from_secs);
+    Ok((reply.into_answer(), age))
 }
 
 async fn send(state_dir: &Path, call: Call) -> Result<Reply, ControlError> {

@@ -9,6 +9,7 @@
 use crate::activator::monitoring::status::Status;
 use crate::activator::monitoring::status::view::AppDetails;
 use crate::activator::state::history::Run;
+use crate::diagnosis::fix::Fix;
 use serde::{Deserialize, Serialize};
 
 /// The version of requests and answers.
@@ -90,11 +91,29 @@ pub(super) struct Reply {
     /// For the last known status, the details of its applications, in their order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) details: Vec<AppDetails>,
+    /// For a status, the parts of the fix of each warning, in their order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) fixes: Vec<Fix>,
 }
 
 impl From<Answer> for Reply {
-    fn from(answer: Answer) -> Self {
-        Self { answer, age_seconds: None, details: Vec::new() }
+    fn from(mut answer: Answer) -> Self {
+        let fixes = match &mut answer {
+            Answer::Status(status) => status.all_warnings().map(|warning| warning.fix()).collect(),
+            _ => Vec::new(),
+        };
+        Self { answer, age_seconds: None, details: Vec::new(), fixes }
+    }
+}
+
+impl Reply {
+    /// Moves what was sent beside a status into it.
+    pub(super) fn into_answer(mut self) -> Answer {
+        if let Answer::Status(status) = &mut self.answer {
+            status.apps.iter_mut().zip(self.details).for_each(|(app, details)| app.details = details);
+            status.all_warnings().zip(self.fixes).for_each(|(warning, fix)| warning.parts = Some(fix));
+        }
+        self.answer
     }
 }
 
@@ -131,6 +150,8 @@ pub(super) fn read_request(line: &str) -> Result<Call, String> {
 #[cfg(test)]
 mod tests {
     use super::{Answer, Call, Reply, Request, Versioned, read_request};
+    use crate::activator::status::Warning;
+    use crate::diagnosis::fix::{self, Part};
 
     #[test]
     fn requests_and_answers_are_written_as_documented() {
@@ -140,6 +161,25 @@ mod tests {
         assert_eq!(read_request(&line), Ok(kick));
         let answer = Versioned::new(Reply::from(Answer::Done("started".to_owned())));
         assert_eq!(serde_json::to_string(&answer).unwrap(), r#"{"v":1,"done":"started"}"#);
+    }
+
+    #[test]
+    fn the_parts_of_a_fix_travel_beside_the_status_and_an_older_status_has_plain_text() {
+        let old = r#"{"status":{"version":"1","started":"","apps":[],"listeners":[],"warnings":[{"id":"a","since":"","text":"","cure":"X; -- y"}]}}"#;
+        let read = |line: &str| match serde_json::from_str::<Reply>(line).unwrap().into_answer() {
+            Answer::Status(status) => status,
+            other => panic!("{other:?}"),
+        };
+        let mut status = read(old);
+        assert_eq!(status.warnings[0].fix().parts(), [Part::Plain("X; -- y".to_owned())]);
+
+        let fix = fix::with_note(&fix::sql("X;"), "y");
+        status.warnings[0] = Warning::new("a", String::new(), String::new(), fix.clone());
+        let answer = Answer::Status(status);
+        assert_eq!(serde_json::to_string(&answer).unwrap(), old);
+
+        let line = serde_json::to_string(&Reply::from(answer)).unwrap();
+        assert_eq!(read(&line).warnings[0].fix(), fix);
     }
 
     #[test]

@@ -155,7 +155,7 @@ impl ControlServer {
         let age_seconds = self.board.inspection_age().map(|age| age.as_secs());
         let status = self.board.status();
         let details = status.apps.iter().map(|app| app.details).collect();
-        Reply { answer: Answer::Status(Box::new(status)), age_seconds, details }
+        Reply { age_seconds, details, ..Answer::Status(Box::new(status)).into() }
     }
 
     async fn kick(&self, app: String) -> Result<Answer, String> {

@@ -11,12 +11,12 @@ use super::warnings::NewWarning;
 use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
 use crate::activator::tasks::clock;
-use crate::activator::text::commands;
 use crate::activator::text::lines::readable;
 use crate::activator::text::moments::rfc3339;
 use crate::client::engine::{Blocker, Engine, describe_pause, ways_out};
 use crate::client::{CREATE_TABLES, MessageKey, QueueName, counted};
-use crate::printable::{shell_command, shell_word};
+use crate::diagnosis::fix::{Fix, Purpose, commands, prose};
+use crate::printable::shell_word;
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -149,12 +149,12 @@ impl FeedTotals {
     }
 
     /// The first messages that hold up their conversations.
-    pub(super) fn blocking(&self, audience: Audience, is_http: bool) -> Vec<BlockingMessage> {
+    pub(super) fn blocking(&self, audience: Audience<'_>, is_http: bool) -> Vec<BlockingMessage> {
         let shown = |Blocker { message: (conversation, sequence), attempts, reason }| BlockingMessage {
             conversation: conversation.to_string(),
             sequence,
             attempts,
-            error: printable(audience.reason(&reason, is_http)),
+            error: printable(&audience.reason(&reason, is_http)),
         };
         self.engines()
             .flat_map(|engine| engine.blockers(MAX_BLOCKING))
@@ -205,7 +205,7 @@ impl FeedTotals {
         &self,
         application: &Application,
         now: Instant,
-        audience: Audience,
+        audience: Audience<'_>,
     ) -> Option<NewWarning> {
         let (_, reason) = self.last_dead_letter.as_ref().filter(|(at, _)| now < *at + UNSEEN_DEAD_LETTER)?;
         let app = &application.name;
@@ -220,7 +220,7 @@ impl FeedTotals {
             cure: format!(
                 "see the log; to keep and requeue such messages, create the dead-letter table with {CREATE_TABLES} \
                  or sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer"
-            ),
+            ).into(),
         })
     }
 
@@ -241,7 +241,7 @@ impl FeedTotals {
             return NewWarning {
                 id: WarningId::ConsumerPaused,
                 text: format!("{state}, so each handler retries at most one job a second; the last error: {reason}"),
-                cure: "check the handler and the systems it depends on; the first success restores the full speed".to_owned(),
+                cure: "check the handler and the systems it depends on; the first success restores the full speed".into(),
             };
         }
 
@@ -251,7 +251,7 @@ impl FeedTotals {
                 id: WarningId::ConsumerPaused,
                 text: format!("the endpoint of {app} is down, which blocks {blocked} so far: {reason}"),
                 cure: "check the endpoint and [app.http]; the activator keeps trying and resumes by itself"
-                    .to_owned(),
+                    .into(),
             };
         }
 
@@ -265,15 +265,15 @@ impl FeedTotals {
         NewWarning {
             id: WarningId::ConsumerPaused,
             text: format!("{state}; {}; the last error: {reason}", describe_pause(blocked)),
-            cure: format!(
+            cure: Fix::from(format!(
                 "check the {handler} and the systems it depends on; the activator probes and resumes when a message \
                  succeeds; {}",
                 ways_out(&queue)
-            ),
+            )).with_purpose(Purpose::FreeQueue),
         }
     }
 
-    fn failure_warning(&self, application: &Application, audience: Audience) -> Option<NewWarning> {
+    fn failure_warning(&self, application: &Application, audience: Audience<'_>) -> Option<NewWarning> {
         let run = self.failures.as_ref().filter(|run| run.needs_warning(clock::now()))?;
         let app = &application.name;
         let is_http = application.kind.http().is_some();
@@ -287,7 +287,8 @@ impl FeedTotals {
             ),
             cure: format!(
                 "check the {handler} and the systems it depends on; the first success ends this warning"
-            ),
+            )
+            .into(),
         })
     }
 
@@ -302,8 +303,7 @@ impl FeedTotals {
                 repeated.losses
             ),
             cure: "a proxy, gateway or firewall may have an idle limit that is shorter than the handler; raise that \
-                   limit, or set jobs = true if the messages need no order, because a job keeps no transaction open"
-                .to_owned(),
+                   limit, or set jobs = true if the messages need no order, because a job keeps no transaction open".into(),
         })
     }
 
@@ -314,19 +314,20 @@ impl FeedTotals {
                 "conversations of {} stay open, because the activator's login may not END CONVERSATION on {}",
                 application.name, application.on
             ),
-            cure: format!(
-                "make the login's user the owner of the queue's service, because no GRANT helps; `{}` prints the \
-                 statements; the next conversation that ends clears this warning",
-                shell_command("activator check", &[], "--live")
-            ),
+            cure: prose![
+                "make the login's user the owner of the queue's service, because no GRANT helps; ",
+                commands::check_live(),
+                " prints the statements; the next conversation that ends clears this warning",
+            ]
+            .into(),
         })
     }
 
     /// The warnings about the feeds of `app`.
-    pub(super) fn warnings(&self, application: &Application, audience: Audience) -> Vec<NewWarning> {
+    pub(super) fn warnings(&self, application: &Application, audience: Audience<'_>) -> Vec<NewWarning> {
         let app = &application.name;
         let is_http = application.kind.http().is_some();
-        let shown = |reason: &String| audience.reason(reason, is_http).to_owned();
+        let shown = |reason: &String| audience.reason(reason, is_http);
 
         // The engine of an endpoint runs all the time, whereas that of a feed can be left without a handler.
         let outage = match is_http {
@@ -341,22 +342,22 @@ impl FeedTotals {
                 "the endpoint of {app} has asked with Retry-After for no requests until {end}, so its messages wait{}",
                 outage.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default()
             ),
-            cure: format!("wait, or end the wait with `{}`", commands::resume(app)),
+            cure: prose!["wait, or end the wait with ", commands::resume(app)].into(),
         });
         let paused = outage.map(|reason| self.pause_warning(application, &reason));
 
         let gone = self.gone.as_ref().filter(|_| is_http).map(shown).map(|reason| NewWarning {
             id: WarningId::EndpointGone,
             text: format!("{app} is paused because {reason}"),
-            cure: format!("restore the endpoint or change http.url, then run `{}`", commands::resume(app)),
+            cure: prose!["restore the endpoint or change http.url, then run ", commands::resume(app)].into(),
         });
 
         let feed_error = self.feed_error.as_ref().map(shown);
         let unreadable = self.unreadable.values().next().map(shown).or(feed_error).map(|reason| NewWarning {
             id: WarningId::CannotReceive,
             text: format!("cannot receive messages for {app}: {reason}"),
-            cure: "find the cause with `ssbroker activator check --live`; the activator keeps trying"
-                .to_owned(),
+            cure: prose!["find the cause with ", commands::check_live(), "; the activator keeps trying"]
+                .into(),
         });
 
         let kept = self.engines().find_map(|engine| engine.kept_error()).map(|it| printable(&it.to_string()));
@@ -367,7 +368,7 @@ impl FeedTotals {
                 "create the dead-letter table in the queue's database with {CREATE_TABLES} or \
                  sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer; the message \
                  stays in the queue until then"
-            ),
+            ).into(),
         });
 
         let stalled = held.or(paused).or_else(|| self.failure_warning(application, audience));

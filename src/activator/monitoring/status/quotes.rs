@@ -7,59 +7,56 @@ use super::view::Warning;
 use super::warning_table::{Property, WarningId};
 use crate::activator::text::address::Address;
 use crate::diagnosis::CHECKS;
+use crate::diagnosis::fix::{Fix, Prose, commands, prose};
 
 /// Begins the description of a response, and is followed by its status.
 pub(crate) const ENDPOINT_ANSWERED: &str = "the endpoint answered";
 /// Begins the reason for a request that found no endpoint.
 pub(crate) const CANNOT_CONNECT: &str = "cannot connect to the endpoint";
 
-const HIDDEN_REASON: &str = "`ssbroker activator status` shows the reason";
-
 /// Who reads a warning.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Audience {
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Audience<'a> {
     /// The control socket and the alerts.
     Operator,
-    /// Anybody who can reach the metrics address.
-    Public,
+    /// Anybody who can reach the metrics address. It is referred to the activator at this address for the details.
+    Public(&'a Address),
 }
 
-impl Audience {
+impl Audience<'_> {
     /// The part of the reason for a failure that this audience may read. The public gets one of our own phrases, and at
     /// most the three digits of a status.
-    pub(super) fn reason(self, reason: &str, is_http: bool) -> &str {
+    pub(super) fn reason(self, reason: &str, is_http: bool) -> String {
         match self {
-            Self::Operator => reason,
-            Self::Public if is_http && reason.starts_with(CANNOT_CONNECT) => CANNOT_CONNECT,
-            Self::Public => status_of_response(reason).filter(|_| is_http).unwrap_or(HIDDEN_REASON),
+            Self::Operator => reason.to_owned(),
+            Self::Public(_) if is_http && reason.starts_with(CANNOT_CONNECT) => CANNOT_CONNECT.to_owned(),
+            Self::Public(address) => match status_of_response(reason).filter(|_| is_http) {
+                Some(status) => status.to_owned(),
+                None => format!("`{}` shows the reason", address.line(commands::status())),
+            },
         }
     }
 
     /// The warning as this audience may read it, with commands that reach the activator at `address`.
     pub(super) fn warning(self, warning: Warning, address: &Address) -> Warning {
-        let (text, cure) = match self {
-            // This text may quote a message, which must stay as it is.
-            Self::Operator => (warning.text, warning.cure),
-            Self::Public => match public_substitute(&warning.id) {
-                Some(text) => (address.complete(&text), String::new()),
-                None => (address.complete(&warning.text), warning.cure),
-            },
+        let substitute = public_substitute(&warning.id).filter(|_| matches!(self, Self::Public(_)));
+        let (text, fix) = match substitute {
+            Some(text) => (address.complete(text.into()).to_string(), Fix::default()),
+            None => (warning.text.clone(), address.complete(warning.fix())),
         };
-        Warning { text, cure: address.complete(&cure), ..warning }
+        Warning::new(warning.id, warning.since, text, fix)
     }
 }
 
 /// The text that the public gets instead of that of the warning with this id, unless it may read the real one.
-pub(super) fn public_substitute(id: &str) -> Option<String> {
+pub(super) fn public_substitute(id: &str) -> Option<Prose> {
     if WarningId::parse(id).is_some_and(|id| id.is(Property::Public)) {
         return None;
     }
 
     let summary = CHECKS.iter().find(|check| check.id == id).map(|check| check.summary);
-    Some(format!(
-        "{} ({id}); `ssbroker activator status` shows the details and the fix",
-        summary.unwrap_or("A warning is active")
-    ))
+    let summary = summary.unwrap_or("A warning is active");
+    Some(prose![format!("{summary} ({id}); "), commands::status(), " shows the details and the fix"])
 }
 
 /// Finds a phrase such as "the endpoint answered 404".

@@ -4,6 +4,7 @@
 
 use super::warning_table::{Blocks, WarningId};
 use crate::activator::launch::{LaunchId, Outcome, outcome_fields};
+use crate::diagnosis::fix::{Fix, Part};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -25,6 +26,15 @@ pub struct Status {
     /// The warnings about the activator as a whole, such as a rejected configuration.
     #[serde(default)]
     pub warnings: Vec<Warning>,
+}
+
+impl Status {
+    /// Its own warnings, then those of the applications, and then those of the notification services.
+    pub(crate) fn all_warnings(&mut self) -> impl Iterator<Item = &mut Warning> {
+        let of_apps = self.apps.iter_mut().flat_map(|app| &mut app.warnings);
+        let of_listeners = self.listeners.iter_mut().flat_map(|listener| &mut listener.warnings);
+        self.warnings.iter_mut().chain(of_apps).chain(of_listeners)
+    }
 }
 
 /// The status of a daemon in an active/standby pair.
@@ -243,9 +253,21 @@ pub struct Warning {
     pub text: String,
     /// The suggested fix, often as T-SQL.
     pub cure: String,
+    /// The parts of `cure`. They are not in the format that scripts read, and an older activator does not send them.
+    #[serde(skip)]
+    pub(crate) parts: Option<Fix>,
 }
 
 impl Warning {
+    pub(crate) fn new(id: impl Into<String>, since: String, text: String, fix: Fix) -> Self {
+        Self { id: id.into(), since, text, cure: fix.to_string(), parts: Some(fix) }
+    }
+
+    /// The suggested fix, which is plain text if its parts are not known.
+    pub(crate) fn fix(&self) -> Fix {
+        self.parts.clone().unwrap_or_else(|| Part::Plain(self.cure.clone()).into())
+    }
+
     pub(crate) fn blocks(&self) -> Blocks {
         WarningId::parse(&self.id).map_or(Blocks::Nothing, WarningId::blocks)
     }
@@ -277,12 +299,10 @@ impl ListenerStatus {
     /// Its state as a warning, if it is failing or reconnecting.
     pub(crate) fn not_listening(&self) -> Option<Warning> {
         let reason = self.error.as_deref().unwrap_or("the activator is reconnecting");
-        matches!(self.state, ListenerState::Reconnecting | ListenerState::Failing).then(|| Warning {
-            id: WarningId::NotListening.as_str().to_owned(),
-            since: self.since.clone(),
-            text: format!("notifications are not arriving: {reason}"),
-            cure: "check that the server is running and that the notification service's connection string is correct"
-                .to_owned(),
+        matches!(self.state, ListenerState::Reconnecting | ListenerState::Failing).then(|| {
+            let text = format!("notifications are not arriving: {reason}");
+            let fix = "check that the server is running and that the notification service's connection string is correct";
+            Warning::new(WarningId::NotListening.as_str(), self.since.clone(), text, fix.into())
         })
     }
 }

@@ -6,6 +6,7 @@ use super::view::Warning;
 use super::warning_table::WarningId;
 use crate::activator::text::moments::rfc3339;
 use crate::diagnosis::Finding;
+use crate::diagnosis::fix::Fix;
 use std::time::SystemTime;
 
 /// A problem that a check has just found.
@@ -15,15 +16,15 @@ pub(crate) struct NewWarning {
     pub(crate) id: WarningId,
     /// As [`Warning::text`].
     pub(crate) text: String,
-    /// As [`Warning::cure`].
-    pub(crate) cure: String,
+    /// The suggested fix.
+    pub(crate) cure: Fix,
 }
 
 impl NewWarning {
     /// The warning for a finding of `doctor`. A test ensures that every check which the activator runs has one.
     pub(crate) fn of_finding(finding: Finding) -> Option<Self> {
         let text = format!("{}: {}", finding.subject, finding.seen);
-        Some(Self { id: WarningId::parse(finding.id)?, text, cure: finding.cure })
+        Some(Self { id: WarningId::parse(finding.id)?, text, cure: finding.fix })
     }
 }
 
@@ -47,7 +48,7 @@ impl Warnings {
         for NewWarning { id, text, cure } in found {
             let earlier = self.0.iter().position(|warning| warning.id == id).map(|at| self.0.remove(at));
             let since = earlier.as_ref().map_or_else(|| rfc3339(now), |earlier| earlier.since.clone());
-            let warning = Warning { id: id.as_str().to_owned(), since, text, cure };
+            let warning = Warning::new(id.as_str(), since, text, cure);
             if earlier.is_none() {
                 changes.came.push(warning.clone());
             }
@@ -68,7 +69,7 @@ mod tests {
     use std::time::{Duration, SystemTime};
 
     fn found(id: WarningId, text: &str) -> NewWarning {
-        NewWarning { id, text: text.to_owned(), cure: String::new() }
+        NewWarning { id, text: text.to_owned(), cure: Default::default() }
     }
 
     #[test]

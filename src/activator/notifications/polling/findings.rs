@@ -8,10 +8,10 @@ use super::rights;
 use crate::activator::config::{Application, QueueAddress};
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{Property, WarningId};
-use crate::activator::text::commands;
 use crate::client::counted;
 use crate::client::inspect::Snapshot;
 use crate::client::{DatabaseState, QueueName, QueueState, ServiceState};
+use crate::diagnosis::fix::{self, Purpose, commands, prose};
 use crate::diagnosis::watching::Watcher;
 
 /// The exact name of the contract of event notifications.
@@ -30,7 +30,8 @@ pub(crate) fn missing_queue(on: &QueueAddress, nearest: Option<&str>) -> NewWarn
         cure: format!(
             "{RUN_SCRIPT}, or NAME-setup.sql for an application that it added; otherwise correct `on` in the \
              configuration{nearest}, or create the queue"
-        ),
+        )
+        .into(),
     }
 }
 
@@ -39,20 +40,18 @@ pub(crate) fn missing_service(service: &str, here: &DatabaseState, sees_definiti
     let name = bracketed(service);
     let login = bracketed(&here.login);
     let mut text = format!("there is no service {service} in database {}", here.database);
-    let mut statements = format!(
+    let create = format!(
         "CREATE QUEUE [dbo].[NotificationQueue]; CREATE SERVICE {name} ON QUEUE [dbo].[NotificationQueue] ([{CONTRACT}]);"
     );
-    if !sees_definitions {
+    let statements = if sees_definitions {
+        fix::sql(create)
+    } else {
         text += &format!(", or login {} lacks VIEW DEFINITION on it", here.login);
-        statements = format!(
-            "GRANT VIEW DEFINITION ON SERVICE::{name} TO {login}; -- or, if it is missing: {statements}"
-        );
-    }
-    NewWarning {
-        id: WarningId::ServiceMissing,
-        text,
-        cure: format!("/* {RUN_SCRIPT}; otherwise run this. */ {statements}"),
-    }
+        let grant = fix::sql(format!("GRANT VIEW DEFINITION ON SERVICE::{name} TO {login};"));
+        fix::with_note(&grant, format!("or, if it is missing: {create}")).with_purpose(Purpose::Grant)
+    };
+    let cure = fix::after_note(format!("{RUN_SCRIPT}; otherwise run this."), &statements);
+    NewWarning { id: WarningId::ServiceMissing, text, cure }
 }
 
 /// The warning for a queue that cannot be polled, for a reason that may not affect other queues.
@@ -60,7 +59,7 @@ pub(crate) fn unseen(on: &QueueAddress, reason: &str) -> NewWarning {
     NewWarning {
         id: WarningId::QueueUnseen,
         text: format!("cannot poll queue {on}: {reason}"),
-        cure: "Fix the cause of the error. Notifications still launch handlers, and the other queues are still polled.".to_owned(),
+        cure: "Fix the cause of the error. Notifications still launch handlers, and the other queues are still polled.".into(),
     }
 }
 
@@ -105,7 +104,7 @@ pub(crate) fn jobs_on_watch(app: &Application) -> Option<NewWarning> {
     (app.kind.runs_jobs() && app.on.is_of_watch()).then(|| NewWarning {
         id: WarningId::JobsOnWatch,
         text: format!("jobs run in no order, but the changes in {} need the order of their rows", app.on),
-        cure: "remove `jobs = true`, unless the handler does not depend on the order".to_owned(),
+        cure: "remove `jobs = true`, unless the handler does not depend on the order".into(),
     })
 }
 
@@ -124,10 +123,8 @@ pub(super) fn lost(on: &QueueAddress, snapshot: &Snapshot, watcher: &Watcher<'_>
             watcher.service
         ),
         cure: match watcher.renew_notification(snapshot) {
-            Some(statements) => format!("/* Only if this happens again. */ {statements}"),
-            None => {
-                "If this happens again, drop the queue's event notification and create it again.".to_owned()
-            }
+            Some(statements) => fix::after_note("Only if this happens again.", &statements),
+            None => "If this happens again, drop the queue's event notification and create it again.".into(),
         },
     }
 }
@@ -156,7 +153,12 @@ pub(super) fn of_handlers(app: &Application, judge: &MissingHandler, sees_monito
                  waiting, and the server sends no further notification",
                 counted(judge.exits_without_receive(), "time")
             ),
-            cure: format!("find out why it exits with `{history}`; it is restarted with exponential backoff"),
+            cure: prose![
+                "find out why it exits with ",
+                history,
+                "; it is restarted with exponential backoff"
+            ]
+            .into(),
         });
     } else if judge.exits_without_receive() > 2 {
         found.push(NewWarning {
@@ -165,7 +167,7 @@ pub(super) fn of_handlers(app: &Application, judge: &MissingHandler, sees_monito
                 "the handler exited {} times in a row and left messages in {queue}",
                 judge.exits_without_receive()
             ),
-            cure: format!("check that it receives until the queue is empty (`{history}`)"),
+            cure: prose!["check that it receives until the queue is empty (", history, ")"].into(),
         });
     }
     found
@@ -190,7 +192,7 @@ pub(crate) fn shared_queue(queue: &QueueName, service: &str, message_type: &str)
         cure:
             "give the notification service a queue of its own that no other service or contract uses, then \
                restart the activator"
-                .to_owned(),
+                .into(),
     }
 }
 

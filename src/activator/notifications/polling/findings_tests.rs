@@ -77,7 +77,7 @@ fn a_database_that_is_not_online_and_a_queue_with_its_own_procedure_are_named() 
     details.is_activation_enabled = true;
     let found = of_queue(&on(), &state, &Snapshot::of_queue(&state), &watcher);
     assert_eq!(ids(&found), ["database-offline", "internal-activation", "right-view-definition"]);
-    assert_eq!(found[1].cure, "USE [Sales]; ALTER QUEUE [dbo].[Orders] WITH ACTIVATION (DROP);");
+    assert_eq!(found[1].cure.to_string(), "USE [Sales]; ALTER QUEUE [dbo].[Orders] WITH ACTIVATION (DROP);");
 }
 
 #[test]

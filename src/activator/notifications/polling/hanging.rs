@@ -11,6 +11,7 @@ use crate::activator::config::{Hang, QueueAddress, write_duration};
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{Silence, WarningId, Work};
 use crate::client::{MonitorState, QueueState};
+use crate::diagnosis::fix::{commands, prose};
 use std::time::{Duration, Instant};
 
 /// Ages are in whole seconds, so the same message may seem this much younger at another poll.
@@ -132,17 +133,20 @@ pub(super) fn found(
         true => format!(
             "it is being stopped, and a new one starts after a delay; find out what it was waiting for; \
              {LIMIT_HANDLERS}"
-        ),
-        false if hanging.iter().any(|(process, _)| matches!(process.work, Work::Fed(_))) => {
-            "find out what it is waiting for, then replace it with `ssbroker activator restart`; a `timeout` does \
-             this automatically"
-                .to_owned()
-        }
-        false if pids.len() > 1 => format!("{}; {LIMIT_HANDLERS}", stop_the_holder(on, first)),
+        )
+        .into(),
+        false if hanging.iter().any(|(process, _)| matches!(process.work, Work::Fed(_))) => prose![
+            "find out what it is waiting for, then replace it with ",
+            commands::restart(),
+            "; a `timeout` does this automatically"
+        ]
+        .into(),
+        false if pids.len() > 1 => format!("{}; {LIMIT_HANDLERS}", stop_the_holder(on, first)).into(),
         false => format!(
             "find out what it is waiting for, then stop it (`kill {first}`) so that a new one starts; \
              {LIMIT_HANDLERS}, and `hang = {{ end = true }}` stops any program automatically"
-        ),
+        )
+        .into(),
     };
 
     Some(NewWarning {
@@ -178,7 +182,7 @@ pub(super) fn found_beside_readers(
             pids.join(", "),
             settings.after.map(write_duration).unwrap_or_default()
         ),
-        cure,
+        cure: cure.into(),
     })
 }
 
@@ -307,7 +311,7 @@ mod tests {
         let silent = hanging(settings, &processes, unread.despite_readers, now);
         let found = found_beside_readers(&on(), settings, &silent).unwrap();
         assert!(found.text.starts_with("one of the processes 77, 78 probably hangs"), "{found:?}");
-        assert!(found.cure.contains("`hang.end` stops nothing"), "{found:?}");
+        assert!(found.cure.to_string().contains("`hang.end` stops nothing"), "{found:?}");
 
         assert_eq!(backlog.observe(&with_readers(19, 3), 4, now).despite_readers, Some(now), "one was taken");
         assert_eq!(backlog.observe(&with_readers(19, 4), 4, now), Unread::default(), "all of ours wait");
@@ -323,9 +327,10 @@ mod tests {
             "{}",
             found.text
         );
-        assert!(found.cure.contains("kill 77"), "{}", found.cure);
+        assert!(found.cure.to_string().contains("kill 77"), "{}", found.cure);
 
-        let (before_the_key, _) = found.cure.split_once("`hang = ").unwrap();
+        let cure = found.cure.to_string();
+        let (before_the_key, _) = cure.split_once("`hang = ").unwrap();
         assert!(before_the_key.contains("`handler_timeout`"), "{}", found.cure);
     }
 }

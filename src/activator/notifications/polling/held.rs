@@ -15,6 +15,7 @@ use crate::activator::tasks::clock;
 use crate::admin::Admin;
 use crate::client::counted;
 use crate::client::{self, Broker, QueueLocation, QueueState};
+use crate::diagnosis::fix::Fix;
 use std::time::{Duration, Instant};
 
 /// The locked messages of one queue, from poll to poll.
@@ -163,19 +164,20 @@ impl Held {
                     "find the session with `ssbroker doctor` in database {} and KILL it; that returns the messages \
                      to the queue",
                     app.on.database
-                ),
+                ).into(),
             },
         })
     }
 }
 
 /// The advice for a login that cannot see sessions, to which busy readers can look like one that hangs.
-fn ask_doctor(app: &Application) -> String {
+fn ask_doctor(app: &Application) -> Fix {
     format!(
         "find the session with `ssbroker doctor` in database {}, under a login with VIEW SERVER STATE; the \
          activator's login cannot tell a reader that hangs from busy ones",
         app.on.database
     )
+    .into()
 }
 
 /// Whether no handler runs, or all of them wait in RECEIVE. Only the queue monitor shows the latter.

@@ -350,7 +350,7 @@ impl Poller {
             );
         }
         self.context.board.lose_sight(self.context.listener);
-        let cure = "see the error; notifications still launch handlers".to_owned();
+        let cure = "see the error; notifications still launch handlers".into();
         let text = format!("cannot poll the queues: {reason}");
         self.context.board.record_service(
             self.context.listener,

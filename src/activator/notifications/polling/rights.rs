@@ -7,6 +7,7 @@ use crate::activator::config::QueueAddress;
 use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::client::{DatabaseState, QueueState, Right};
+use crate::diagnosis::fix::{self, Fix, Purpose};
 
 /// One warning for each missing permission.
 pub(super) fn missing(on: &QueueAddress, state: &QueueState) -> Vec<NewWarning> {
@@ -34,36 +35,36 @@ fn one(on: &QueueAddress, database: &DatabaseState, right: Right) -> NewWarning 
         Right::Connect => (
             WarningId::RightConnect,
             "its queue cannot be polled, so a lost notification is never detected",
-            format!("{in_database} CREATE USER {login} FOR LOGIN {login};"),
+            fix::sql(format!("{in_database} CREATE USER {login} FOR LOGIN {login};")),
         ),
         Right::Select => (
             WarningId::RightSelect,
             "waiting messages cannot be counted; only the queue monitor, if it is visible, shows a lost \
              notification",
-            format!("{in_database} GRANT SELECT ON {queue} TO {login};"),
+            grant(format!("{in_database} GRANT SELECT ON {queue} TO {login};")),
         ),
         Right::ViewDefinition => (
             WarningId::RightViewDefinition,
             "a disabled queue and a missing event notification are not detected",
-            format!("{in_database} GRANT VIEW DEFINITION TO {login};"),
+            grant(format!("{in_database} GRANT VIEW DEFINITION TO {login};")),
         ),
         Right::ViewDatabaseDefinition => (
             WarningId::RightEventNotifications,
             "its event notifications cannot be checked",
-            format!("{in_database} GRANT VIEW DEFINITION TO {login};"),
+            grant(format!("{in_database} GRANT VIEW DEFINITION TO {login};")),
         ),
         Right::ViewDatabaseState => (
             WarningId::RightDatabaseState,
             "the number of messages is not shown",
-            format!("{in_database} GRANT VIEW DATABASE STATE TO {login};"),
+            grant(format!("{in_database} GRANT VIEW DATABASE STATE TO {login};")),
         ),
         _ => (
             WarningId::RightServerState,
             "the queue monitor is not visible, so the activator has to guess whether a handler received or a \
              notification was lost",
-            format!(
-                "USE master; GRANT VIEW SERVER STATE TO {login}; -- or, from SQL Server 2022, VIEW SERVER \
-                 PERFORMANCE STATE"
+            fix::with_note(
+                &grant(format!("USE master; GRANT VIEW SERVER STATE TO {login};")),
+                "or, from SQL Server 2022, VIEW SERVER PERFORMANCE STATE",
             ),
         ),
     };
@@ -80,29 +81,25 @@ pub(crate) fn no_alter(on: &QueueAddress, state: &QueueState) -> NewWarning {
     NewWarning {
         id: WarningId::RightAlter,
         text: format!("login {login} lacks ALTER for {}: it cannot be re-enabled", quoted(on)),
-        cure: format!("USE {database}; GRANT ALTER ON {} TO {bracketed_login};", in_schema(on)),
+        cure: grant(format!("USE {database}; GRANT ALTER ON {} TO {bracketed_login};", in_schema(on))),
     }
 }
 
 /// The warning for a queue that the activator must receive from, with a login that lacks RECEIVE on it.
 pub(crate) fn no_receive(on: &QueueAddress, state: &QueueState) -> NewWarning {
     let login = &state.database.login;
-    let database = bracketed(&on.database);
-    let bracketed_login = bracketed(login);
     NewWarning {
         id: WarningId::RightReceive,
         text: format!(
             "login {login} lacks RECEIVE on {}: no messages can be received for the handler",
             quoted(on)
         ),
-        cure: format!("USE {database}; GRANT RECEIVE ON {} TO {bracketed_login};", in_schema(on)),
+        cure: grant_receive(on, login),
     }
 }
 
 /// The warning for a queue whose rows the security policy hides from a member of `ssbroker_consumer`.
 pub(super) fn hidden_rows(on: &QueueAddress, login: &str) -> NewWarning {
-    let database = bracketed(&on.database);
-    let bracketed_login = bracketed(login);
     NewWarning {
         id: WarningId::TableUnseen,
         text: format!(
@@ -110,6 +107,16 @@ pub(super) fn hidden_rows(on: &QueueAddress, login: &str) -> NewWarning {
              they raise no warning when they stall",
             quoted(on)
         ),
-        cure: format!("USE {database}; GRANT RECEIVE ON {} TO {bracketed_login};", in_schema(on)),
+        cure: grant_receive(on, login),
     }
+}
+
+fn grant(statements: String) -> Fix {
+    fix::sql(statements).with_purpose(Purpose::Grant)
+}
+
+fn grant_receive(on: &QueueAddress, login: &str) -> Fix {
+    let database = bracketed(&on.database);
+    let statements = format!("USE {database}; GRANT RECEIVE ON {} TO {};", in_schema(on), bracketed(login));
+    fix::sql(statements).with_purpose(Purpose::GrantReceive)
 }

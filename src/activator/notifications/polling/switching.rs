@@ -19,8 +19,9 @@ use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
 use crate::admin::disabled_queues::{EventRow, EventStage};
 use crate::client::{self, Broker, Error, QueueState, Visible};
+use crate::diagnosis::fix::{Fix, Steps, commands};
 use crate::diagnosis::recipes;
-use crate::printable::{shell_command, shell_word};
+use crate::printable::shell_word;
 use std::time::{Duration, Instant, SystemTime};
 use uuid::Uuid;
 
@@ -104,7 +105,7 @@ impl PolledQueue {
         if let Some(plan) = attended.plan
             && let Some(disabled) = found.iter_mut().find(|found| found.id == WarningId::QueueDisabled)
         {
-            disabled.text = format!("{}; {}", disabled.text, context.board.own_address().complete(&plan));
+            disabled.text = format!("{}; {plan}", disabled.text);
         }
         found.extend(attended.found);
         found.extend(self.app.reenable.and_then(|settings| recently(context, &target, settings)));
@@ -158,7 +159,7 @@ impl PolledQueue {
             }
             Decision::Paused => {
                 self.switching.waits_for_resume = true;
-                let resume = shell_command("activator resume", &[&self.app.name], "");
+                let resume = context.board.own_address().line(commands::resume(&self.app.name));
                 (
                     Attended::planned(format!("`reenable` will enable it after `{resume}`"), None),
                     EventStage::Waiting,
@@ -298,10 +299,10 @@ fn recently(context: &PollContext, target: &Target, settings: Reenable) -> Optio
             settings.at_most,
             rfc3339(last)
         ),
-        cure: format!(
-            "if a stop was the cause, let the handler finish its message when it is asked to exit. {}",
-            poison_recipe(target)
-        ),
+        cure: Fix::from(
+            "if a stop was the cause, let the handler finish its message when it is asked to exit.",
+        )
+        .then(poison_recipe(target)),
     })
 }
 
@@ -313,11 +314,11 @@ fn gave_up(target: &Target, settings: Reenable) -> NewWarning {
              the cause is a message that is rolled back repeatedly, or stops that interrupt busy handlers",
             settings.at_most
         ),
-        cure: format!("if stops were the cause, enable the queue yourself. {}", poison_recipe(target)),
+        cure: Fix::from("if stops were the cause, enable the queue yourself.").then(poison_recipe(target)),
     }
 }
 
-fn poison_recipe(target: &Target) -> String {
+fn poison_recipe(target: &Target) -> Steps {
     recipes::poison_message(&shell_word(format!(
         "{}.{}",
         bracketed(&target.schema),
@@ -333,7 +334,7 @@ fn untold(target: &Target) -> NewWarning {
              enable it; an administrator may have disabled it, or another activator may have received the event"
         ),
         cure: "enable it yourself, or check that its event notification for BROKER_QUEUE_DISABLED works"
-            .to_owned(),
+            .into(),
     }
 }
 
@@ -347,6 +348,6 @@ fn failed(target: &Target, error: &Error) -> NewWarning {
             bracketed(&target.database),
             bracketed(&target.schema),
             bracketed(&target.queue)
-        ),
+        ).into(),
     }
 }

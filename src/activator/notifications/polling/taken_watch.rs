@@ -9,6 +9,7 @@ use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::client::inspect::Snapshot;
 use crate::client::{EventNotification, QueueState, Visible};
+use crate::diagnosis::fix::{Fix, Purpose};
 use crate::printable::{shell_command, shell_option};
 use std::collections::BTreeSet;
 
@@ -55,7 +56,7 @@ impl<'a> TakenWatch<'a> {
                 shell_option("watch", format!("{watch}_{name}")),
                 bracketed(&on.database),
                 Vec::from_iter(drops).join(" ")
-            ),
+            ).into(),
         }
     }
 }
@@ -66,12 +67,13 @@ fn is_of_activator(notification: &EventNotification) -> bool {
 }
 
 /// Replaces the fix of another warning about such a queue, if it would let this activator share the queue.
-pub(crate) fn withhold_set_up(cure: &mut String) {
-    if ["CREATE EVENT NOTIFICATION", "GRANT RECEIVE"].iter().any(|statement| cure.contains(statement)) {
+pub(crate) fn withhold_set_up(cure: &mut Fix) {
+    if matches!(cure.purpose(), Some(Purpose::CreateNotification | Purpose::GrantReceive)) {
         *cure = format!(
             "another activator serves this queue, so follow the warning {}",
             WarningId::WatchQueueTaken.as_str()
-        );
+        )
+        .into();
     }
 }
 

@@ -7,9 +7,9 @@ use axum::response::Redirect;
 
 use super::{back_or, start};
 use crate::activator::control::{Answer, Request, ask};
-use crate::cli::console::advice::sentence;
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::exit::CliError;
+use crate::diagnosis::fix::Prose;
 
 pub(in crate::cli::console) async fn pause(visit: Visit, form: Bytes) -> Redirect {
     let form = Fields::parse(&form);
@@ -56,7 +56,7 @@ async fn control(visit: &Visit, form: &Fields, Order { request, description, out
             return Err(CliError::failed("the activator's response is not valid"));
         };
         // The first line repeats the request, and each further one is a note.
-        let notes = text.lines().skip(1).filter_map(sentence);
+        let notes = text.lines().skip(1).map(|note| Prose::from(note).into_sentence().to_string());
         Ok([outcome].into_iter().chain(notes).collect::<Vec<_>>().join(" "))
     })
     .await

@@ -34,6 +34,7 @@ use super::problems::Health;
 use super::stored::Store;
 use super::tasks::Progress;
 use super::visit::Visit;
+use crate::activator::fix_markup::with_code;
 use crate::activator::moment;
 use crate::activator::text::moments::rfc3339;
 use parts::{class, elapsed, empty, number};
@@ -175,8 +176,8 @@ fn notices(visit: &Visit) -> Markup {
                     (number(done)) " so far"
                 }
             },
-            Some(Progress::Succeeded(text)) => p.notice.good { (problem::with_code(text)) },
-            Some(Progress::Failed(text)) => p.notice.stuck { strong { "The action failed. " } (problem::with_code(text)) },
+            Some(Progress::Succeeded(text)) => p.notice.good { (with_code(text)) },
+            Some(Progress::Failed(text)) => p.notice.stuck { strong { "The action failed. " } (with_code(text)) },
             None => {},
         }
     }

@@ -4,12 +4,11 @@ use maud::{Markup, html};
 
 use super::parts::{class, copyable, post_button};
 use super::stored_list;
+use crate::activator::fix_markup::{self, with_code};
 use crate::activator::text::address::Address;
-use crate::cli::console::advice;
 use crate::cli::console::problems::{Health, Page, Problem, Remedy};
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
-use crate::cli::recipe::recipe;
 use crate::printable;
 
 pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
@@ -20,9 +19,10 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
         Health::Good => ("info", "Note"),
     };
 
-    let completed =
-        visit.console.state_dir.as_ref().map(|dir| Address::new(dir, None).complete(&problem.cure));
-    let advice = advice::split(completed.as_ref().unwrap_or(&problem.cure));
+    let fix = match &visit.console.state_dir {
+        Some(folder) => Address::new(folder, None).complete(problem.fix.clone()),
+        None => problem.fix.clone(),
+    };
     let remedy = problem.remedy.as_ref().filter(|_| visit.can_change()).map(|it| remedy(visit, it));
     let link = problem.page.as_ref().and_then(|page| link(visit, page));
 
@@ -30,9 +30,7 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
         article class={ "finding " (tone) } {
             header { span class={ "badge " (tone) } { (word) } h2 { (problem.subject) } code { (problem.id) } }
             @for line in &problem.seen { p { (printable::line(line)) } }
-            (prose(advice.before.as_deref()))
-            @if let Some(code) = advice.code { (copyable(code)) }
-            (prose(advice.after.as_deref()))
+            (fix_markup::parts(&fix, copyable))
             footer {
                 @if let Some(remedy) = remedy { (remedy) }
                 @if let Some((label, address)) = link { a.button href=(address) { (label) } }
@@ -44,27 +42,8 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
     }
 }
 
-/// Numbered steps are set as a list.
-fn prose(text: Option<&str>) -> Markup {
-    let Some(recipe) = text.and_then(recipe) else { return sentence(text) };
-    html! {
-        (sentence(Some(recipe.before)))
-        ol { @for step in recipe.steps { li { (with_code(step)) } } }
-        (sentence(recipe.after))
-    }
-}
-
 pub(super) fn sentence(text: Option<&str>) -> Markup {
     html! { @if let Some(text) = text { p.advice { (with_code(text)) } } }
-}
-
-/// Text between backticks is set as code.
-pub(super) fn with_code(text: &str) -> Markup {
-    html! {
-        @for (index, piece) in printable::line(text).split('`').enumerate() {
-            @if index % 2 == 1 { code { (piece) } } @else { (piece) }
-        }
-    }
 }
 
 fn remedy(visit: &Visit, remedy: &Remedy) -> Markup {

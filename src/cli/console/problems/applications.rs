@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use super::{Health, Page, Problem, Remedy};
 use crate::activator::status::{AppStatus, Blocks, PairRole, Status, Warning, WarningId};
-use crate::cli::console::advice;
 use crate::cli::console::observation::{Observation, QueueView};
 use crate::cli::console::visit::Loaded;
 use crate::client::counted;
-use crate::printable::shell_command;
+use crate::diagnosis::fix::{Fix, Part, Purpose, commands};
 
 /// The warnings that share one card with a pause of their application, most informative first.
 const PAUSES: [WarningId; 2] = [WarningId::EndpointGone, WarningId::ConsumerPaused];
@@ -58,14 +57,14 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation, status: &Load
 fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&QueueView>) {
     let is_of_queue = |problem: &Problem| queue.is_some_and(|queue| problem.queues.contains(&queue.id));
     for problem in problems.iter_mut().filter(|problem| is_of_queue(problem)) {
-        problem.cure = advice::for_application(&problem.cure, &app.name);
+        problem.fix = for_application(&problem.fix, app);
     }
 
     let located = |problem: Problem| Problem {
         subject: format!("application {}", app.name),
         page: Some(Page::Application(app.name.clone())),
         queues: queue.iter().map(|queue| queue.id).collect(),
-        cure: advice::for_application(&problem.cure, &app.name),
+        fix: for_application(&problem.fix, app),
         ..problem
     };
     let is_repeated = |warning: &Warning| problems.iter().any(|it| is_of_queue(it) && repeats(warning, it));
@@ -82,6 +81,15 @@ fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&
     problems.extend(others);
 }
 
+/// The fix with the name of the application in its commands.
+fn for_application(fix: &Fix, app: &AppStatus) -> Fix {
+    let mut fix = fix.clone();
+    for command in fix.activator_commands() {
+        command.name_application(&app.name);
+    }
+    fix
+}
+
 /// The one problem of an application that is paused, or whose messages all fail.
 fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
     let warning = PAUSES.iter().find_map(|id| app.warnings.iter().find(|warning| warning.id == *id));
@@ -95,7 +103,7 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
     match warning {
         Some(warning) if !app.paused || warning.id == WarningId::EndpointGone => {
             // The activator suggests this only if it cannot rule out that the messages are to blame.
-            let freed = queue.filter(|_| warning.cure.contains("--failing"));
+            let freed = queue.filter(|_| warning.fix().purpose() == Some(Purpose::FreeQueue));
             let remedy = resume.or_else(|| freed.map(|queue| Remedy::FreeQueue(queue.row.queue.clone())));
             let seen = [warning.text.clone()].into_iter().chain(waiting).collect();
             Some(Problem { seen, remedy, ..of_warning(warning, app.is_blocked_by(warning)) })
@@ -107,7 +115,7 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
                 .into_iter()
                 .chain(waiting)
                 .collect(),
-            cure: shell_command("activator resume", &[&app.name], ""),
+            fix: Part::Command(commands::resume(&app.name).into()).into(),
             remedy: resume,
             ..Problem::default()
         }),
@@ -120,7 +128,7 @@ fn of_warning(warning: &Warning, is_blocking: bool) -> Problem {
         id: warning.id.clone(),
         seen: vec![warning.text.clone()],
         evidence: format!("the activator has reported this since {}", warning.since),
-        cure: warning.cure.clone(),
+        fix: warning.fix(),
         page: Some(Page::Applications),
         ..Problem::default()
     }
@@ -146,8 +154,7 @@ fn unreachable(reason: &str) -> Problem {
         subject: "activator".to_owned(),
         seen: vec!["the activator does not answer, so its applications may not be running".to_owned()],
         evidence: reason.to_owned(),
-        cure: "Start the activator. If it is running, run the console as the same user and with the same --config or --state."
-            .to_owned(),
+        fix: "Start the activator. If it is running, run the console as the same user and with the same --config or --state.".into(),
         page: Some(Page::Applications),
         ..Problem::default()
     }
@@ -163,7 +170,7 @@ fn standby(status: &Status) -> Option<Problem> {
         seen: vec![
             "this activator is the standby of a pair, so the state of the applications is unknown".to_owned(),
         ],
-        cure: format!("Run the console beside the active one, on {active}."),
+        fix: format!("Run the console beside the active one, on {active}.").into(),
         page: Some(Page::Applications),
         ..Problem::default()
     })

@@ -99,9 +99,9 @@ fn backlog(
         (None, Some(_)) => Page::Retries(Some(name.to_owned())),
     };
 
-    let of_application = |app: &AppStatus| (Some(running_handlers(app)), advice_for_backlog(app));
+    let of_application = |app: &AppStatus| (Some(running_handlers(app)), advice_for_backlog(app).into());
     let running = queue.and_then(QueueView::running_application);
-    let (cause, cure) = match (progress, running) {
+    let (cause, fix) = match (progress, running) {
         (Progress::Limited, _) => {
             (jobs.and_then(Jobs::limits).map(|limits| format!("its jobs have a limit of {limits}")), raise_limit(&seen.snapshot, name))
         }
@@ -109,15 +109,15 @@ fn backlog(
         (Progress::Busy, Some(app)) if app.running >= app.max => of_application(app),
         (Progress::Absent(seconds), None) => (
             Some(format!("no consumer of jobs has been seen for {}", age(seconds))),
-            "Start or resume the queue's worker or application.".to_owned(),
+            "Start or resume the queue's worker or application.".into(),
         ),
         (Progress::Paused | Progress::Busy | Progress::Idle, _) => (
             None,
-            "The queue has a consumer. If its jobs fail, fix their error. If they succeed, run more jobs at once.".to_owned(),
+            "The queue has a consumer. If its jobs fail, fix their error. If they succeed, run more jobs at once.".into(),
         ),
         (Progress::Unknown, None) => (
             None,
-            "Check that the queue's consumer is running. If it is and the queue does not shrink, add readers.".to_owned(),
+            "Check that the queue's consumer is running. If it is and the queue does not shrink, add readers.".into(),
         ),
     };
 
@@ -129,7 +129,7 @@ fn backlog(
         evidence: format!(
             "a ready message or a due job that has waited for {BACKLOG_SECONDS} s, or that has no consumer"
         ),
-        cure,
+        fix,
         page: Some(page),
         queues: queue.iter().map(|queue| queue.id).collect(),
         ..Problem::default()
@@ -141,16 +141,15 @@ fn running_handlers(app: &AppStatus) -> String {
     format!("application {} runs {}, {limit} of {}", app.name, counted(app.running, "handler"), app.max)
 }
 
-fn advice_for_backlog(app: &AppStatus) -> String {
-    let advice = match app.running >= app.max {
+fn advice_for_backlog(app: &AppStatus) -> &'static str {
+    match app.running >= app.max {
         true => {
             "The application is at `max`. If its handlers succeed and the queue does not shrink, raise `max` or make them faster."
         }
         false => {
             "If the queue does not shrink, make the handlers faster, or spread the messages over more conversations."
         }
-    };
-    advice.to_owned()
+    }
 }
 
 /// `doctor` does not see busy external readers, so its findings about an old backlog lack them.
@@ -160,8 +159,9 @@ fn name_running_handlers(problems: &mut [Problem], seen: &Observation) {
         let Some(app) = queue.running_application() else { continue };
         problem.seen.push(running_handlers(app));
         if problem.id == "queue-unread" {
-            problem.cure =
-                format!("Find out what the running handlers are waiting for. {}", advice_for_backlog(app));
+            problem.fix =
+                format!("Find out what the running handlers are waiting for. {}", advice_for_backlog(app))
+                    .into();
         }
     }
 }
@@ -169,7 +169,7 @@ fn name_running_handlers(problems: &mut [Problem], seen: &Observation) {
 fn waiting_to_be_sent(row: &OutboxRow) -> Problem {
     let messages = counted(row.messages, "message");
     let oldest = age(row.oldest_seconds);
-    let (seen, cure) = match row.place {
+    let (seen, advice) = match row.place {
         TRANSMISSION_QUEUE => (
             format!("the transmission queue holds {messages}, the oldest for {oldest}"),
             "Check the network, and run `ssbroker doctor` on the target's server. Do not send the messages again.",
@@ -185,7 +185,7 @@ fn waiting_to_be_sent(row: &OutboxRow) -> Problem {
         subject: format!("{} to {}", row.from, row.to),
         seen: [seen].into_iter().chain(row.reason.map(str::to_owned)).collect(),
         evidence: format!("a message that has waited for {BACKLOG_SECONDS} s to be sent"),
-        cure: cure.to_owned(),
+        fix: advice.into(),
         services: vec![row.from.clone(), row.to.clone()],
         ..Problem::default()
     }
@@ -206,7 +206,7 @@ fn retries(seen: &Observation) -> impl Iterator<Item = Problem> {
         };
         let queue = seen.queue(name);
         let is_paused = seen.snapshot.jobs_of(name).is_some_and(|jobs| jobs.paused_seconds.is_some());
-        let cure = match is_paused {
+        let advice = match is_paused {
             true => "The queue's consumer tries them again after the pause.",
             false => "The queue's consumer tries them again when they are due.",
         };
@@ -217,7 +217,7 @@ fn retries(seen: &Observation) -> impl Iterator<Item = Problem> {
             seen: vec![format!("another attempt is pending for {messages}{error}")],
             evidence: "rows of ssbroker.retries and ssbroker.work_items, and requeued dead letters"
                 .to_owned(),
-            cure: cure.to_owned(),
+            fix: advice.into(),
             page: Some(Page::Retries(Some(name.clone()))),
             remedy: (!is_paused).then(|| Remedy::RunRetries(name.clone())),
             queues: queue.iter().map(|queue| queue.id).collect(),
@@ -282,7 +282,7 @@ mod tests {
             seen.queues[0].application = Some(serde_json::from_value(app).unwrap());
 
             let problem = backlog(&seen, "[dbo].[Orders]", seen.queues.first(), None).unwrap();
-            assert!(problem.cure.contains(advice), "{problem:?}");
+            assert!(problem.fix.to_string().contains(advice), "{problem:?}");
         }
     }
 }

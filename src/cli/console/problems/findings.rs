@@ -1,7 +1,6 @@
 //! The findings of `doctor` as problems.
 
 use super::{Health, Page, Problem, Remedy};
-use crate::cli::console::advice;
 use crate::cli::console::observation::Observation;
 use crate::diagnosis::{Finding, LocatedFinding, STUCK_QUEUE, Severity, locate_findings};
 
@@ -28,7 +27,7 @@ impl From<&Finding> for Problem {
             subject: finding.subject.clone(),
             seen: vec![finding.seen.clone()],
             evidence: finding.evidence.clone(),
-            cure: finding.cure.clone(),
+            fix: finding.fix.clone(),
             ..Self::default()
         }
     }
@@ -43,8 +42,7 @@ pub(super) fn of_doctor(seen: &Observation) -> Vec<Problem> {
     all.sort_by_key(|problem| (problem.health, problem.remedy.is_none()));
     let mut problems: Vec<Problem> = Vec::new();
     for problem in all {
-        let has_code = advice::split(&problem.cure).code.is_some();
-        match problems.iter_mut().find(|other| has_code && other.cure == problem.cure) {
+        match problems.iter_mut().find(|other| problem.fix.has_code() && other.fix == problem.fix) {
             Some(first) => {
                 first.seen.push(format!("{}: {}", problem.subject, problem.seen.join("; ")));
                 first.queues.extend(problem.queues);

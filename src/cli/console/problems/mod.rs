@@ -15,6 +15,7 @@ use super::observation::{Observation, QueueView};
 use super::visit::Loaded;
 use crate::activator::status::Status;
 use crate::client::counted;
+use crate::diagnosis::fix::Fix;
 
 pub(super) use health::WatchHealth;
 
@@ -45,8 +46,7 @@ pub(super) struct Problem {
     /// What is wrong, and then what follows from it.
     pub(super) seen: Vec<String>,
     pub(super) evidence: String,
-    /// The suggested fix, as the commands print it.
-    pub(super) cure: String,
+    pub(super) fix: Fix,
     pub(super) page: Option<Page>,
     pub(super) remedy: Option<Remedy>,
     /// The ids of the queues that it is about.

@@ -13,10 +13,10 @@ use crate::activator::config::{Application, write_duration};
 use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::tasks::clock;
-use crate::activator::text::commands;
 use crate::admin::activator_checks::Census;
 use crate::admin::stored_messages::Retries;
 use crate::client::{self, Broker, QueueLocation};
+use crate::diagnosis::fix::{Prose, commands, prose};
 use crate::diagnosis::recipes::{REQUEUE_FOR_PLAIN_READERS, TAKE_BACK_A_REQUEUE};
 use departures::Departures;
 use rule::{Observation, Stall};
@@ -123,12 +123,12 @@ impl PolledQueue {
 fn warning(app: &Application, after: Duration, is_pending: bool, has_due_rows: bool) -> NewWarning {
     let place = if is_pending { "; it has not reached the queue yet" } else { "" };
     let for_rows = match has_due_rows && app.kind.feed().is_none() {
-        true => format!(
-            ". A job, a retry or a requeued dead letter waits in a table, and `{}` launches the program for it \
-             again. {REQUEUE_FOR_PLAIN_READERS} {TAKE_BACK_A_REQUEUE}",
-            commands::kick(&app.name)
-        ),
-        false => String::new(),
+        true => prose![
+            ". A job, a retry or a requeued dead letter waits in a table, and ",
+            commands::kick(&app.name),
+            format!(" launches the program for it again. {REQUEUE_FOR_PLAIN_READERS} {TAKE_BACK_A_REQUEUE}"),
+        ],
+        false => Prose::default(),
     };
 
     NewWarning {
@@ -139,10 +139,10 @@ fn warning(app: &Application, after: Duration, is_pending: bool, has_due_rows: b
             write_duration(after),
             app.name
         ),
-        cure: format!(
+        cure: prose![format!(
             "fix the application's other warnings; without any, run `ssbroker doctor` in database {} and see the \
-             activator's log; if one message can take this long, raise the handler's `timeout` or `hang.after`{for_rows}",
+             activator's log; if one message can take this long, raise the handler's `timeout` or `hang.after`",
             app.on.database
-        ),
+        ), for_rows].into(),
     }
 }

@@ -1,52 +1,31 @@
-//! Builds suggested fixes that can be pasted.
-//!
-//! A fix is a T-SQL batch, a shell command or plain advice. In the first two kinds all explanations are
-//! comments. Names come from the server, so they are quoted in statements and cannot close a comment.
+//! The fixes that several checks suggest.
 
-use super::facts::Facts;
+use super::{Fix, after_note, sql, with_note};
 use crate::client::inspect::snapshot::Database;
 use crate::client::quote;
+use crate::diagnosis::facts::Facts;
 use crate::printable::shell_command;
 
 /// A string literal.
-pub(super) fn literal(text: &str) -> String {
+pub(in crate::diagnosis) fn literal(text: &str) -> String {
     let prefix = if text.is_ascii() { "" } else { "N" };
     format!("{prefix}'{}'", text.replace('\'', "''"))
 }
 
 /// Statements that run in this database, wherever they are pasted.
-pub(super) fn in_database(database: &str, statements: &str) -> String {
-    format!("USE {}; {statements}", quote(database))
-}
-
-/// Statements followed by a comment.
-pub(super) fn with_note(statements: &str, note: &str) -> String {
-    format!("{statements} -- {}", one_line(note))
-}
-
-/// Statements after a comment that says what to do first.
-pub(super) fn after_note(note: &str, statements: &str) -> String {
-    format!("/* {} */ {statements}", one_line(note).replace("*/", "* /").replace("/*", "/ *"))
-}
-
-/// A shell command followed by a comment.
-pub(super) fn command(command: &str, note: &str) -> String {
-    format!("{command}  # {}", one_line(note))
-}
-
-fn one_line(note: &str) -> String {
-    note.replace(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}'), " ")
+pub(in crate::diagnosis) fn in_database(database: &str, statements: &str) -> Fix {
+    sql(format!("USE {}; {statements}", quote(database)))
 }
 
 /// Enables Service Broker in a database.
-pub(super) fn enable_broker(facts: &Facts<'_>, database: &Database) -> String {
+pub(in crate::diagnosis) fn enable_broker(facts: &Facts<'_>, database: &Database) -> Fix {
     let statement =
         format!("ALTER DATABASE {} SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE;", quote(&database.name));
-    let statement = with_note(&statement, "this ends every other session in it");
+    let statement = with_note(&sql(statement), "this ends every other session in it");
     match facts.availability_group(database) {
         None => statement,
         Some(group) => after_note(
-            &format!(
+            format!(
                 "SQL Server rejects this with error 1468 while the database is in {group}. Remove the database \
                  from the group first, and add it again afterwards."
             ),
@@ -56,9 +35,9 @@ pub(super) fn enable_broker(facts: &Facts<'_>, database: &Database) -> String {
 }
 
 /// Gives a database an owner that exists on every server: the owner of master, which is `sa` under any name.
-pub(super) fn new_owner(facts: &Facts<'_>, database: &str) -> String {
+pub(in crate::diagnosis) fn new_owner(facts: &Facts<'_>, database: &str) -> Fix {
     let owner = facts.database_named("master").and_then(|master| master.owner.as_deref()).unwrap_or("sa");
-    let statement = format!("ALTER AUTHORIZATION ON DATABASE::{} TO {};", quote(database), quote(owner));
+    let statement = sql(format!("ALTER AUTHORIZATION ON DATABASE::{} TO {};", quote(database), quote(owner)));
     match facts.database_named(database).is_some_and(|it| it.is_trustworthy) {
         true => with_note(
             &statement,
@@ -70,7 +49,7 @@ pub(super) fn new_owner(facts: &Facts<'_>, database: &str) -> String {
 }
 
 /// Gives a database a master key that the server can open.
-pub(super) fn usable_master_key(facts: &Facts<'_>, database: &str) -> String {
+pub(in crate::diagnosis) fn usable_master_key(facts: &Facts<'_>, database: &str) -> Fix {
     const CREATE: &str = "CREATE MASTER KEY ENCRYPTION BY PASSWORD = '<password>';";
     // After a move the key can be encrypted by the service master key of the old server.
     let is_stale = facts.database_named(database).is_some_and(|it| it.has_master_key);
@@ -103,23 +82,23 @@ pub(super) fn usable_master_key(facts: &Facts<'_>, database: &str) -> String {
 
 /// Makes this database TRUSTWORTHY, so that its dialogs can reach other databases of the server. `safer` names the
 /// alternative.
-pub(super) fn trust(facts: &Facts<'_>, safer: &str) -> String {
+pub(in crate::diagnosis) fn trust(facts: &Facts<'_>, safer: &str) -> Fix {
     after_note(
-        &format!(
+        format!(
             "Safer: {safer}. TRUSTWORTHY lets the db_owner members of this database act as its owner on the whole \
              server."
         ),
-        &format!("ALTER DATABASE {} SET TRUSTWORTHY ON;", quote(&facts.here.name)),
+        &sql(format!("ALTER DATABASE {} SET TRUSTWORTHY ON;", quote(&facts.here.name))),
     )
 }
 
 /// The command that lists the pooled dialogs to a service, and replaces them with `--yes`.
-pub(super) fn reroute(service: &str) -> String {
+pub(in crate::diagnosis) fn reroute(service: &str) -> String {
     shell_command("reroute", &[service], "")
 }
 
 /// Creates the default route, under another name if its own is taken.
-pub(super) fn local_route(facts: &Facts<'_>) -> String {
+pub(in crate::diagnosis) fn local_route(facts: &Facts<'_>) -> Fix {
     let is_taken = |name: &str| facts.seen.routes.iter().any(|it| it.name.eq_ignore_ascii_case(name));
     let mut name = "AutoCreatedLocal".to_owned();
     while is_taken(&name) {
@@ -134,13 +113,6 @@ pub(super) fn local_route(facts: &Facts<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_name_in_a_note_cannot_leave_its_comment() {
-        assert_eq!(after_note("a */ b /* c /*/", "X;"), "/* a * / b / * c / * / */ X;");
-        assert_eq!(with_note("X;", "a\r\nDROP"), "X; -- a  DROP");
-        assert_eq!(command("x", "a\nrm"), "x  # a rm");
-    }
 
     #[test]
     fn literals_keep_quotes_and_unicode() {
