@@ -15,6 +15,7 @@ use crate::activator::monitoring::status::{Board, WarningId};
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::blocking::blocking;
 use crate::activator::text::errors;
+use crate::diagnosis::fix::{commands, prose};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
@@ -135,7 +136,7 @@ impl Reloader {
                 "the configuration was rejected, so the previous one stays in effect and the next start may \
                  fail: {shown}"
             ),
-            cure: "fix the file; `ssbroker activator check` lists every error".to_owned(),
+            cure: prose!["fix the file; ", commands::check(), " lists every error"].into(),
         }
     }
 

@@ -4,8 +4,9 @@
 
 use crate::activator::config::{LogLevel, write_duration};
 use crate::activator::launch::LaunchId;
-use crate::activator::text::commands;
+use crate::activator::text::address::Address;
 use crate::client::counted;
+use crate::diagnosis::fix::{ActivatorCommand, commands};
 use std::fmt;
 use std::time::Duration;
 
@@ -134,6 +135,19 @@ impl ProcessRecord {
 
 impl fmt::Display for ProcessRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write(f, |command| command.line())
+    }
+}
+
+impl ProcessRecord {
+    /// Its text, with commands that reach the activator at `address`.
+    pub(crate) fn text_for(&self, address: &Address) -> String {
+        let mut text = String::new();
+        self.write(&mut text, |command| address.line(command)).expect("writing to a string does not fail");
+        text
+    }
+
+    fn write(&self, f: &mut impl fmt::Write, line: impl Fn(ActivatorCommand) -> String) -> fmt::Result {
         match self {
             Self::TimedOut { launch, app, pid, limit } => {
                 write!(f, "{app} process {pid} ({launch}) has reached its time limit of {limit:?}")
@@ -159,7 +173,7 @@ impl fmt::Display for ProcessRecord {
                 f,
                 "ALERT: {app} failed {failures} times in a row and is no longer restarted; `{}`, a changed \
                  configuration or a restart tries again",
-                commands::kick(app)
+                line(commands::kick(app))
             ),
             Self::InPause { app, left } => {
                 write!(f, "{app} failed; the notification is acted on in {}", write_duration(*left))
@@ -175,7 +189,7 @@ impl fmt::Display for ProcessRecord {
                 write!(
                     f,
                     "{app} is no longer restarted; the notification is kept until `{}`",
-                    commands::kick(app)
+                    line(commands::kick(app))
                 )
             }
             Self::KeepingAlive { app, starting, wanted } => {

@@ -64,7 +64,7 @@ fn exit_codes_count_only_while_the_server_answers_and_the_queue_is_enabled() {
     assert!(!warns());
 
     board.begin_full_poll(0);
-    let disabled = NewWarning { id: WarningId::QueueDisabled, text: String::new(), cure: String::new() };
+    let disabled = NewWarning { id: WarningId::QueueDisabled, text: String::new(), cure: Default::default() };
     board.record_inspection(0, "app0", None, QueueStatus::default(), vec![disabled]);
     assert!(!warns());
 

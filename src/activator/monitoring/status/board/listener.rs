@@ -54,7 +54,7 @@ impl ListenerBoard {
         !has_caught_up || !self.shared_queue.list().is_empty()
     }
 
-    pub(super) fn status(&self, audience: Audience, address: &Address) -> ListenerStatus {
+    pub(super) fn status(&self, audience: Audience<'_>, address: &Address) -> ListenerStatus {
         let warnings = self.warnings.list().iter().chain(self.shared_queue.list());
         ListenerStatus {
             service: self.service.clone(),
@@ -173,8 +173,9 @@ impl Board {
 }
 
 fn log_service_warnings(address: &Address, service: &str, changes: Changes) {
-    for Warning { id, text, cure, .. } in changes.came {
-        let cure = address.complete(&cure);
+    for warning in changes.came {
+        let cure = address.complete(warning.fix());
+        let Warning { id, text, .. } = warning;
         tracing::warn!(target: "activator", service, warning = id, "{text}; to fix it: {cure}");
     }
     for Warning { id, text, .. } in changes.went {
@@ -191,8 +192,11 @@ mod tests {
     fn old_notifications_raise_a_warning_only_after_the_listener_had_time_to_receive_them() {
         let board = Board::new(&config(&[""]), &["x".to_owned()], SystemTime::now() - CATCHING_UP);
         let warns = || {
-            let found =
-                NewWarning { id: WarningId::NotificationsWait, text: String::new(), cure: String::new() };
+            let found = NewWarning {
+                id: WarningId::NotificationsWait,
+                text: String::new(),
+                cure: Default::default(),
+            };
             board.record_service(0, Some(1), vec![found]);
             !board.lock().listeners[0].warnings.list().is_empty()
         };

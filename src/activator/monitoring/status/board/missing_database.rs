@@ -58,7 +58,8 @@ fn missing(app: &Application) -> NewWarning {
     NewWarning {
         id: WarningId::DatabaseMissing,
         text: format!("no server{named} has a database {} that the login can see", app.on.database),
-        cure: format!("correct {keys}, restore the database, or add the notification service of its server"),
+        cure: format!("correct {keys}, restore the database, or add the notification service of its server")
+            .into(),
     }
 }
 

@@ -363,10 +363,10 @@ impl Board {
 
     /// The status for pages without a login. It quotes no message, handler or response.
     pub(crate) fn public_status(&self) -> Status {
-        self.status_for(Audience::Public)
+        self.status_for(Audience::Public(self.own_address()))
     }
 
-    fn status_for(&self, audience: Audience) -> Status {
+    fn status_for(&self, audience: Audience<'_>) -> Status {
         let state = self.current();
         let warnings =
             [&state.warnings, &state.log_warning, &state.pair_warning].into_iter().flat_map(Warnings::list);
@@ -389,7 +389,7 @@ impl Board {
     pub(crate) fn counts(&self) -> (Vec<AppCounts>, u64, u64) {
         let state = self.current();
         let counts = |app: &AppBoard| AppCounts {
-            status: app.status(Audience::Public),
+            status: app.status(Audience::Public(self.own_address())),
             failed_launches: app.failed_launches,
             failed_exits: app.failed_exits,
             reenabled: app.reenabled,
@@ -535,7 +535,7 @@ mod tests {
     fn what_was_seen_by_a_listener_that_is_switched_off_is_shown_and_used_no_more() {
         let board = Board::new(&config(&[""]), &["x".to_owned()], SystemTime::now());
         let seen: Notice = notice("S", "q0");
-        let found = NewWarning { id: WarningId::QueueUnseen, text: "no".to_owned(), cure: "yes".to_owned() };
+        let found = NewWarning { id: WarningId::QueueUnseen, text: "no".to_owned(), cure: "yes".into() };
         board.record_inspection(0, "app0", Some(Target::from(&seen)), QueueStatus::default(), vec![found]);
         assert_eq!(board.place("app0"), Some((0, Target::from(&seen))));
         assert_eq!(board.status().apps[0].warnings.len(), 1);

@@ -42,8 +42,7 @@ fn assert_hidden(board: &Board, expected_marks: usize) {
 
 #[test]
 fn a_warning_that_may_quote_is_hidden_wherever_it_is_raised() {
-    let found =
-        || NewWarning { id: WarningId::MessagesRejected, text: MARK.to_owned(), cure: MARK.to_owned() };
+    let found = || NewWarning { id: WarningId::MessagesRejected, text: MARK.to_owned(), cure: MARK.into() };
     let board = board("");
     board.record_inspection(0, "app0", None, QueueStatus::default(), vec![found()]);
     board.set_delivery_warnings(0, "app0", vec![found()]);

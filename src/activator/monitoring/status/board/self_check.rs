@@ -26,7 +26,7 @@ impl Board {
     pub(crate) fn set_standby_problems(&self, mut problems: Option<Vec<Problem>>) {
         for problem in problems.iter_mut().flatten() {
             if let Some(text) = public_substitute(&problem.id) {
-                problem.text = text;
+                problem.text = text.to_string();
             }
         }
         self.lock().standby_problems = problems;
@@ -48,5 +48,5 @@ impl Board {
 
 pub(super) fn unwritable_log() -> Option<NewWarning> {
     let cure = "free space on the disk of `log.file`, or fix its permissions; messages are still handled";
-    log_failure().map(|text| NewWarning { id: WarningId::LogUnwritable, text, cure: cure.to_owned() })
+    log_failure().map(|text| NewWarning { id: WarningId::LogUnwritable, text, cure: cure.into() })
 }

@@ -70,8 +70,7 @@ fn lease_unseen(error: &str) -> NewWarning {
         id: WarningId::NotListening,
         text: format!("this activator launches nothing, and cannot tell whether its peer does: {error}"),
         cure: "check that the server of `pair.lease` is running, and that the login has SELECT, INSERT and UPDATE on \
-               ssbroker.leases"
-            .to_owned(),
+               ssbroker.leases".into(),
     }
 }
 
@@ -91,7 +90,7 @@ mod tests {
 
     /// Raises a warning in each place that has some.
     fn report_trouble(board: &Board) {
-        let found = |id| vec![NewWarning { id, text: String::new(), cure: String::new() }];
+        let found = |id| vec![NewWarning { id, text: String::new(), cure: Default::default() }];
         board.listener(0, ListenerState::Failing, Some("no answer".to_owned()));
         board.record_service(0, None, found(WarningId::ScanFailing));
         board.record_inspection(0, "app0", None, QueueStatus::default(), found(WarningId::QueueDisabled));

@@ -22,7 +22,8 @@ fn board() -> Board {
 }
 
 fn poll(board: &Board, listener: usize, ids: &[WarningId]) {
-    let found = ids.iter().map(|&id| NewWarning { id, text: String::new(), cure: String::new() }).collect();
+    let found =
+        ids.iter().map(|&id| NewWarning { id, text: String::new(), cure: Default::default() }).collect();
     board.record_inspection(
         listener,
         "app0",

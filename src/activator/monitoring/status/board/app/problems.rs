@@ -9,9 +9,10 @@ use crate::activator::monitoring::status::quotes::Audience;
 use crate::activator::monitoring::status::view::Warning;
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::tasks::clock;
-use crate::activator::text::commands::{history, kick};
 use crate::activator::text::moments::rfc3339;
 use crate::client::quote;
+use crate::diagnosis::fix::commands::{check_live, history, kick};
+use crate::diagnosis::fix::{Fix, prose};
 use crate::diagnosis::recipes;
 use crate::printable::shell_word;
 use std::time::SystemTime;
@@ -36,7 +37,7 @@ impl AppBoard {
         log_app_warnings(&self.address, &self.app.name, changes);
     }
 
-    fn problems_of_processes(&self, audience: Audience) -> Vec<NewWarning> {
+    fn problems_of_processes(&self, audience: Audience<'_>) -> Vec<NewWarning> {
         let mut found = Vec::new();
         let obstacle = self.obstacle.as_ref().or(self.missing_program.as_ref());
         found.extend(obstacle.map(|reason| self.cannot_launch(reason)));
@@ -55,7 +56,7 @@ impl AppBoard {
         found
     }
 
-    fn feed_warnings(&self, audience: Audience) -> Vec<NewWarning> {
+    fn feed_warnings(&self, audience: Audience<'_>) -> Vec<NewWarning> {
         let mut found = self.totals().warnings(&self.app, audience);
         if !self.follows_dead_letter_table() {
             found.extend(self.totals().recent_dead_letters(&self.app, clock::now(), audience));
@@ -69,7 +70,7 @@ impl AppBoard {
         NewWarning {
             id: WarningId::CannotLaunch,
             text: format!("cannot launch {name}: {reason}{}", next.unwrap_or_default()),
-            cure: format!("fix the cause; the activator retries, or retry now with `{}`", kick(name)),
+            cure: prose!["fix the cause; the activator retries, or retry now with ", kick(name)].into(),
         }
     }
 
@@ -92,11 +93,15 @@ impl AppBoard {
         NewWarning {
             id: WarningId::CrashLoop,
             text: format!("{name} failed {failures} times in a row; {then}"),
-            cure: format!(
-                "find the cause with `{}`; `{}` launches it now{for_residents}",
+            cure: prose![
+                "find the cause with ",
                 history(name),
-                kick(name)
-            ),
+                "; ",
+                kick(name),
+                " launches it now",
+                for_residents
+            ]
+            .into(),
         }
     }
 
@@ -113,21 +118,23 @@ impl AppBoard {
             ),
         };
 
+        let advice = prose![
+            "find the cause with ",
+            history(name),
+            "; if the program always exits with this code although it works, start it from a script that turns this \
+             code into 0",
+        ];
         // Without poison message handling, no disabled queue leads the operator to these steps.
         let queue = format!("{}.{}", quote(&self.app.on.schema), quote(&self.app.on.queue));
-        let for_readers = match self.app.kind.feed() {
-            Some(_) => String::new(),
-            None => format!(". {}", recipes::poison_message(&shell_word(queue))),
+        let cure = match self.app.kind.feed() {
+            Some(_) => advice.into(),
+            None => Fix::from(advice.and(".")).then(recipes::poison_message(&shell_word(queue))),
         };
 
         self.app.enabled.then(|| NewWarning {
             id: WarningId::ExitsWithError,
             text: format!("{seen}; if it receives without a transaction, each crash can lose a message"),
-            cure: format!(
-                "find the cause with `{}`; if the program always exits with this code \
-                 although it works, start it from a script that turns this code into 0{for_readers}",
-                history(name)
-            ),
+            cure,
         })
     }
 
@@ -149,11 +156,13 @@ impl AppBoard {
                 "an event notification was dropped, and it may be that of queue {on}, which cannot be polled; then \
                  nothing launches {name}"
             ),
-            cure: format!(
-                "run `ssbroker activator check --live` with a login in db_owner, which prints the fix, and then `{}`; \
-                 the next notification for {name} ends this warning",
-                kick(name)
-            ),
+            cure: prose![
+                "run ",
+                check_live(),
+                " with a login in db_owner, which prints the fix, and then ",
+                kick(name),
+                format!("; the next notification for {name} ends this warning"),
+            ].into(),
         })
     }
 
@@ -162,20 +171,20 @@ impl AppBoard {
         NewWarning {
             id: WarningId::GivenUp,
             text: format!("{name} failed too often in a row and is no longer launched"),
-            cure: format!("find the cause with `{}`, then run `{}`", history(name), kick(name)),
+            cure: prose!["find the cause with ", history(name), ", then run ", kick(name)].into(),
         }
     }
 
-    pub(super) fn own_warnings_for(&self, audience: Audience) -> Vec<Warning> {
+    pub(super) fn own_warnings_for(&self, audience: Audience<'_>) -> Vec<Warning> {
         let active = self.own_warnings.list();
-        if audience == Audience::Operator {
+        if matches!(audience, Audience::Operator) {
             return active.to_vec();
         }
 
         // The stored texts are the operator's, so only the time of each warning is taken from there.
         let with_time = |NewWarning { id, text, cure }| {
             let since = active.iter().find(|warning| warning.id == id)?.since.clone();
-            Some(Warning { id: id.as_str().to_owned(), since, text, cure })
+            Some(Warning::new(id.as_str(), since, text, cure))
         };
         self.problems_of_processes(audience).into_iter().filter_map(with_time).collect()
     }
