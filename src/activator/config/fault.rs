@@ -20,6 +20,8 @@ pub struct Fault {
     pub line: u32,
     /// The error and, unless that is obvious, how to fix it. It never contains a secret.
     pub message: String,
+    /// For the warning about an unknown key, the name of its table, such as `[state]`.
+    pub(super) unknown_key_in: Option<String>,
 }
 
 impl fmt::Display for Fault {
@@ -132,6 +134,15 @@ impl Report {
         }
     }
 
+    /// Records a key that its table does not have, as a [`deviation`](Self::deviation).
+    pub(crate) fn unknown_key(&mut self, line: u32, table: &str, message: String) {
+        let earlier_warnings = self.warnings.len();
+        self.deviation(line, message);
+        if let Some(warning) = self.warnings.get_mut(earlier_warnings) {
+            warning.unknown_key_in = Some(table.to_owned());
+        }
+    }
+
     /// From now on, ends each error of this line with a hint.
     pub(crate) fn add_to_errors_of(&mut self, line: u32, hint: &'static str) {
         self.hints.insert(line, hint);
@@ -166,5 +177,5 @@ fn list(listed: &mut Vec<Fault>, file: &Path, line: u32, message: String) {
         MOST_LISTED => format!("there are more than {MOST_LISTED} problems; the others are not listed"),
         _ => return,
     };
-    listed.push(Fault { file: file.to_owned(), line, message });
+    listed.push(Fault { file: file.to_owned(), line, message, unknown_key_in: None });
 }

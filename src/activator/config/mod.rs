@@ -129,7 +129,7 @@ pub(crate) fn state_dir(path: &Path) -> Result<PathBuf, LoadError> {
     }
     // No folder is set, so use the default, unless `[state]` has an unknown key that may be a misspelt `dir`.
     let mut passed_over = report.finish()?;
-    passed_over.retain(|warning| warning.message.contains("is not a key of [state]"));
+    passed_over.retain(|warning| warning.unknown_key_in.as_deref() == Some("[state]"));
     match passed_over.is_empty() {
         true => Ok(StateSettings::default().dir),
         false => Err(LoadError::Invalid(passed_over)),

@@ -287,7 +287,8 @@ impl<'t> Table<'t> {
             let name = key.get_ref().as_ref();
             if !self.known.contains(&name) {
                 let line = self.lines.line(key.span().start);
-                report.deviation(line, format!("'{name}' is not a key of {}{}", self.name, self.hint(name)));
+                let message = format!("'{name}' is not a key of {}{}", self.name, self.hint(name));
+                report.unknown_key(line, &self.name, message);
             }
         }
     }
