@@ -6,14 +6,15 @@ mod rate_limit;
 mod reports;
 mod routes;
 mod separate_sends;
+mod stats;
 mod unsent;
 
 pub(crate) use cache::Cache;
-pub use dialogs::PoolStats;
 pub(crate) use dialogs::{AsideReason, Dialogs, InSlot, MAX_RETIRING, SetAside};
 pub(super) use rate_limit::Rate;
 pub(super) use reports::{MovedMessages, Report};
 pub(crate) use separate_sends::{SeparateSend, SeparateSends};
+pub use stats::PoolStats;
 pub(super) use unsent::SendNumber;
 
 use std::sync::Arc;
