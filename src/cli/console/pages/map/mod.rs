@@ -133,7 +133,7 @@ fn arrow(map: &Map, edge: &Edge, from: Cell, to: Cell) -> Markup {
 fn node(node: &Node, [name, caption]: [&str; 2], cell: Cell) -> Markup {
     let (x, y) = corner(cell);
     html! {
-        a class={ "node " (node.kind) " " (class(node.health)) } href=(node.address) {
+        a class={ "node " (node.kind.class()) " " (class(node.health)) } href=(node.address) {
             title { (node.name) " (" (node.caption) ")" }
             rect x=(x) y=(y) width=(WIDTH) height=(HEIGHT) rx="9" {}
             text x=(x + 12) y=(y + 22) { (name) }

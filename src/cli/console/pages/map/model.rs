@@ -7,10 +7,30 @@ use crate::cli::console::problems::{Health, WatchHealth};
 use crate::cli::console::visit::Visit;
 use crate::client::counted;
 
+#[derive(Clone, Copy)]
+pub(super) enum Kind {
+    Service,
+    /// A service that is not in this database.
+    Remote,
+    Watch,
+    Application,
+}
+
+impl Kind {
+    /// Its class in the stylesheet.
+    pub(super) fn class(self) -> &'static str {
+        match self {
+            Self::Service => "service",
+            Self::Remote => "remote",
+            Self::Watch => "watch",
+            Self::Application => "application",
+        }
+    }
+}
+
 #[derive(Clone)]
 pub(super) struct Node {
-    /// `service`, `remote`, `watch` or `application`.
-    pub(super) kind: &'static str,
+    pub(super) kind: Kind,
     pub(super) name: String,
     pub(super) caption: String,
     pub(super) address: String,
@@ -47,25 +67,37 @@ struct Traffic {
 
 impl Map {
     pub(super) fn of(visit: &Visit) -> Self {
-        let seen = visit.seen();
         let mut map = Self::default();
         let mut services = map.add_services(visit);
         map.add_traffic(visit, &mut services);
+        map.add_watches(visit, &services);
+        map.add_applications(visit, &services);
+        map
+    }
 
+    /// Adds each watch, with an edge to its own service and to those of its subscribers.
+    fn add_watches(&mut self, visit: &Visit, services: &HashMap<&str, usize>) {
+        let seen = visit.seen();
         for watch in seen.watches.iter().flatten() {
             let address = watches::address(visit, &watch.name);
             let WatchHealth { health, state } = seen.health_of_watch(watch);
             let name = watch.table.clone();
             let caption = format!("watch {}", watch.name);
-            let from =
-                map.add(Node { kind: "watch", name, caption, address: address.clone(), health, waiting: 0 });
+            let from = self.add(Node {
+                kind: Kind::Watch,
+                name,
+                caption,
+                address: address.clone(),
+                health,
+                waiting: 0,
+            });
             for backlog in
                 std::iter::once(&watch.backlog).chain(watch.subscribers.iter().map(|it| &it.backlog))
             {
                 let Some(&to) = backlog.service.as_deref().and_then(|it| services.get(it)) else { continue };
                 let description = state.to_owned();
                 let address = address.clone();
-                map.edges.push(Edge {
+                self.edges.push(Edge {
                     from,
                     to,
                     description,
@@ -75,16 +107,20 @@ impl Map {
                 });
             }
         }
+    }
 
-        let Some(status) = visit.polled.status() else { return map };
+    /// Adds each application, with an edge from every service of its queue.
+    fn add_applications(&mut self, visit: &Visit, services: &HashMap<&str, usize>) {
+        let seen = visit.seen();
+        let Some(status) = visit.polled.status() else { return };
         for app in &status.apps {
             let Some(queue) = seen.queue_of_application(&app.queue) else { continue };
             let (health, state) = applications::state(visit, status, app);
             let address = applications::address(visit, app);
             let name = app.name.clone();
             let caption = format!("application, {}", state.to_lowercase());
-            let to = map.add(Node {
-                kind: "application",
+            let to = self.add(Node {
+                kind: Kind::Application,
                 name,
                 caption,
                 address: address.clone(),
@@ -94,11 +130,9 @@ impl Map {
             for from in queue.services.iter().filter_map(|service| services.get(service.as_str())) {
                 let description = "handles its messages".to_owned();
                 let address = address.clone();
-                map.edges.push(Edge { from: *from, to, description, address, ..Edge::default() });
+                self.edges.push(Edge { from: *from, to, description, address, ..Edge::default() });
             }
         }
-
-        map
     }
 
     fn add(&mut self, node: Node) -> usize {
@@ -119,7 +153,7 @@ impl Map {
                 let waiting = queue.row.messages.unwrap_or(0);
                 indexes.insert(
                     service.as_str(),
-                    self.add(Node { kind: "service", name, caption, address, health, waiting }),
+                    self.add(Node { kind: Kind::Service, name, caption, address, health, waiting }),
                 );
             }
         }
@@ -160,7 +194,7 @@ impl Map {
                 let caption = "not in this database".to_owned();
                 let address = address.clone();
                 let remote = Node {
-                    kind: "remote",
+                    kind: Kind::Remote,
                     name: name.to_owned(),
                     caption,
                     address,
