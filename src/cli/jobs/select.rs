@@ -87,6 +87,13 @@ fn no_such_job(id: &JobId, queue: Option<&str>) -> CliError {
     CliError::failed(format!("there is no job {id}{place}; it may {fate}"))
 }
 
+/// Whether the messages that a filter matches are changed, or only counted.
+#[derive(Clone, Copy)]
+enum Pass {
+    Change,
+    Preview,
+}
+
 /// One run of the command.
 struct Selected<'a> {
     broker: &'a Broker,
@@ -167,17 +174,7 @@ impl Selected<'_> {
 
     /// Visits the places in the order in which a message passes them, so that none slips through by moving on.
     async fn by_filter(mut self) -> Result<Report, CliError> {
-        let containing = self.selector.containing.clone();
-        let queues = self.queues_to_check().await?;
-        let checked = self.check_other_queues(&queues).await;
-        self.note_unchecked("the other queues", checked)?;
-        for jobs in queues {
-            let incoming = Incoming { broker: self.broker, jobs: &jobs, containing: containing.as_deref() };
-            let cancelled = incoming.cancel(&mut self.changing, &mut self.report).await;
-            self.note_unchecked(&format!("the delayed messages for {}", jobs.queue), cancelled)?;
-            let reached = backlog::reach(self.broker, &jobs, containing.as_deref(), &mut self.report).await;
-            self.note_unchecked(&format!("the messages in {}", jobs.queue), reached.map_err(CliError::from))?;
-        }
+        self.visit_queues(Pass::Change).await?;
         for (table, selector) in self.parts().await? {
             self.change_rows(table, &selector).await?;
         }
@@ -188,17 +185,7 @@ impl Selected<'_> {
     }
 
     async fn dry_run(mut self) -> Result<ExitStatus, CliError> {
-        let containing = self.selector.containing.clone();
-        let queues = self.queues_to_check().await?;
-        let checked = self.check_other_queues(&queues).await;
-        self.note_unchecked("the other queues", checked)?;
-        for jobs in queues {
-            let incoming = Incoming { broker: self.broker, jobs: &jobs, containing: containing.as_deref() };
-            let listed = incoming.preview(&mut self.report).await;
-            self.note_unchecked(&format!("the delayed messages for {}", jobs.queue), listed)?;
-            let seen = backlog::preview(self.broker, &jobs, containing.as_deref(), &mut self.report).await;
-            self.note_unchecked(&format!("the messages in {}", jobs.queue), seen.map_err(CliError::from))?;
-        }
+        self.visit_queues(Pass::Preview).await?;
 
         let admin = self.broker.admin();
         let mut jobs = Vec::new();
@@ -230,6 +217,31 @@ impl Selected<'_> {
             counted(count, "job")
         ));
         Ok(ExitStatus::Done)
+    }
+
+    /// Visits the messages that have not become jobs yet: first the delayed ones of each queue, and then its backlog.
+    async fn visit_queues(&mut self, pass: Pass) -> Result<(), CliError> {
+        let queues = self.queues_to_check().await?;
+        let checked = self.check_other_queues(&queues).await;
+        self.note_unchecked("the other queues", checked)?;
+
+        let containing = self.selector.containing.clone();
+        let containing = containing.as_deref();
+        for jobs in queues {
+            let incoming = Incoming { broker: self.broker, jobs: &jobs, containing };
+            let delayed = match pass {
+                Pass::Change => incoming.cancel(&mut self.changing, &mut self.report).await,
+                Pass::Preview => incoming.preview(&mut self.report).await,
+            };
+            self.note_unchecked(&format!("the delayed messages for {}", jobs.queue), delayed)?;
+
+            let queued = match pass {
+                Pass::Change => backlog::reach(self.broker, &jobs, containing, &mut self.report).await,
+                Pass::Preview => backlog::preview(self.broker, &jobs, containing, &mut self.report).await,
+            };
+            self.note_unchecked(&format!("the messages in {}", jobs.queue), queued.map_err(CliError::from))?;
+        }
+        Ok(())
     }
 
     /// Only a job that has been tried has an error, or waits for another attempt.
