@@ -64,13 +64,13 @@ pub(crate) use values::GroupMark;
 pub(crate) use values::JobNames;
 pub(crate) use values::counted;
 pub(crate) use values::quote;
-#[cfg(feature = "json")]
-pub(crate) use values::without_stack_trace;
 #[cfg(feature = "activator")]
 pub(crate) use values::{
     MessageKey, SentAs, Text, checked_xml_depth, declared_charset, detect, redeclare_encoding, retry_after,
     split_stack_trace,
 };
+#[cfg(feature = "json")]
+pub(crate) use values::{quoted_text, quoted_varchar, without_stack_trace};
 #[cfg(feature = "emulator")]
 pub(crate) use work::AnyHandler;
 #[cfg(all(test, feature = "activator"))]

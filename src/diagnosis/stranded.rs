@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use super::facts::Facts;
 use super::finding::{Sightings, Subject};
 use super::fix::{self, Fix, after_note};
-use crate::client::counted;
 use crate::client::inspect::snapshot::{Jobs, STRANDED_ROWS, Stranded};
+use crate::client::{counted, quoted_text};
 
 /// The tables of messages, each with the word for one of its rows.
 const MESSAGE_TABLES: [(&str, &str); 3] =
@@ -54,10 +54,6 @@ fn remains<'a>(facts: &Facts<'a>) -> impl Iterator<Item = Remains<'a>> + use<'a>
         remains.jobs = jobs.clone();
     }
     by_queue.into_values().filter(move |it| seen.lacks_queue(it.queue))
-}
-
-fn name(text: &str) -> String {
-    format!("N'{}'", text.replace('\'', "''"))
 }
 
 impl Remains<'_> {
@@ -131,8 +127,8 @@ impl Remains<'_> {
         queues.dedup();
 
         let update = |table: &str, queue: &str, condition: &str| {
-            let new = name(queue);
-            let old = name(self.queue);
+            let new = quoted_text(queue);
+            let old = quoted_text(self.queue);
             format!("UPDATE [ssbroker].[{table}] SET queue_name = {new} WHERE queue_name = {old}{condition};")
         };
         let is_whole =
@@ -149,7 +145,7 @@ impl Remains<'_> {
                     update(
                         table,
                         queue,
-                        &format!(" AND service_name COLLATE Latin1_General_BIN2 = {}", name(service)),
+                        &format!(" AND service_name COLLATE Latin1_General_BIN2 = {}", quoted_text(service)),
                     )
                 }));
             }
@@ -179,16 +175,16 @@ impl Remains<'_> {
             old.pause_reason
                 .as_ref()
                 .filter(|_| is_paused)
-                .map(|reason| format!("@reason = {}", name(reason))),
+                .map(|reason| format!("@reason = {}", quoted_text(reason))),
             old.max_running.filter(|_| new.max_running.is_none()).map(|max| format!("@max_running = {max}")),
-            old.rate().filter(|_| new.rate().is_none()).map(|rate| format!("@rate = {}", name(&rate))),
+            old.rate().filter(|_| new.rate().is_none()).map(|rate| format!("@rate = {}", quoted_text(&rate))),
             old.keep_seconds
                 .filter(|_| new.keep_seconds.is_none())
                 .map(|keep| format!("@keep_seconds = {keep}")),
         ];
         let arguments: Vec<String> = arguments.into_iter().flatten().collect();
         (!arguments.is_empty()).then(|| {
-            format!("EXEC [ssbroker].[set_jobs] @queue = {}, {};", name(queue), arguments.join(", "))
+            format!("EXEC [ssbroker].[set_jobs] @queue = {}, {};", quoted_text(queue), arguments.join(", "))
         })
     }
 
@@ -206,6 +202,6 @@ impl Remains<'_> {
     }
 
     fn delete(&self, table: &str) -> String {
-        format!("DELETE FROM [ssbroker].[{table}] WHERE queue_name = {};", name(self.queue))
+        format!("DELETE FROM [ssbroker].[{table}] WHERE queue_name = {};", quoted_text(self.queue))
     }
 }

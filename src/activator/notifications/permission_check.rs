@@ -10,7 +10,7 @@ use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::admin::activator_checks::Ownership;
 use crate::client::inspect::snapshot::read::look_at;
-use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, QueueName, WATCH_SCHEMA};
+use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, QueueName, WATCH_SCHEMA, quoted_text};
 use crate::diagnosis::fix::{self, Fix, Purpose};
 use crate::diagnosis::{Focus, judge};
 
@@ -239,7 +239,6 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, New
 /// Changing the owner drops the permissions on a service, so the statements that restore SEND are collected first.
 /// Like the scripts of `setup print`, it stops if dialog security uses a certificate of the present owner.
 fn change_owner(service: &str, user: &str) -> String {
-    let text = |text: &str| format!("N'{}'", text.replace('\'', "''"));
     let on_service = format!("ON SERVICE::{} TO ", bracketed(service));
     let stop_if_secured = format!(
         " IF EXISTS (SELECT 1 FROM sys.services AS s JOIN sys.certificates AS c ON c.principal_id = s.principal_id WHERE \
@@ -247,7 +246,7 @@ fn change_owner(service: &str, user: &str) -> String {
          sys.certificates WHERE pvt_key_encryption_type = 'NA') OR EXISTS (SELECT 1 FROM sys.database_permissions WHERE \
          class = 17 AND major_id = s.service_id AND grantee_principal_id = 0))) THROW 50000, N'Dialog security uses the \
          certificate of the present owner. Hand it over first, with ALTER AUTHORIZATION ON CERTIFICATE.', 1;",
-        text(service)
+        quoted_text(service)
     );
     format!(
         "{stop_if_secured} SET @senders += ISNULL((SELECT CASE p.state WHEN 'D' THEN N'DENY' ELSE N'GRANT' END + {} + \
@@ -255,9 +254,9 @@ fn change_owner(service: &str, user: &str) -> String {
          AS s ON s.service_id = p.major_id WHERE p.class = 17 AND p.type = 'SN' AND s.name = {} AND \
          p.grantee_principal_id <> USER_ID({}) FOR XML PATH(''), TYPE).value('.', 'nvarchar(max)'), N''); \
          ALTER AUTHORIZATION {on_service}{};",
-        text(&format!(" SEND {on_service}")),
-        text(service),
-        text(user),
+        quoted_text(&format!(" SEND {on_service}")),
+        quoted_text(service),
+        quoted_text(user),
         bracketed(user)
     )
 }

@@ -12,8 +12,8 @@ use super::wait_limit::WaitLimit;
 use crate::cli::environment::Environment;
 use crate::cli::exit::CliError;
 use crate::cli::server::{self, ConnectionString, ServerArguments};
-use crate::cli::setup::quoted_text;
 use crate::cli::terminal;
+use crate::client::quoted_text;
 use crate::client::{Broker, Error, Table, quote};
 
 pub(super) const PREFIX: &str = "ssbroker_verify_";

@@ -8,8 +8,8 @@ use super::connection::show;
 use super::databases::IS_MANAGED_INSTANCE;
 use super::journal;
 use super::refusal::{ERROR_LOG, Refusal};
-use crate::cli::setup::quoted_text;
 use crate::cli::terminal::chain;
+use crate::client::quoted_text;
 use crate::client::{Broker, BrokerOptions, Error, ErrorKind, Row, Session};
 
 const STORED: &str = include_str!("pump_errors.sql");

@@ -8,8 +8,8 @@ use minijinja::{Value, context};
 use super::definition::Capture;
 use super::row_json;
 use super::shape::{Column, Selection};
-use crate::cli::setup::quoted_text;
 use crate::client::quote;
+use crate::client::quoted_text;
 
 /// As in `ssbroker_internal.append`.
 const LANES: u8 = 16;

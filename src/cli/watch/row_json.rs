@@ -2,8 +2,8 @@
 
 use super::column_text::exact_text;
 use super::shape::Column;
-use crate::cli::setup::quoted_text;
 use crate::client::quote;
+use crate::client::quoted_text;
 
 /// Types that FOR JSON writes without loss.
 const JSON_TYPES: &str = "bit tinyint smallint int date time smalldatetime datetime datetime2 datetimeoffset \

@@ -8,7 +8,8 @@ use super::definition::{Backfill, Capture, Names, Operation, Repair, Subscriber,
 use super::row_json::json_text;
 use super::shape::{Column, Selection};
 use crate::cli::exit::CliError;
-use crate::cli::setup::{quoted_text, render, render_batch};
+use crate::cli::setup::{render, render_batch};
+use crate::client::quoted_text;
 
 const QUEUE: &str = include_str!("templates/queue.sql");
 const ASSESS: &str = include_str!("templates/assess.sql");

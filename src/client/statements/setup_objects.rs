@@ -3,6 +3,7 @@
 //!
 //! DDL takes no parameters, so the names are quoted in the statement.
 
+use super::quoted_text;
 use crate::client::values::{ContractName, MessageTypeName, QueueLocation, QueueName, ServiceName};
 use crate::client::values::{QueueSettings, QueueStatus, RouteSettings, SentBy, Validation};
 
@@ -118,7 +119,7 @@ pub(crate) fn create_event(name: &str, queue: &QueueName, service: &ServiceName)
         "CREATE EVENT NOTIFICATION {} ON QUEUE {} FOR {ACTIVATION} TO SERVICE {}, N'current database';",
         identifier(name),
         queue.quoted(),
-        literal(service.as_str())
+        quoted_text(service.as_str())
     )
 }
 
@@ -140,13 +141,14 @@ pub(crate) fn alter_route(name: &str, settings: &RouteSettings) -> String {
 /// The settings of a route, as in its definition.
 pub(crate) fn describe_route(settings: &RouteSettings) -> String {
     let service =
-        settings.service.as_ref().map(|name| format!("SERVICE_NAME = {}, ", literal(name.as_str())));
-    let instance = settings.broker_instance.as_ref().map(|id| format!("BROKER_INSTANCE = {}, ", literal(id)));
+        settings.service.as_ref().map(|name| format!("SERVICE_NAME = {}, ", quoted_text(name.as_str())));
+    let instance =
+        settings.broker_instance.as_ref().map(|id| format!("BROKER_INSTANCE = {}, ", quoted_text(id)));
     format!(
         "{}{}ADDRESS = {}",
         service.unwrap_or_default(),
         instance.unwrap_or_default(),
-        literal(&settings.address)
+        quoted_text(&settings.address)
     )
 }
 
@@ -180,8 +182,4 @@ fn queue_settings(settings: &QueueSettings) -> String {
 /// Quotes a name that came from the catalog or was already validated.
 fn identifier(name: &str) -> String {
     crate::client::values::quote(name)
-}
-
-fn literal(text: &str) -> String {
-    format!("N'{}'", text.replace('\'', "''"))
 }

@@ -44,8 +44,10 @@ pub(crate) use job_names::JobNames;
 pub(crate) use message::MessageColumns;
 pub(crate) use message::MessageKey;
 pub use message::{ErrorBody, Message, MessageKind, OutgoingMessage};
+#[cfg(feature = "json")]
+pub(crate) use names::quoted_varchar;
 pub use names::{ContractName, MessageTypeName, QueueName, ServiceName};
-pub(crate) use names::{END_OF_STREAM, quote};
+pub(crate) use names::{END_OF_STREAM, quote, quoted_text};
 pub(crate) use object_settings::QueueStatus;
 pub use object_settings::{QueueSettings, RouteSettings, SentBy, Validation};
 pub(crate) use plural::counted;

@@ -237,6 +237,16 @@ pub(crate) fn quote(identifier: &str) -> String {
     format!("[{}]", identifier.replace(']', "]]"))
 }
 
+/// Returns a Unicode string literal.
+pub(crate) fn quoted_text(text: &str) -> String {
+    format!("N{}", quoted_varchar(text))
+}
+
+/// Returns a string literal without the prefix N, doubling a single quote inside.
+pub(crate) fn quoted_varchar(text: &str) -> String {
+    format!("'{}'", text.replace('\'', "''"))
+}
+
 fn check<N: AsRef<str>>(what: &str, name: N, longest: usize) -> Result<N> {
     let text = name.as_ref();
     if text.is_empty() {

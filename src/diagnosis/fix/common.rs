@@ -2,14 +2,13 @@
 
 use super::{Fix, after_note, sql, with_note};
 use crate::client::inspect::snapshot::Database;
-use crate::client::quote;
+use crate::client::{quote, quoted_text, quoted_varchar};
 use crate::diagnosis::facts::Facts;
 use crate::printable::shell_command;
 
-/// A string literal.
+/// A string literal, with the prefix N only if it needs that.
 pub(in crate::diagnosis) fn literal(text: &str) -> String {
-    let prefix = if text.is_ascii() { "" } else { "N" };
-    format!("{prefix}'{}'", text.replace('\'', "''"))
+    if text.is_ascii() { quoted_varchar(text) } else { quoted_text(text) }
 }
 
 /// Statements that run in this database, wherever they are pasted.

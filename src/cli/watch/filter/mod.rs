@@ -8,7 +8,7 @@ mod sql;
 
 use std::fmt;
 
-use crate::client::quote;
+use crate::client::{quote, quoted_varchar};
 
 /// A condition on the columns of one row.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,7 +74,7 @@ impl fmt::Display for Operand {
         match self {
             Self::Column(name) => f.write_str(&quote(name)),
             Self::Number(digits) => f.write_str(digits),
-            Self::Text(text) => write!(f, "'{}'", text.replace('\'', "''")),
+            Self::Text(text) => f.write_str(&quoted_varchar(text)),
         }
     }
 }

@@ -8,8 +8,8 @@ use time::{Date, Month};
 use super::super::column_text::exact_text;
 use super::super::shape::{Column, Shape};
 use super::{Filter, Operand};
-use crate::cli::setup::quoted_text;
 use crate::client::quote;
+use crate::client::quoted_text;
 
 const EXACT_TYPES: [&str; 9] =
     ["bit", "tinyint", "smallint", "int", "bigint", "decimal", "numeric", "money", "smallmoney"];
