@@ -11,6 +11,7 @@ use super::topics::Topic;
 use super::topology::{Side, Topology, TopologyArguments, check_name};
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
+use crate::client::quoted_text;
 use crate::client::statements::setup_tables::{REQUIRE_OWNER, SKIP_UNLESS_OWNER};
 use crate::client::{Part, QueueName, Table, quote};
 
@@ -235,10 +236,6 @@ fn queue(name: &str) -> Result<Value, Error> {
         QueueName::new(name).map_err(|error| Error::new(ErrorKind::InvalidOperation, error.to_string()))?;
     let schema = name.schema().unwrap_or("dbo");
     Ok(escaped(&format!("{}.{}", quote(schema), quote(name.name()))))
-}
-
-pub(in crate::cli) fn quoted_text(text: &str) -> String {
-    format!("N'{}'", text.replace('\'', "''"))
 }
 
 /// Converts `YYYY-MM-DD` to `YYYYMMDD`, which the server reads the same way under every language setting.
