@@ -5,7 +5,7 @@
 //! this machine, where no network is in between. In `activator.toml` the same string checks it.
 
 use super::convert::Target;
-use super::fault::Report;
+use super::fault::FaultReport;
 use super::raw::{Format, Located};
 use crate::activator::platform;
 use crate::client::{is_this_machine, windows_login_host_without_tls};
@@ -14,7 +14,7 @@ const TRUST: &str = "TrustServerCertificate=true";
 const CHECK: &str = "Encrypt=true";
 
 /// Returns the connection string of an old file as the client has to get it, and reports what applies to it.
-pub(super) fn of_old_file(connection: &str, line: u32, report: &mut Report) -> String {
+pub(super) fn of_old_file(connection: &str, line: u32, report: &mut FaultReport) -> String {
     let Ok(Some(host)) = windows_login_host_without_tls(connection) else { return connection.to_owned() };
 
     if is_this_machine(&host) || host.eq_ignore_ascii_case(&platform::host_name()) {
@@ -35,7 +35,7 @@ pub(super) fn of_old_file(connection: &str, line: u32, report: &mut Report) -> S
 }
 
 /// Adds the keyword with which a connection string keeps its meaning in the other format.
-pub(super) fn convert(connection: &mut Located<String>, from: Format, to: Target, report: &mut Report) {
+pub(super) fn convert(connection: &mut Located<String>, from: Format, to: Target, report: &mut FaultReport) {
     if (from == Format::Toml) == (to == Target::Toml) {
         return;
     }

@@ -98,7 +98,7 @@ const MOST_LISTED: usize = 1_000;
 
 /// Collects the errors and warnings of one file while it is read and validated.
 #[derive(Debug)]
-pub(crate) struct Report {
+pub(crate) struct FaultReport {
     file: PathBuf,
     faults: Vec<Fault>,
     warnings: Vec<Fault>,
@@ -107,7 +107,7 @@ pub(crate) struct Report {
     lenient: bool,
 }
 
-impl Report {
+impl FaultReport {
     /// An empty report on `file`.
     pub(crate) fn new(file: &Path) -> Self {
         Self {

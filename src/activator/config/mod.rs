@@ -59,7 +59,7 @@ pub use source::{doubt_about_secret, read_certificates, read_secret};
 pub(crate) use validate::NO_APPLICATION;
 
 use crate::activator::text::file::{Decoded, decode, with_line_feeds};
-use fault::Report;
+use fault::FaultReport;
 use raw::{Format, RawConfig};
 use std::path::{Path, PathBuf};
 
@@ -104,7 +104,7 @@ pub fn load_with(path: &Path, reading: Reading, resolver: &dyn Resolver) -> Resu
     let unreadable = |source| LoadError::Unreadable { file: path.to_owned(), source };
     let (bytes, refusal) = source::read(path).map_err(unreadable)?;
     let absolute = std::path::absolute(path).map_err(unreadable)?;
-    let mut report = Report::new(path);
+    let mut report = FaultReport::new(path);
     if let Some(refusal) = refusal {
         report.fault(1, refusal);
     }
@@ -119,7 +119,7 @@ pub(crate) fn state_dir(path: &Path) -> Result<PathBuf, LoadError> {
     let (bytes, _) = source::read(path).map_err(unreadable)?;
     let absolute = std::path::absolute(path).map_err(unreadable)?;
     let folder = absolute.parent().unwrap_or(Path::new("/"));
-    let mut report = Report::new(path);
+    let mut report = FaultReport::new(path);
     let raw = read_raw(path, &bytes, Reading::default().lenient(true), &mut report)?;
     let written = raw.as_ref().and_then(|raw| raw.state_dir.as_ref());
     match written.map(|dir| place::path(&dir.value, folder)) {
@@ -168,7 +168,7 @@ pub fn parse_with(
     reading: Reading,
     resolver: &dyn Resolver,
 ) -> Result<Loaded, LoadError> {
-    judge(path, folder, bytes, reading, resolver, Report::new(path))
+    judge(path, folder, bytes, reading, resolver, FaultReport::new(path))
 }
 
 fn judge(
@@ -177,7 +177,7 @@ fn judge(
     bytes: &[u8],
     reading: Reading,
     resolver: &dyn Resolver,
-    mut report: Report,
+    mut report: FaultReport,
 ) -> Result<Loaded, LoadError> {
     let raw = read_raw(path, bytes, reading, &mut report)?;
     let is_xml = raw.as_ref().is_some_and(|raw| raw.format != Format::Toml);
@@ -192,7 +192,7 @@ fn read_raw(
     path: &Path,
     bytes: &[u8],
     reading: Reading,
-    report: &mut Report,
+    report: &mut FaultReport,
 ) -> Result<Option<RawConfig>, LoadError> {
     let mut decoded = decode(bytes, None).map_err(|source| {
         let fix = match bytes.trim_ascii_start().starts_with(b"<") {

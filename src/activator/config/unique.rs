@@ -2,12 +2,12 @@
 //!
 //! Pure.
 
-use super::fault::Report;
+use super::fault::FaultReport;
 use super::raw::{Format, Located, RawApplication, RawNotification};
 use std::collections::HashMap;
 
 /// Reports duplicate notification services.
-pub(super) fn notifications(format: Format, all: &[RawNotification], report: &mut Report) {
+pub(super) fn notifications(format: Format, all: &[RawNotification], report: &mut FaultReport) {
     let mut names = Seen::new("notification service name");
     let mut ids = Seen::new("notification service id");
     for raw in all {
@@ -30,7 +30,7 @@ pub(super) fn notifications(format: Format, all: &[RawNotification], report: &mu
 }
 
 /// Reports applications that have the same name or the same queue.
-pub(super) fn applications(all: &[RawApplication], report: &mut Report) {
+pub(super) fn applications(all: &[RawApplication], report: &mut FaultReport) {
     let mut names = Seen::new("application name");
     for name in all.iter().filter_map(|raw| raw.name.as_ref()) {
         names.check(name.value.clone(), &name.value, name.line, report);
@@ -58,7 +58,7 @@ impl Seen {
         Self { what, lines: HashMap::new() }
     }
 
-    fn check(&mut self, key: String, shown: &str, line: u32, report: &mut Report) {
+    fn check(&mut self, key: String, shown: &str, line: u32, report: &mut FaultReport) {
         if let Some(first) = self.lines.get(&key) {
             report.fault(line, format!("{} '{shown}' is already used on line {first}", self.what));
         } else {
@@ -69,7 +69,7 @@ impl Seen {
 
 /// Reports a second enabled service. Microsoft's External Activator listened on only one service, and never documented
 /// which one it chose from several.
-fn one_enabled(all: &[RawNotification], report: &mut Report) {
+fn one_enabled(all: &[RawNotification], report: &mut FaultReport) {
     let mut enabled = all.iter().filter_map(|raw| raw.enabled.as_ref()).filter(|enabled| enabled.value);
     if let (Some(first), Some(second)) = (enabled.next(), enabled.next()) {
         report.deviation(

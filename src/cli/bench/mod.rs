@@ -16,7 +16,7 @@ mod server;
 use std::path::PathBuf;
 
 use knobs::Knobs;
-use report::Report;
+use report::BenchReport;
 
 use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
@@ -87,7 +87,7 @@ async fn push(
     let target = arguments.remote.target(&arguments.server, environment)?;
 
     let mut stage = server::Stage::set(&arguments.server, environment).await?;
-    let mut runs: Vec<Report> = Vec::new();
+    let mut runs: Vec<BenchReport> = Vec::new();
     let outcome = tokio::select! {
         outcome = async {
             if let Some(target) = target {

@@ -6,13 +6,13 @@ use cpu_time::ProcessTime;
 
 use super::knobs::Knobs;
 use super::receiving::{self, Received};
-use super::report::Report;
+use super::report::BenchReport;
 use super::sending::{self, Sent};
 use super::server::Stage;
 use crate::cli::exit::CliError;
 use crate::cli::progress;
 
-pub(super) async fn run(stage: &Stage, knobs: &Knobs) -> Result<Report, CliError> {
+pub(super) async fn run(stage: &Stage, knobs: &Knobs) -> Result<BenchReport, CliError> {
     let source = stage.connect().await?;
     let target = stage.connect_to_target().await?;
     let bar = progress::bar(knobs.messages);
@@ -28,7 +28,7 @@ pub(super) async fn run(stage: &Stage, knobs: &Knobs) -> Result<Report, CliError
 
     let Sent { took: sending, dialogs } = sent;
     let Received { took: processing, latencies } = received;
-    Ok(Report {
+    Ok(BenchReport {
         knobs: knobs.clone(),
         sending_seconds: sending.as_secs_f64(),
         processing_seconds: processing.as_secs_f64(),

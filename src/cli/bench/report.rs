@@ -12,7 +12,7 @@ use crate::cli::input::{InputArguments, TEXT_LIMIT};
 use crate::cli::table::table;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Report {
+pub(super) struct BenchReport {
     pub(super) knobs: Knobs,
     /// The time from the first message to the commit of the last.
     pub(super) sending_seconds: f64,
@@ -48,7 +48,7 @@ impl From<Vec<Duration>> for Latency {
     }
 }
 
-impl Report {
+impl BenchReport {
     pub(super) fn sent_per_second(&self) -> f64 {
         self.messages() / self.sending_seconds
     }
@@ -91,20 +91,20 @@ impl Report {
 }
 
 /// The run with the median processing time.
-pub(super) fn median(mut runs: Vec<Report>) -> Option<Report> {
+pub(super) fn median(mut runs: Vec<BenchReport>) -> Option<BenchReport> {
     runs.sort_by(|one, other| one.processing_seconds.total_cmp(&other.processing_seconds));
     let middle = runs.len() / 2;
     runs.into_iter().nth(middle)
 }
 
-pub(super) fn text(report: &Report) -> String {
+pub(super) fn text(report: &BenchReport) -> String {
     let rows: Vec<_> =
         report.numbers().iter().map(|(name, number)| [(*name).to_owned(), shown(*number)]).collect();
     format!("{}\n{}", heading(&report.knobs), table(&rows).trim_end())
 }
 
 /// Formats this report side by side with an earlier one.
-pub(super) fn compared(report: &Report, earlier: &Report) -> String {
+pub(super) fn compared(report: &BenchReport, earlier: &BenchReport) -> String {
     let mut rows = vec![["", "this", "that", "this / that"].map(str::to_owned)];
     for ((name, this), (_, that)) in report.numbers().into_iter().zip(earlier.numbers()) {
         let ratio = if that == 0.0 { "-".to_owned() } else { shown(this / that) };
@@ -118,17 +118,17 @@ pub(super) fn compared(report: &Report, earlier: &Report) -> String {
     )
 }
 
-pub(super) fn json(report: &Report) -> String {
+pub(super) fn json(report: &BenchReport) -> String {
     serde_json::to_string(report).expect("numbers are always JSON")
 }
 
-pub(super) fn write(report: &Report, file: &Path) -> Result<(), CliError> {
+pub(super) fn write(report: &BenchReport, file: &Path) -> Result<(), CliError> {
     std::fs::write(file, json(report) + "\n").map_err(|error| {
         CliError::usage(format!("cannot write {}", file.display())).because(error).or_refused()
     })
 }
 
-pub(super) fn read(file: &Path, input: &InputArguments) -> Result<Report, CliError> {
+pub(super) fn read(file: &Path, input: &InputArguments) -> Result<BenchReport, CliError> {
     serde_json::from_str(&input.read(file, TEXT_LIMIT)?).map_err(|error| {
         CliError::usage(format!("{} was not written by --save", file.display())).because(error)
     })

@@ -27,7 +27,7 @@ use super::exit::{CliError, ExitStatus};
 use super::stop::StopSignals;
 use super::terminal;
 
-use report::Report;
+use report::DemoReport;
 use source::Source;
 use stage::Stage;
 use steps::Steps;
@@ -177,7 +177,7 @@ async fn show(stage: &Stage, source: &Source, arguments: &Arguments) -> Result<E
     Ok(if report.is_well() { ExitStatus::Done } else { ExitStatus::NotWell })
 }
 
-async fn perform(stage: &Stage, source: &Source, arguments: &Arguments) -> Result<Report, CliError> {
+async fn perform(stage: &Stage, source: &Source, arguments: &Arguments) -> Result<DemoReport, CliError> {
     let started = Instant::now();
     let reply_timeout = REPLY_TIMEOUT + arguments.work;
     let outcome = traffic::run(stage, source, reply_timeout).await?;
@@ -191,5 +191,5 @@ async fn perform(stage: &Stage, source: &Source, arguments: &Arguments) -> Resul
 
     let handlers = stage.stop_activator().await;
     let leaked_conversations = stage.open_conversations().await?;
-    Ok(Report::new(outcome, handlers, leaked_conversations, seconds))
+    Ok(DemoReport::new(outcome, handlers, leaked_conversations, seconds))
 }

@@ -28,7 +28,7 @@ pub(super) struct Handlers {
 }
 
 /// Everything that the demo prints.
-pub(super) struct Report {
+pub(super) struct DemoReport {
     counts: Counts,
     handlers: Handlers,
     numbers: Numbers,
@@ -53,7 +53,7 @@ struct Numbers {
     seconds: f64,
 }
 
-impl Report {
+impl DemoReport {
     pub(super) fn new(outcome: Outcome, handlers: Handlers, leaked_conversations: u64, seconds: f64) -> Self {
         let Outcome { mut counts, received, lost, skipped } = outcome;
         counts.only_from(&handlers.runs.iter().map(|run| run.pid).collect());
@@ -86,7 +86,7 @@ impl Report {
     }
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for DemoReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let it = &self.numbers;
         let bytes = indicatif::HumanBytes(self.counts.bytes);

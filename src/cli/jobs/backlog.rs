@@ -1,6 +1,6 @@
 //! The messages that a cancellation cannot reach in the table of jobs, because they are still in their queue.
 
-use super::Report;
+use super::ChangeReport;
 use crate::admin::jobs::Backlog;
 use crate::cli::exit::CliError;
 use crate::client::inspect::snapshot::Jobs;
@@ -38,7 +38,7 @@ pub(super) async fn preview(
     broker: &Broker,
     jobs: &Jobs,
     containing: Option<&str>,
-    report: &mut Report,
+    report: &mut ChangeReport,
 ) -> Result<(), Error> {
     let Backlog { messages, matches, .. } = broker.admin().backlog(&jobs.queue, containing, i64::MAX).await?;
     if matches > 0 {
@@ -59,7 +59,7 @@ pub(super) async fn reach(
     broker: &Broker,
     jobs: &Jobs,
     containing: Option<&str>,
-    report: &mut Report,
+    report: &mut ChangeReport,
 ) -> Result<(), Error> {
     let queue = &jobs.queue;
     let backlog = broker.admin().backlog(queue, containing, i64::MAX).await?;

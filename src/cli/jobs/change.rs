@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Report;
+use super::ChangeReport;
 use crate::admin::Place;
 use crate::admin::jobs::{JOB_BATCH, JobChange, JobId, JobOutcome, JobTable};
 use crate::admin::repairs::RowChange;
@@ -113,8 +113,8 @@ impl<'a> Changing<'a> {
     }
 
     /// Ends the change. `queues` are those of its jobs.
-    pub(in crate::cli) async fn finish(&self, queues: &BTreeSet<String>) -> Result<Report, CliError> {
-        let mut report = Report::of(self.summary() + ".");
+    pub(in crate::cli) async fn finish(&self, queues: &BTreeSet<String>) -> Result<ChangeReport, CliError> {
+        let mut report = ChangeReport::of(self.summary() + ".");
         for (outcome, text) in [
             (JobOutcome::Stopped, STOPPED),
             (JobOutcome::Running, "Skipped because already running: #."),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Report;
+use super::ChangeReport;
 use super::backlog::is_for_jobs;
 use super::change::Changing;
 use crate::admin::Place;
@@ -43,7 +43,7 @@ impl Incoming<'_> {
     pub(super) async fn cancel(
         &self,
         changing: &mut Changing<'_>,
-        report: &mut Report,
+        report: &mut ChangeReport,
     ) -> Result<(), CliError> {
         if !self.can_list(report).await? {
             return Ok(());
@@ -75,7 +75,7 @@ impl Incoming<'_> {
         &self,
         ids: &[JobId],
         changing: &mut Changing<'_>,
-        report: &mut Report,
+        report: &mut ChangeReport,
     ) -> Result<Vec<JobId>, CliError> {
         let mut cancelled = Vec::new();
         if self.can_list(report).await? {
@@ -91,7 +91,7 @@ impl Incoming<'_> {
     }
 
     /// Prints the first ones that `cancel` would cancel.
-    pub(super) async fn preview(&self, report: &mut Report) -> Result<(), CliError> {
+    pub(super) async fn preview(&self, report: &mut ChangeReport) -> Result<(), CliError> {
         if !self.can_list(report).await? {
             return Ok(());
         }
@@ -111,7 +111,7 @@ impl Incoming<'_> {
     }
 
     /// Counts them and the matches in the queue, without recurring schedules.
-    pub(super) async fn count_with_backlog(&self, report: &mut Report) -> Result<u64, CliError> {
+    pub(super) async fn count_with_backlog(&self, report: &mut ChangeReport) -> Result<u64, CliError> {
         let admin = self.broker.admin();
         let queue = &self.jobs.queue;
         let mut count = 0;
@@ -125,7 +125,7 @@ impl Incoming<'_> {
     }
 
     /// Whether the procedure can be used. If not, the report gets a failure unless nothing matches.
-    async fn can_list(&self, report: &mut Report) -> Result<bool, Error> {
+    async fn can_list(&self, report: &mut ChangeReport) -> Result<bool, Error> {
         let admin = self.broker.admin();
         let queue = &self.jobs.queue;
         let procedure =
@@ -148,7 +148,7 @@ impl Incoming<'_> {
     }
 
     /// The delayed messages of a queue that is not for jobs are reported, and left out.
-    async fn read(&self, report: &mut Report) -> Result<Matches, Error> {
+    async fn read(&self, report: &mut ChangeReport) -> Result<Matches, Error> {
         let mut matches = Matches::default();
         for message in self.broker.admin().incoming(&self.jobs.queue, self.containing, u32::MAX, 0).await? {
             if message.cancel_key.is_some() {
@@ -167,7 +167,7 @@ impl Incoming<'_> {
         Ok(matches)
     }
 
-    fn report_kept(&self, matches: &Matches, report: &mut Report) {
+    fn report_kept(&self, matches: &Matches, report: &mut ChangeReport) {
         for name in &matches.recurring {
             report.notes.push(format!(
                 "The recurring schedule \"{name}\" matches and is kept, so it will send further jobs to {}. Its sender \

@@ -101,14 +101,14 @@ pub(super) struct SetArguments {
 
 /// What a change has done, in sentences.
 #[derive(Debug, Default)]
-pub(super) struct Report {
+pub(super) struct ChangeReport {
     pub(super) summary: String,
     pub(super) notes: Vec<String>,
     /// What the change was asked for and has not achieved.
     pub(super) failures: Vec<CliError>,
 }
 
-impl Report {
+impl ChangeReport {
     fn of(summary: String) -> Self {
         Self { summary, ..Self::default() }
     }

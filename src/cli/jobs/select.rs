@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::change::Changing;
 use super::incoming::Incoming;
-use super::{Report, backlog, dead, list, unlisted};
+use super::{ChangeReport, backlog, dead, list, unlisted};
 use crate::admin::jobs::{BodyPart, JOB_BATCH, JobChange, JobId, JobOutcome, JobState, JobTable};
 use crate::admin::{Place, Selector};
 use crate::cli::environment::Environment;
@@ -59,7 +59,7 @@ pub(super) async fn run(
         change,
         changing: Changing::new(&broker, change),
         queues: BTreeSet::new(),
-        report: Report::default(),
+        report: ChangeReport::default(),
     };
 
     if !arguments.ids.is_empty() {
@@ -104,12 +104,12 @@ struct Selected<'a> {
     /// The queues of the changed rows.
     queues: BTreeSet<String>,
     /// What was left or not checked.
-    report: Report,
+    report: ChangeReport,
 }
 
 impl Selected<'_> {
     /// Changes the named jobs. One that is missing is a failure, and does not stop the others.
-    async fn by_ids(mut self, ids: &[JobId], denied: Vec<Error>) -> Result<Report, CliError> {
+    async fn by_ids(mut self, ids: &[JobId], denied: Vec<Error>) -> Result<ChangeReport, CliError> {
         let mut found = Vec::new();
         if ids.iter().any(JobId::is_delayed) {
             for jobs in self.queues_to_check().await? {
@@ -173,7 +173,7 @@ impl Selected<'_> {
     }
 
     /// Visits the places in the order in which a message passes them, so that none slips through by moving on.
-    async fn by_filter(mut self) -> Result<Report, CliError> {
+    async fn by_filter(mut self) -> Result<ChangeReport, CliError> {
         self.visit_queues(Pass::Change).await?;
         for (table, selector) in self.parts().await? {
             self.change_rows(table, &selector).await?;
@@ -382,7 +382,7 @@ impl Selected<'_> {
         }
     }
 
-    async fn finish(self) -> Result<Report, CliError> {
+    async fn finish(self) -> Result<ChangeReport, CliError> {
         let mut report = self.changing.finish(&self.queues).await?;
         report.notes.extend(self.report.notes);
         report.failures.extend(self.report.failures);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Report;
+use super::ChangeReport;
 use crate::activator::config::{parse_duration, write_duration};
 use crate::admin::jobs::JobSettings;
 use crate::cli::exit::CliError;
@@ -78,7 +78,7 @@ pub(in crate::cli) async fn apply(
     broker: &Broker,
     queue: &QueueName,
     change: &JobSettings,
-) -> Result<Report, CliError> {
+) -> Result<ChangeReport, CliError> {
     broker.admin().check_job_settings().await?;
     let queue = broker.admin().queue_access(queue).await?;
     let is_change = *change != JobSettings::default();
@@ -95,7 +95,7 @@ pub(in crate::cli) async fn apply(
         Some(true) => watch_pause(broker, name).await.map_err(|error| {
             error.after(format_args!("{name} is paused, but it is not known whether jobs still start"))
         })?,
-        _ => Report::of(format!("Resumed {name}.")),
+        _ => ChangeReport::of(format!("Resumed {name}.")),
     };
 
     let all = broker.admin().job_queues().await?;
@@ -121,7 +121,7 @@ pub(in crate::cli) async fn apply(
 }
 
 /// Waits until every replica must have noticed a pause, and checks that no job starts.
-async fn watch_pause(broker: &Broker, name: &str) -> Result<Report, CliError> {
+async fn watch_pause(broker: &Broker, name: &str) -> Result<ChangeReport, CliError> {
     tokio::time::sleep(LAST_TAKE).await;
     let earlier = broker.admin().job_activity(name).await?;
     tokio::time::sleep(WATCHED).await;
@@ -133,10 +133,13 @@ async fn watch_pause(broker: &Broker, name: &str) -> Result<Report, CliError> {
              runs RECEIVE itself, an outdated ssbroker, or one that may not read ssbroker.job_queues; stop that \
              consumer"
         ));
-        return Ok(Report { failures: vec![failure], ..Report::of(format!("Stored the pause of {name}.")) });
+        return Ok(ChangeReport {
+            failures: vec![failure],
+            ..ChangeReport::of(format!("Stored the pause of {name}."))
+        });
     }
 
-    let mut report = Report::of(format!(
+    let mut report = ChangeReport::of(format!(
         "Paused {name}. The check took {} seconds, and saw no job start.",
         (LAST_TAKE + WATCHED).as_secs()
     ));

@@ -12,7 +12,7 @@ use super::problem::{MISSING_PERMISSION, Outcome, Problem};
 use super::pump_errors::PumpErrors;
 use super::questions::{self, Question};
 use super::refusal::Refusal;
-use super::report::Report;
+use super::report::VerifyReport;
 use super::sentinel::Sentinel;
 use crate::cli::exit::CliError;
 use crate::cli::terminal;
@@ -38,7 +38,7 @@ impl Progress<'_> {
         }
     }
 
-    fn save(&self, report: &Report) {
+    fn save(&self, report: &VerifyReport) {
         // A pipe cannot be rewritten, so it gets only the finished report.
         if let Some(path) = self.file.filter(|path| path.is_file() || !path.exists()) {
             // The run goes on. If the finished report cannot be written either, that is an error.
@@ -46,7 +46,7 @@ impl Progress<'_> {
         }
     }
 
-    fn advance(&self, report: &Report, lines: Vec<String>) {
+    fn advance(&self, report: &VerifyReport, lines: Vec<String>) {
         self.save(report);
         self.show(lines);
         self.bar.inc(1);
@@ -58,8 +58,8 @@ pub(super) async fn examine(
     checks: &[Check],
     questions: &[Question],
     progress: &Progress<'_>,
-) -> Result<Report, CliError> {
-    let report = Report::new(databases.server().await?, &checks::all(), &questions::all());
+) -> Result<VerifyReport, CliError> {
+    let report = VerifyReport::new(databases.server().await?, &checks::all(), &questions::all());
     progress.save(&report);
     progress.show([report.heading()]);
     if !questions.is_empty() {
@@ -79,12 +79,12 @@ struct Examination<'a> {
     databases: &'a mut Databases,
     sentinel: &'a Sentinel,
     progress: &'a Progress<'a>,
-    report: Report,
+    report: VerifyReport,
     pump_errors: PumpErrors,
 }
 
 impl Examination<'_> {
-    async fn run(mut self, checks: &[Check], questions: &[Question]) -> Result<Report, CliError> {
+    async fn run(mut self, checks: &[Check], questions: &[Question]) -> Result<VerifyReport, CliError> {
         for check in checks {
             let (outcome, errors) = self.run_step(check.setup, check.run).await?;
             let lines = self.report.add_check(check, outcome, errors);

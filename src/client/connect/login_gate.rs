@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::broadcast;
 
-use super::login_pace::{Failure, LoginPace, STABLE_AFTER, Turn};
+use super::login_pace::{Failure, LoginPace, LoginPermit, STABLE_AFTER};
 use super::options::{BrokerOptions, Login, TokenSource};
 use super::session::{RequestCounter, Session};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -36,7 +36,7 @@ pub(crate) struct LoginGate {
 #[derive(Clone, Debug)]
 pub(super) struct Admitted {
     gate: Arc<LoginGate>,
-    turn: Turn,
+    turn: LoginPermit,
     at: Instant,
 }
 
@@ -88,7 +88,7 @@ impl LoginGate {
         self.pace().is_read_only
     }
 
-    async fn wait_for_turn(&self, purpose: Purpose) -> Result<Turn> {
+    async fn wait_for_turn(&self, purpose: Purpose) -> Result<LoginPermit> {
         let mut changes = self.changes.subscribe();
         loop {
             let next = match self.pace().take_turn(Instant::now()) {
@@ -102,7 +102,7 @@ impl LoginGate {
         }
     }
 
-    fn note_failure(&self, turn: Turn, failure: Failure, error: Option<Error>) {
+    fn note_failure(&self, turn: LoginPermit, failure: Failure, error: Option<Error>) {
         if self.pace().failed(turn, failure, random_fraction(), Instant::now()) {
             let _ = self.changes.send(error);
         }
@@ -124,7 +124,11 @@ impl Admitted {
 }
 
 /// Returns the session, and whether its database is known to be read-only.
-async fn log_in(options: &BrokerOptions, requests: RequestCounter, turn: Turn) -> Result<(Session, bool)> {
+async fn log_in(
+    options: &BrokerOptions,
+    requests: RequestCounter,
+    turn: LoginPermit,
+) -> Result<(Session, bool)> {
     let mut session = Session::connect(options, requests).await?;
     if !turn.checks_database {
         return Ok((session, false));

@@ -37,7 +37,7 @@ enum State {
 
 /// The permission for one login.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Turn {
+pub(super) struct LoginPermit {
     round: u64,
     /// Whether the connection has to ask if the database is read-only, which a login does not show.
     pub(super) checks_database: bool,
@@ -56,7 +56,7 @@ pub(super) struct LoginPace {
 
 impl LoginPace {
     /// Returns a turn, or else the time at which to ask again.
-    pub(super) fn take_turn(&mut self, now: Instant) -> Result<Turn, Instant> {
+    pub(super) fn take_turn(&mut self, now: Instant) -> Result<LoginPermit, Instant> {
         // A time beyond the longest pause comes from another runtime, whose clock is paused.
         if let State::Probing(at) | State::Recovered(at) = self.state
             && now < at
@@ -71,10 +71,10 @@ impl LoginPace {
             self.state = State::Probing(now + PAUSES.cap());
         }
         let checks_database = is_probe && matches!(self.last_failure, Some((Failure::NotPrimary, _)));
-        Ok(Turn { round: self.round, checks_database })
+        Ok(LoginPermit { round: self.round, checks_database })
     }
 
-    pub(super) fn logged_in(&mut self, turn: Turn, is_read_only: bool, now: Instant) {
+    pub(super) fn logged_in(&mut self, turn: LoginPermit, is_read_only: bool, now: Instant) {
         let (State::Probing(_), Some((failure, failed_at))) = (self.state, self.last_failure) else {
             self.is_read_only = false;
             return;
@@ -92,7 +92,7 @@ impl LoginPace {
     }
 
     /// Records a failure, and returns whether it is the first of its round. `jitter` is a random number from 0 to 1.
-    pub(super) fn failed(&mut self, turn: Turn, failure: Failure, jitter: f64, now: Instant) -> bool {
+    pub(super) fn failed(&mut self, turn: LoginPermit, failure: Failure, jitter: f64, now: Instant) -> bool {
         if turn.round != self.round {
             return false;
         }

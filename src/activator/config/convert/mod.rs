@@ -9,7 +9,7 @@ mod to_xml;
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use to_toml::quoted as toml_string;
 
-use super::fault::{Fault, LoadError, Report};
+use super::fault::{Fault, FaultReport, LoadError};
 use super::model::Config;
 use super::raw::{Format, RawConfig};
 use super::reading::Reading;
@@ -50,7 +50,7 @@ pub fn convert(
     reading: Reading,
     target: Option<Target>,
 ) -> Result<Converted, LoadError> {
-    let mut report = Report::new(path);
+    let mut report = FaultReport::new(path);
     let mut raw = read_raw(path, bytes, reading.with_ancestor(), &mut report)?;
     let folder = Path::new("/");
     let judged = raw.clone().and_then(|raw| validate::validate(raw, folder, None, &mut report));
@@ -72,14 +72,14 @@ pub fn convert(
     Err(faults)
 }
 
-fn write(raw: &RawConfig, config: &Config, target: Target, report: &mut Report) -> String {
+fn write(raw: &RawConfig, config: &Config, target: Target, report: &mut FaultReport) -> String {
     match target {
         Target::Toml => to_toml::write(raw, report),
         Target::EaService => to_xml::write(raw, config, report),
     }
 }
 
-fn report_comments(raw: &RawConfig, report: &mut Report) {
+fn report_comments(raw: &RawConfig, report: &mut FaultReport) {
     if raw.has_comments {
         report.warn(1, "comments are left out");
     }

@@ -1,6 +1,6 @@
 //! Writes `activator.toml`.
 
-use super::super::fault::Report;
+use super::super::fault::FaultReport;
 use super::super::model::{DeadLetter, LogFormat, LogLevel, LogRotation};
 use super::super::quantity::{write_duration, write_rate, write_size};
 use super::super::raw::{
@@ -12,7 +12,7 @@ use std::fmt::Write;
 use toml_writer::{ToTomlValue, TomlStringBuilder};
 
 /// Returns the TOML text that is equivalent to `raw`.
-pub(super) fn write(raw: &RawConfig, report: &mut Report) -> String {
+pub(super) fn write(raw: &RawConfig, report: &mut FaultReport) -> String {
     let mut blocks = Vec::new();
     blocks.extend(section("[log]", log(&raw.log)));
     blocks.extend(section("[state]", raw.state_dir.iter().map(|dir| ("dir", quoted(&dir.value))).collect()));

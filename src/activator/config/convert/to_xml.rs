@@ -1,6 +1,6 @@
 //! Writes `EAService.config`, valid against its schema, and reports the settings that it cannot express.
 
-use super::super::fault::Report;
+use super::super::fault::FaultReport;
 use super::super::model::{
     Application, BackoffSettings, Config, Hang, Kind, Limits, LogLevel, LogSettings, Scale, StateSettings,
 };
@@ -15,7 +15,7 @@ const MOST_MIN: u32 = 16;
 const FIRST_ID: u32 = 100;
 
 /// Returns XML text that expresses as much of `raw` as possible. `config` is the validated form of `raw`.
-pub(super) fn write(raw: &RawConfig, config: &Config, report: &mut Report) -> String {
+pub(super) fn write(raw: &RawConfig, config: &Config, report: &mut FaultReport) -> String {
     let mut xml = Xml { text: String::new(), report };
     xml.line(0, "<?xml version=\"1.0\" encoding=\"utf-8\"?>");
     xml.several_services(raw);
@@ -40,7 +40,7 @@ pub(super) fn write(raw: &RawConfig, config: &Config, report: &mut Report) -> St
 
 struct Xml<'a> {
     text: String,
-    report: &'a mut Report,
+    report: &'a mut FaultReport,
 }
 
 impl Xml<'_> {

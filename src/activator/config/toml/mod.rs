@@ -6,7 +6,7 @@ mod process;
 pub(crate) mod quoting;
 mod table;
 
-use super::fault::Report;
+use super::fault::FaultReport;
 use super::model::{LogFormat, LogLevel, LogRotation};
 use super::quantity::parse_duration;
 use super::raw::{
@@ -24,7 +24,7 @@ use toml_parser::lexer::TokenKind;
 const LONGEST_RECOVERED: usize = 64 << 10;
 
 /// Reads a whole file. Returns `None` if it is not valid TOML; the errors are then in the report.
-pub(crate) fn read(text: &str, report: &mut Report) -> Option<RawConfig> {
+pub(crate) fn read(text: &str, report: &mut FaultReport) -> Option<RawConfig> {
     let lines = LineIndex::new(text);
     let (document, errors) = match DeTable::parse(text) {
         Ok(document) => (Some(document), Vec::new()),
@@ -78,7 +78,7 @@ fn one_line(message: &str) -> String {
     message.lines().collect::<Vec<_>>().join("; ")
 }
 
-fn config(root: &mut Table<'_>, report: &mut Report) -> RawConfig {
+fn config(root: &mut Table<'_>, report: &mut FaultReport) -> RawConfig {
     if root.boolean(report, "lenient").is_some_and(|lenient| lenient.value) {
         report.be_lenient();
     }
@@ -126,7 +126,7 @@ fn config(root: &mut Table<'_>, report: &mut Report) -> RawConfig {
     }
 }
 
-fn pair(table: &mut Table<'_>, report: &mut Report) -> RawPair {
+fn pair(table: &mut Table<'_>, report: &mut FaultReport) -> RawPair {
     let pair = RawPair {
         lease: table.string(report, "lease"),
         takeover: table.parsed(report, "takeover", parse_duration),
@@ -135,7 +135,7 @@ fn pair(table: &mut Table<'_>, report: &mut Report) -> RawPair {
     pair
 }
 
-fn alerts(table: &mut Table<'_>, report: &mut Report) -> RawAlerts {
+fn alerts(table: &mut Table<'_>, report: &mut FaultReport) -> RawAlerts {
     let alerts = RawAlerts {
         command: table.strings(report, "command"),
         url: table.string(report, "url"),
@@ -145,7 +145,7 @@ fn alerts(table: &mut Table<'_>, report: &mut Report) -> RawAlerts {
     alerts
 }
 
-fn log(table: &mut Table<'_>, report: &mut Report) -> RawLog {
+fn log(table: &mut Table<'_>, report: &mut FaultReport) -> RawLog {
     let levels = [
         ("error", LogLevel::Error),
         ("warn", LogLevel::Warn),
@@ -167,7 +167,7 @@ fn log(table: &mut Table<'_>, report: &mut Report) -> RawLog {
     log
 }
 
-fn notification(table: &mut Table<'_>, report: &mut Report) -> RawNotification {
+fn notification(table: &mut Table<'_>, report: &mut FaultReport) -> RawNotification {
     let notification = RawNotification {
         name: table.required(report, "name", Table::string),
         description: None,
@@ -179,7 +179,7 @@ fn notification(table: &mut Table<'_>, report: &mut Report) -> RawNotification {
     notification
 }
 
-fn application(table: &mut Table<'_>, report: &mut Report) -> RawApplication {
+fn application(table: &mut Table<'_>, report: &mut FaultReport) -> RawApplication {
     let [server, database, schema, queue] = match table.required(report, "on", Table::table) {
         Some(mut on) => queue_address(&mut on, report),
         None => [None, None, None, None],
@@ -221,7 +221,7 @@ fn application(table: &mut Table<'_>, report: &mut Report) -> RawApplication {
 fn legacy_line(
     app: &mut Table<'_>,
     arguments: &[Located<String>],
-    report: &mut Report,
+    report: &mut FaultReport,
 ) -> Option<Located<String>> {
     if !app.has_table("legacy") {
         let line = app.boolean(report, "legacy").filter(|legacy| legacy.value)?.line;
@@ -233,7 +233,7 @@ fn legacy_line(
     line
 }
 
-fn reenable(table: &mut Table<'_>, report: &mut Report) -> Located<RawReenable> {
+fn reenable(table: &mut Table<'_>, report: &mut FaultReport) -> Located<RawReenable> {
     let reenable = RawReenable {
         after: table.parsed(report, "after", parse_duration),
         at_most: table.number(report, "at_most", 1, 1000),
@@ -246,7 +246,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
         .map_err(|_| format!("'{text}' is not an address and a port, as in 127.0.0.1:9464 or [::]:9464"))
 }
 
-fn queue_address(on: &mut Table<'_>, report: &mut Report) -> [Option<Located<String>>; 4] {
+fn queue_address(on: &mut Table<'_>, report: &mut FaultReport) -> [Option<Located<String>>; 4] {
     let address = [
         on.string(report, "server"),
         on.string(report, "database"),

@@ -1,6 +1,6 @@
 //! The keys of `[[app]]` that configure its processes.
 
-use super::super::fault::Report;
+use super::super::fault::FaultReport;
 use super::super::model::{BodyEncoding, DeadLetter, HttpFormat, Scale};
 use super::super::quantity::{parse_account, parse_duration, parse_rate, parse_size, parse_umask};
 use super::super::raw::{Located, RawBackoff, RawFeed, RawHang, RawHttp, RawKind, RawLimits, RawProcess};
@@ -9,7 +9,7 @@ use crate::client::MessageTypeName;
 use crate::client::engine::EndFirst;
 
 /// Reads the process keys from `app`.
-pub(super) fn read(app: &mut Table<'_>, report: &mut Report) -> RawProcess {
+pub(super) fn read(app: &mut Table<'_>, report: &mut FaultReport) -> RawProcess {
     let kinds = [
         ("launch", RawKind::Launch),
         ("resident", RawKind::Resident),
@@ -34,11 +34,11 @@ pub(super) fn read(app: &mut Table<'_>, report: &mut Report) -> RawProcess {
     }
 }
 
-fn hang(table: &mut Table<'_>, report: &mut Report) -> RawHang {
+fn hang(table: &mut Table<'_>, report: &mut FaultReport) -> RawHang {
     RawHang { after: table.parsed(report, "after", parse_duration), end: table.boolean(report, "end") }
 }
 
-fn backoff(table: &mut Table<'_>, report: &mut Report) -> RawBackoff {
+fn backoff(table: &mut Table<'_>, report: &mut FaultReport) -> RawBackoff {
     RawBackoff {
         first: table.parsed(report, "first", parse_duration),
         max: table.parsed(report, "max", parse_duration),
@@ -47,7 +47,7 @@ fn backoff(table: &mut Table<'_>, report: &mut Report) -> RawBackoff {
     }
 }
 
-fn limits(table: &mut Table<'_>, report: &mut Report) -> RawLimits {
+fn limits(table: &mut Table<'_>, report: &mut FaultReport) -> RawLimits {
     RawLimits {
         memory: table.parsed(report, "memory", parse_size),
         cpu: table.parsed(report, "cpu", parse_duration),
@@ -55,7 +55,7 @@ fn limits(table: &mut Table<'_>, report: &mut Report) -> RawLimits {
     }
 }
 
-fn feed(table: &mut Table<'_>, report: &mut Report) -> Located<RawFeed> {
+fn feed(table: &mut Table<'_>, report: &mut FaultReport) -> Located<RawFeed> {
     let feed = RawFeed {
         system: table.boolean(report, "system"),
         file_above: table.parsed(report, "file_above", parse_size),
@@ -66,7 +66,7 @@ fn feed(table: &mut Table<'_>, report: &mut Report) -> Located<RawFeed> {
     Located { value: feed, line: table.line() }
 }
 
-fn http(table: &mut Table<'_>, report: &mut Report) -> Located<RawHttp> {
+fn http(table: &mut Table<'_>, report: &mut FaultReport) -> Located<RawHttp> {
     let http = RawHttp {
         url: table.required(report, "url", Table::string),
         secrets: table.one_or_more_strings(report, "secret"),
@@ -83,7 +83,7 @@ fn http(table: &mut Table<'_>, report: &mut Report) -> Located<RawHttp> {
 }
 
 /// The keys that `[app.feed]` and `[app.http]` share.
-fn delivery(table: &mut Table<'_>, report: &mut Report) -> RawFeed {
+fn delivery(table: &mut Table<'_>, report: &mut FaultReport) -> RawFeed {
     let dead_letters = [("table", DeadLetter::Table), ("end", DeadLetter::EndConversation)];
     RawFeed {
         batch: table.number(report, "batch", 1, 1000),
@@ -99,7 +99,7 @@ fn delivery(table: &mut Table<'_>, report: &mut Report) -> RawFeed {
 }
 
 /// `end = "each"` or `end = { on = "TYPE" }`.
-fn end(table: &mut Table<'_>, report: &mut Report) -> Option<EndFirst> {
+fn end(table: &mut Table<'_>, report: &mut FaultReport) -> Option<EndFirst> {
     if !table.has_table("end") {
         let parse = |word: &str| match word {
             "each" => Ok(EndFirst::Each),

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use super::super::fault::Report;
+use super::super::fault::FaultReport;
 use super::super::raw::Located;
 use crate::activator::text::LineIndex;
 use crate::activator::text::nearest::nearest;
@@ -51,9 +51,9 @@ impl<'t> Table<'t> {
     /// Reads `key` with `read`, and reports an error if it is missing.
     pub(super) fn required<T>(
         &mut self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &'static str,
-        read: fn(&mut Self, &mut Report, &'static str) -> Option<T>,
+        read: fn(&mut Self, &mut FaultReport, &'static str) -> Option<T>,
     ) -> Option<T> {
         if !self.content.contains_key(key) {
             report.fault(self.line, format!("{} lacks '{key}'", self.name));
@@ -62,7 +62,7 @@ impl<'t> Table<'t> {
     }
 
     /// A string.
-    pub(super) fn string(&mut self, report: &mut Report, key: &'static str) -> Option<Located<String>> {
+    pub(super) fn string(&mut self, report: &mut FaultReport, key: &'static str) -> Option<Located<String>> {
         let value = self.take(key)?;
         match value.get_ref() {
             DeValue::String(text) => Some(self.located(value, text.clone().into_owned())),
@@ -71,7 +71,7 @@ impl<'t> Table<'t> {
     }
 
     /// `true` or `false`.
-    pub(super) fn boolean(&mut self, report: &mut Report, key: &'static str) -> Option<Located<bool>> {
+    pub(super) fn boolean(&mut self, report: &mut FaultReport, key: &'static str) -> Option<Located<bool>> {
         let value = self.take(key)?;
         match value.get_ref() {
             DeValue::Boolean(boolean) => Some(self.located(value, *boolean)),
@@ -82,7 +82,7 @@ impl<'t> Table<'t> {
     /// A whole number within `low..=high`.
     pub(super) fn number(
         &mut self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &'static str,
         low: u32,
         high: u32,
@@ -94,7 +94,7 @@ impl<'t> Table<'t> {
     /// An array of at least one whole number within `low..=high`. Empty if the key is absent.
     pub(super) fn numbers(
         &mut self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &'static str,
         low: u32,
         high: u32,
@@ -112,7 +112,7 @@ impl<'t> Table<'t> {
 
     fn number_in(
         &self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &str,
         value: &Spanned<DeValue<'_>>,
         low: u32,
@@ -134,7 +134,7 @@ impl<'t> Table<'t> {
     /// A string that is converted with `parse`, such as a duration.
     pub(super) fn parsed<T>(
         &mut self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &'static str,
         parse: fn(&str) -> Result<T, String>,
     ) -> Option<Located<T>> {
@@ -151,7 +151,7 @@ impl<'t> Table<'t> {
     /// One of several words.
     pub(super) fn choice<T: Copy>(
         &mut self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &'static str,
         words: &[(&'static str, T)],
     ) -> Option<Located<T>> {
@@ -166,7 +166,7 @@ impl<'t> Table<'t> {
     }
 
     /// An array of strings. Empty if the key is absent.
-    pub(super) fn strings(&mut self, report: &mut Report, key: &'static str) -> Vec<Located<String>> {
+    pub(super) fn strings(&mut self, report: &mut FaultReport, key: &'static str) -> Vec<Located<String>> {
         let Some(value) = self.take(key) else { return Vec::new() };
         let DeValue::Array(array) = value.get_ref() else {
             self.wrong_type::<()>(report, key, "an array of strings", value.get_ref());
@@ -188,7 +188,7 @@ impl<'t> Table<'t> {
     /// A string, or an array of at least one string. Empty if the key is absent.
     pub(super) fn one_or_more_strings(
         &mut self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &'static str,
     ) -> Vec<Located<String>> {
         match self.content.get(key).map(Spanned::get_ref) {
@@ -205,7 +205,7 @@ impl<'t> Table<'t> {
     /// A table with arbitrary keys and string values. Empty if the key is absent.
     pub(super) fn variables(
         &mut self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &'static str,
     ) -> Vec<(Located<String>, Located<String>)> {
         let Some(inner) = self.table(report, key) else { return Vec::new() };
@@ -234,7 +234,7 @@ impl<'t> Table<'t> {
     }
 
     /// A table inside this one.
-    pub(super) fn table(&mut self, report: &mut Report, key: &'static str) -> Option<Table<'t>> {
+    pub(super) fn table(&mut self, report: &mut FaultReport, key: &'static str) -> Option<Table<'t>> {
         let line = self.line_of(key);
         let value = self.take(key)?;
         match value.get_ref() {
@@ -246,14 +246,14 @@ impl<'t> Table<'t> {
     /// Reads a table inside this one with `read`, and reports its unknown keys.
     pub(super) fn nested<T>(
         &mut self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &'static str,
-        read: fn(&mut Table<'_>, &mut Report) -> T,
+        read: fn(&mut Table<'_>, &mut FaultReport) -> T,
     ) -> Option<T> {
         // Reading an empty table shows which keys it takes, so that `finish` can say where a misplaced key belongs.
         let no_keys = DeTable::new();
         let mut empty = Table::root(&no_keys, self.lines);
-        read(&mut empty, &mut Report::new(Path::new("")));
+        read(&mut empty, &mut FaultReport::new(Path::new("")));
         self.nested_keys.extend(empty.known.into_iter().map(|known| (known, key)));
 
         let mut table = self.table(report, key)?;
@@ -263,7 +263,7 @@ impl<'t> Table<'t> {
     }
 
     /// The tables of an array such as `[[app]]`. Empty if the key is absent.
-    pub(super) fn tables(&mut self, report: &mut Report, key: &'static str) -> Vec<Table<'t>> {
+    pub(super) fn tables(&mut self, report: &mut FaultReport, key: &'static str) -> Vec<Table<'t>> {
         let Some(value) = self.take(key) else { return Vec::new() };
         let DeValue::Array(array) = value.get_ref() else {
             let message = format!("'{key}' must be written as [[{key}]], once for each");
@@ -282,7 +282,7 @@ impl<'t> Table<'t> {
     }
 
     /// Reports every key that was not consumed.
-    pub(super) fn finish(&self, report: &mut Report) {
+    pub(super) fn finish(&self, report: &mut FaultReport) {
         for key in self.content.keys() {
             let name = key.get_ref().as_ref();
             if !self.known.contains(&name) {
@@ -318,13 +318,13 @@ impl<'t> Table<'t> {
         Table { content, lines: self.lines, name, line, known: Vec::new(), nested_keys: Vec::new() }
     }
 
-    fn reject_empty_array(&self, report: &mut Report, key: &str) {
+    fn reject_empty_array(&self, report: &mut FaultReport, key: &str) {
         report.fault(self.line_of(key), format!("'{key}' is an empty array; fill it or remove it"));
     }
 
     fn wrong_type<T>(
         &self,
-        report: &mut Report,
+        report: &mut FaultReport,
         key: &str,
         expected: &str,
         found: &DeValue<'_>,

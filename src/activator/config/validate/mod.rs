@@ -13,7 +13,7 @@ mod process;
 pub(super) use database::UNKNOWN_DATABASE;
 
 use super::certificate;
-use super::fault::Report;
+use super::fault::FaultReport;
 use super::model::{
     Application, Config, Environment, HistorySettings, LogSettings, MetricsSettings, NotificationService,
     PairSettings, StateSettings,
@@ -43,7 +43,7 @@ pub(super) fn validate(
     mut raw: RawConfig,
     folder: &Path,
     resolver: Option<&dyn Resolver>,
-    report: &mut Report,
+    report: &mut FaultReport,
 ) -> Option<Config> {
     unique::notifications(raw.format, &raw.notifications, report);
     let mut judge = Judge {
@@ -103,7 +103,7 @@ struct Judge<'a> {
     /// Whether references resolve to placeholders.
     is_converting: bool,
     format: Format,
-    report: &'a mut Report,
+    report: &'a mut FaultReport,
 }
 
 /// Resolves every secret to a placeholder, so that only the placement of references is validated.

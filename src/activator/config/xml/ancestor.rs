@@ -3,7 +3,7 @@
 //! Its root has no namespace; `Setup` names one notification service, and each `ConfigurationRecord` is an
 //! application. Settings that ssbroker does not support are reported.
 
-use super::super::fault::Report;
+use super::super::fault::FaultReport;
 use super::super::raw::{
     Format, Located, RawAlerts, RawApplication, RawConfig, RawLog, RawNotification, RawPair, RawProcess,
 };
@@ -36,7 +36,7 @@ pub(super) fn is_root(root: &Element) -> bool {
 }
 
 /// Reads a whole file.
-pub(super) fn read(root: &Element, report: &mut Report) -> RawConfig {
+pub(super) fn read(root: &Element, report: &mut FaultReport) -> RawConfig {
     let mut notifications = Vec::new();
     let mut applications = Vec::new();
     let mut names = HashMap::new();
@@ -68,7 +68,7 @@ pub(super) fn read(root: &Element, report: &mut Report) -> RawConfig {
     }
 }
 
-fn setup(element: &Element, log: &mut RawLog, report: &mut Report) -> RawNotification {
+fn setup(element: &Element, log: &mut RawLog, report: &mut FaultReport) -> RawNotification {
     let [server, database, name, trace] = texts(element, SETUP, report);
     let trace = trace.and_then(|trace| boolean(report, "EnableDebugTrace", &trace));
     if trace.is_some_and(|trace| trace.value) {
@@ -87,7 +87,7 @@ fn setup(element: &Element, log: &mut RawLog, report: &mut Report) -> RawNotific
     RawNotification { description: None, name, id: None, connection, enabled }
 }
 
-fn record(element: &Element, names: &mut HashMap<String, u32>, report: &mut Report) -> RawApplication {
+fn record(element: &Element, names: &mut HashMap<String, u32>, report: &mut FaultReport) -> RawApplication {
     let [command, server, database, schema, queue, line, min, max, _, out, input, err] =
         texts(element, RECORD, report);
 
@@ -133,7 +133,7 @@ fn record(element: &Element, names: &mut HashMap<String, u32>, report: &mut Repo
 }
 
 /// A record is disabled unless its `Enabled` attribute says otherwise.
-fn enabled(element: &Element, report: &mut Report) -> Option<Located<bool>> {
+fn enabled(element: &Element, report: &mut FaultReport) -> Option<Located<bool>> {
     let mut enabled = Some(Located { value: false, line: element.line });
     for attribute in &element.attributes {
         if attribute.name == "Enabled" {
@@ -151,7 +151,7 @@ fn enabled(element: &Element, report: &mut Report) -> Option<Located<bool>> {
 fn texts<const N: usize>(
     parent: &Element,
     names: [&'static str; N],
-    report: &mut Report,
+    report: &mut FaultReport,
 ) -> [Option<Located<String>>; N] {
     let mut found = [const { None }; N];
     for child in &parent.children {
@@ -176,7 +176,7 @@ fn number(
     written: Option<Located<String>>,
     default: u32,
     element: &Element,
-    report: &mut Report,
+    report: &mut FaultReport,
 ) -> Located<u32> {
     let number = written.and_then(|written| unsigned(report, what, &written, 0, u32::from(u16::MAX)));
     number.unwrap_or(Located { value: default, line: element.line })

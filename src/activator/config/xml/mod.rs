@@ -8,7 +8,7 @@ mod ancestor;
 mod sequence;
 mod value;
 
-use super::fault::Report;
+use super::fault::FaultReport;
 use super::model::LogLevel;
 use super::raw::{
     Format, Located, RawAlerts, RawApplication, RawConfig, RawLog, RawNotification, RawPair, RawProcess,
@@ -30,7 +30,7 @@ pub(crate) const NAMESPACE: &str =
 const LENIENT: [&str; 2] = ["ssbroker", "lenient"];
 
 /// Reads a whole file. `None` if it is not XML or has a different root element; the error is then added to the report.
-pub(crate) fn read(source: &Decoded, reading: Reading, report: &mut Report) -> Option<RawConfig> {
+pub(crate) fn read(source: &Decoded, reading: Reading, report: &mut FaultReport) -> Option<RawConfig> {
     let document = match xml_tree::parse(&source.text) {
         Ok(document) => document,
         Err(error) => {
@@ -56,7 +56,7 @@ pub(crate) fn read(source: &Decoded, reading: Reading, report: &mut Report) -> O
 
 /// A file whose declaration contradicts its bytes was damaged by a conversion; its other characters are
 /// suspect too.
-fn check_encoding(declared: Option<&str>, source: &Decoded, report: &mut Report) {
+fn check_encoding(declared: Option<&str>, source: &Decoded, report: &mut FaultReport) {
     let Some(declared) = declared else { return };
     let agrees = match declared.parse::<Charset>() {
         // A byte order mark overrides the declaration, as it does in Microsoft's External Activator.
@@ -89,7 +89,7 @@ fn wrong_root(root: &Element) -> String {
     }
 }
 
-fn activator(root: &Element, report: &mut Report) -> RawConfig {
+fn activator(root: &Element, report: &mut FaultReport) -> RawConfig {
     let [] = attributes(report, root, []);
     let [notifications, applications, log] = sequence(
         report,
@@ -117,8 +117,8 @@ fn activator(root: &Element, report: &mut Report) -> RawConfig {
 fn list<T>(
     lists: Vec<&Element>,
     item: &'static str,
-    read: fn(&Element, &mut Report) -> T,
-    report: &mut Report,
+    read: fn(&Element, &mut FaultReport) -> T,
+    report: &mut FaultReport,
 ) -> Vec<T> {
     let mut items = Vec::new();
     for list in lists {
@@ -129,7 +129,7 @@ fn list<T>(
     items
 }
 
-fn notification_service(element: &Element, report: &mut Report) -> RawNotification {
+fn notification_service(element: &Element, report: &mut FaultReport) -> RawNotification {
     let [name, id, enabled] = attributes(report, element, ["name", "id", "enabled"]);
     let [description, connection] =
         sequence(report, element, [Slot::once("Description").may_be_empty(), Slot::once("ConnectionString")]);
@@ -143,13 +143,13 @@ fn notification_service(element: &Element, report: &mut Report) -> RawNotificati
     }
 }
 
-fn unencrypted(connection: &Element, report: &mut Report) -> Option<Located<String>> {
+fn unencrypted(connection: &Element, report: &mut FaultReport) -> Option<Located<String>> {
     let [] = attributes(report, connection, []);
     let [text] = sequence(report, connection, [Slot::once("Unencrypted")]);
     text.first().map(|text| string(report, text))
 }
 
-fn application_service(element: &Element, report: &mut Report) -> RawApplication {
+fn application_service(element: &Element, report: &mut FaultReport) -> RawApplication {
     let [name, enabled] = attributes(report, element, ["name", "enabled"]);
     let [on, launch, concurrency] = sequence(
         report,
@@ -194,7 +194,7 @@ fn arguments(line: &Located<String>) -> Vec<Located<String>> {
 fn strings<const N: usize>(
     parent: Option<&&Element>,
     names: [&'static str; N],
-    report: &mut Report,
+    report: &mut FaultReport,
 ) -> [Option<Located<String>>; N] {
     let Some(parent) = parent else { return std::array::from_fn(|_| None) };
     let [] = attributes(report, parent, []);
@@ -207,7 +207,7 @@ fn strings<const N: usize>(
 }
 
 /// `min` is restricted to 16 by the schema, `max` is an unsigned short.
-fn limits(element: &Element, report: &mut Report) -> [Option<Located<u32>>; 2] {
+fn limits(element: &Element, report: &mut FaultReport) -> [Option<Located<u32>>; 2] {
     let [min, max] = attributes(report, element, ["min", "max"]);
     empty(report, element);
     [
@@ -216,7 +216,7 @@ fn limits(element: &Element, report: &mut Report) -> [Option<Located<u32>>; 2] {
     ]
 }
 
-fn log_settings(element: &Element, report: &mut Report) -> RawLog {
+fn log_settings(element: &Element, report: &mut FaultReport) -> RawLog {
     let [] = attributes(report, element, []);
     let [filters] = sequence(report, element, [Slot::once("LogFilter").may_be_empty()]);
     let mut level = None;
@@ -233,7 +233,7 @@ fn log_settings(element: &Element, report: &mut Report) -> RawLog {
 /// The log level that a trace flag selects. Microsoft never documented how levels, modules and entities combine. Here
 /// the most verbose level wins. A flag for a specific module or entity produces a warning, because all of them are
 /// always logged.
-fn trace_flag(element: &Element, report: &mut Report) -> Option<LogLevel> {
+fn trace_flag(element: &Element, report: &mut FaultReport) -> Option<LogLevel> {
     let flag = string(report, element);
     let collapsed = flag.value.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
     match collapsed.as_str() {

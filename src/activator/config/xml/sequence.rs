@@ -2,7 +2,7 @@
 //!
 //! It implements a schema sequence, and does not interpret the elements.
 
-use super::super::fault::Report;
+use super::super::fault::FaultReport;
 use super::super::raw::Located;
 use super::NAMESPACE;
 use crate::activator::text::nearest::nearest;
@@ -45,7 +45,7 @@ impl Slot {
 
 /// Returns the children of `parent` for each slot of the sequence, and reports everything that does not fit.
 pub(super) fn sequence<'a, const N: usize>(
-    report: &mut Report,
+    report: &mut FaultReport,
     parent: &'a Element,
     slots: [Slot; N],
 ) -> [Vec<&'a Element>; N] {
@@ -77,7 +77,7 @@ pub(super) fn sequence<'a, const N: usize>(
 /// The text of a text-only element, with the line where the text begins.
 ///
 /// Surrounding white space is trimmed, because no value may begin or end with it, and editors add it when indenting.
-pub(super) fn string(report: &mut Report, element: &Element) -> Located<String> {
+pub(super) fn string(report: &mut FaultReport, element: &Element) -> Located<String> {
     let [] = attributes(report, element, []);
     for child in &element.children {
         report
@@ -87,7 +87,7 @@ pub(super) fn string(report: &mut Report, element: &Element) -> Located<String> 
 }
 
 /// Reports anything inside an element that must be empty.
-pub(super) fn empty(report: &mut Report, element: &Element) {
+pub(super) fn empty(report: &mut FaultReport, element: &Element) {
     for child in &element.children {
         report.deviation(child.line, format!("<{}> must be empty, without <{}>", element.name, child.name));
     }
@@ -99,7 +99,7 @@ pub(super) fn empty(report: &mut Report, element: &Element) {
 
 /// The values of the attributes `names`, all of which are required; no others are allowed.
 pub(super) fn attributes<const N: usize>(
-    report: &mut Report,
+    report: &mut FaultReport,
     element: &Element,
     names: [&'static str; N],
 ) -> [Option<Located<String>>; N] {
@@ -115,14 +115,14 @@ pub(super) fn attributes<const N: usize>(
     })
 }
 
-fn refuse_text(report: &mut Report, parent: &Element) {
+fn refuse_text(report: &mut FaultReport, parent: &Element) {
     if let Some(line) = parent.text_line {
         report.deviation(line, format!("<{}> may contain only elements, not text", parent.name));
     }
 }
 
 /// The index of the slot that `child` belongs to, if any.
-fn place_of(report: &mut Report, parent: &Element, child: &Element, slots: &[Slot]) -> Option<usize> {
+fn place_of(report: &mut FaultReport, parent: &Element, child: &Element, slots: &[Slot]) -> Option<usize> {
     let place = slots.iter().position(|slot| slot.name == child.name);
     if place.is_none() {
         let names = slots.iter().map(|slot| slot.name);
@@ -141,7 +141,7 @@ fn place_of(report: &mut Report, parent: &Element, child: &Element, slots: &[Slo
 }
 
 fn check_place(
-    report: &mut Report,
+    report: &mut FaultReport,
     parent: &Element,
     child: &Element,
     slots: &[Slot],
@@ -157,7 +157,7 @@ fn check_place(
 }
 
 fn refuse_unknown_attribute(
-    report: &mut Report,
+    report: &mut FaultReport,
     element: &Element,
     attribute: &Attribute,
     names: &[&'static str],

@@ -2,11 +2,11 @@
 //!
 //! They are independent of the elements that contain them.
 
-use super::super::fault::Report;
+use super::super::fault::FaultReport;
 use super::super::raw::Located;
 
 /// `xs:boolean`: `true`, `false`, `1` or `0`, in lower case only; white space around it does not count.
-pub(super) fn boolean(report: &mut Report, what: &str, text: &Located<String>) -> Option<Located<bool>> {
+pub(super) fn boolean(report: &mut FaultReport, what: &str, text: &Located<String>) -> Option<Located<bool>> {
     let value = match text.value.trim_ascii() {
         "true" | "1" => true,
         "false" | "0" => false,
@@ -21,7 +21,7 @@ pub(super) fn boolean(report: &mut Report, what: &str, text: &Located<String>) -
 /// An unsigned schema number within `low..=high`; leading zeros and a plus sign are allowed, as in XML
 /// Schema.
 pub(super) fn unsigned(
-    report: &mut Report,
+    report: &mut FaultReport,
     what: &str,
     text: &Located<String>,
     low: u32,
@@ -42,7 +42,7 @@ pub(super) fn unsigned(
 
 #[cfg(test)]
 mod tests {
-    use super::{Located, Report, boolean, unsigned};
+    use super::{FaultReport, Located, boolean, unsigned};
     use std::path::Path;
 
     fn at_line_3(text: &str) -> Located<String> {
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn booleans_have_four_forms() {
-        let mut report = Report::new(Path::new("f"));
+        let mut report = FaultReport::new(Path::new("f"));
         for (text, value) in [("true", true), (" 1 ", true), ("false", false), ("0", false)] {
             assert_eq!(boolean(&mut report, "enabled", &at_line_3(text)).unwrap().value, value);
         }
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn numbers_stay_in_their_range() {
-        let mut report = Report::new(Path::new("f"));
+        let mut report = FaultReport::new(Path::new("f"));
         for (text, value) in [("0", 0), ("016", 16), (" +7\n", 7)] {
             assert_eq!(unsigned(&mut report, "min", &at_line_3(text), 0, 16).unwrap().value, value);
         }

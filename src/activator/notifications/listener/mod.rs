@@ -60,7 +60,7 @@ struct Stopped;
 
 /// Why waiting or polling has ended.
 #[derive(Debug, PartialEq, Eq)]
-enum Turn {
+enum WaitEnd {
     Stopped,
     /// The listener switches from waiting to polling, or back.
     Switch,
@@ -120,22 +120,22 @@ impl Listener {
         let Some(opened) = self.stop.run_until_cancelled(self.open()).await else { return Ok(Stopped) };
         let (mut receiver, queue) = opened?;
         loop {
-            let turn = match self.foreign_seen {
+            let end = match self.foreign_seen {
                 None => self.wait(&mut receiver, &queue).await?,
                 Some(_) => self.poll(&mut receiver, &queue).await?,
             };
-            if turn == Turn::Stopped {
+            if end == WaitEnd::Stopped {
                 return Ok(Stopped);
             }
         }
     }
 
     /// Waits on the server for notifications, until a foreign message arrives or the listener is stopped.
-    async fn wait(&mut self, receiver: &mut Receiver, queue: &QueueName) -> client::Result<Turn> {
+    async fn wait(&mut self, receiver: &mut Receiver, queue: &QueueName) -> client::Result<WaitEnd> {
         let stop = self.stop.clone();
         // A disabled queue fails only here, so only now is the queue known to work.
         let Some(first) = stop.run_until_cancelled(receiver.next_within(SETTLED)).await else {
-            return Ok(Turn::Stopped);
+            return Ok(WaitEnd::Stopped);
         };
         let mut batch = first?;
         self.tell_listening(queue);
@@ -146,11 +146,11 @@ impl Listener {
             if let Some(batch) = batch.take()
                 && self.deliver(batch, queue).await? == Delivered::Nothing
             {
-                return Ok(Turn::Switch);
+                return Ok(WaitEnd::Switch);
             }
             tokio::select! {
                 biased;
-                () = stop.cancelled() => return Ok(Turn::Stopped),
+                () = stop.cancelled() => return Ok(WaitEnd::Stopped),
                 // Cancelling the receive loses nothing: the next call gets any message that arrives meanwhile.
                 Ok(()) = connectivity.changed() => self.show(&connectivity.borrow_and_update()),
                 next = receiver.next() => batch = Some(next?),

@@ -3,7 +3,7 @@
 //! WAITFOR (RECEIVE) would return those messages again and again, ahead of any notification behind them. So
 //! the listener polls instead, and receives only the conversations of its own notifications.
 
-use super::{BATCH, Delivered, Listener, Turn};
+use super::{BATCH, Delivered, Listener, WaitEnd};
 use crate::activator::notifications::polling::findings;
 use crate::activator::tasks::clock;
 use crate::client::{self, QueueName, Receiver};
@@ -26,13 +26,17 @@ impl Listener {
     }
 
     /// Polls until the queue holds only notifications again, or until the listener is stopped.
-    pub(super) async fn poll(&mut self, receiver: &mut Receiver, queue: &QueueName) -> client::Result<Turn> {
+    pub(super) async fn poll(
+        &mut self,
+        receiver: &mut Receiver,
+        queue: &QueueName,
+    ) -> client::Result<WaitEnd> {
         let stop = self.stop.clone();
         let link = self.link.clone();
         while self.foreign_seen.is_some_and(|seen| clock::since(seen) < QUIET) {
             let services = self.board.service_names();
             let survey = async { link.broker().await?.admin().survey_notifications(queue, &services).await };
-            let Some(survey) = stop.run_until_cancelled(survey).await else { return Ok(Turn::Stopped) };
+            let Some(survey) = stop.run_until_cancelled(survey).await else { return Ok(WaitEnd::Stopped) };
             let survey = survey?;
             if let Some((service, message_type)) = &survey.foreign {
                 self.found_foreign(queue, service, message_type);
@@ -41,7 +45,7 @@ impl Listener {
             let mut pause = POLL.max(survey.took * REST).min(QUIET / 3);
             for conversation in survey.conversations {
                 let next = stop.run_until_cancelled(receiver.try_next_of(conversation, BATCH)).await;
-                let Some(next) = next else { return Ok(Turn::Stopped) };
+                let Some(next) = next else { return Ok(WaitEnd::Stopped) };
                 let Some(batch) = next? else { continue };
                 if self.deliver(batch, queue).await? == Delivered::All {
                     pause = Duration::ZERO;
@@ -50,12 +54,12 @@ impl Listener {
 
             self.tell_listening(queue);
             if stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_none() {
-                return Ok(Turn::Stopped);
+                return Ok(WaitEnd::Stopped);
             }
         }
 
         self.foreign_seen = None;
         self.board.set_shared_queue(self.index, None);
-        Ok(Turn::Switch)
+        Ok(WaitEnd::Switch)
     }
 }

@@ -15,7 +15,7 @@ use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::console::waiting::Source;
 use crate::cli::exit::CliError;
 use crate::cli::jobs::change::{Changing, describe};
-use crate::cli::jobs::{Report, backlog, settings};
+use crate::cli::jobs::{ChangeReport, backlog, settings};
 use crate::cli::stored::Change;
 use crate::cli::terminal;
 use crate::client::{QueueName, counted};
@@ -55,7 +55,7 @@ pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redire
         let broker = task.broker();
         let mut tally = Tally::of(selected.iter().map(|(_, ids)| ids.len()).sum());
 
-        let mut report = Report::default();
+        let mut report = ChangeReport::default();
         for (source, ids) in &selected {
             match source {
                 Source::Retries => {
@@ -80,7 +80,7 @@ async fn change_jobs(
     ids: &Ids,
     queues: &BTreeSet<String>,
     change: JobChange,
-) -> Result<Report, CliError> {
+) -> Result<ChangeReport, CliError> {
     let mut changing = Changing::new(task.broker(), change);
     for batch in ids.as_slice().chunks(JOB_BATCH as usize) {
         task.report(tally.changed + changing.changed(), tally.total);
@@ -93,7 +93,7 @@ async fn change_jobs(
     changing.finish(queues).await
 }
 
-fn outcome(Report { summary, notes, failures }: Report) -> Outcome {
+fn outcome(ChangeReport { summary, notes, failures }: ChangeReport) -> Outcome {
     let text = [vec![summary], notes].concat().join(" ");
     let failures: Vec<String> = failures.iter().map(|failure| terminal::chain(failure)).collect();
     if failures.is_empty() {

@@ -5,12 +5,12 @@ use super::super::checks::{Area, Check};
 use super::super::problem::{Outcome, Problem};
 use super::super::questions::Question;
 use super::super::refusal::Refusal;
-use super::{Evidence, Report, Requirement, indented};
+use super::{Evidence, Requirement, VerifyReport, indented};
 
 /// The id under which a report lists the rejected batches of checks that are not about installing.
 const INSTALLATION: &str = "installation";
 
-impl Report {
+impl VerifyReport {
     /// Returns the lines to show.
     pub(in crate::cli::verify) fn add_check(
         &mut self,

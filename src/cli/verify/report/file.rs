@@ -4,9 +4,9 @@
 
 use super::super::not_tried::NOT_TRIED;
 use super::super::problem::Problem;
-use super::{Evidence, NOT_ASKED, Report, Server};
+use super::{Evidence, NOT_ASKED, Server, VerifyReport};
 
-impl Report {
+impl VerifyReport {
     pub(in crate::cli::verify) fn to_file(&self) -> String {
         self.file_with(format!("# verdict\t{}", self.verdict().words()))
     }

@@ -113,7 +113,7 @@ impl Answer {
     }
 }
 
-pub(super) struct Report {
+pub(super) struct VerifyReport {
     server: Server,
     /// All requirements, including those that this run has not selected.
     requirements: Vec<Requirement>,
@@ -124,7 +124,7 @@ pub(super) struct Report {
     is_log_unread: bool,
 }
 
-impl Report {
+impl VerifyReport {
     pub(super) fn new(server: Server, all_checks: &[Check], all_questions: &[Question]) -> Self {
         let requirement = |name: &str, is_check, areas: &[Area]| Requirement {
             name: name.to_owned(),
