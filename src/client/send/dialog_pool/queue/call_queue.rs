@@ -83,14 +83,14 @@ pub(crate) enum Admission {
     /// Its message was part of a shared request.
     Shared(SendOutcome, Option<ConversationHandle>),
     /// It sends by itself.
-    Turn(Turn),
+    Turn(SendPermit),
     /// The rule for the target has changed, so it belongs in the other queue.
     ChooseAgain,
 }
 
 /// The permission to send without the queue. Later calls for the same slot wait until it is dropped.
 #[derive(Debug)]
-pub(crate) struct Turn {
+pub(crate) struct SendPermit {
     pub(crate) queue: Arc<CallQueue>,
     pub(crate) slot: Option<usize>,
 }
@@ -122,7 +122,7 @@ pub(crate) async fn admit(
     // Only a call that sends by itself checks the broker before it begins a dialog.
     let message = message.filter(|_| !(is_separate && pool.options.require_enabled));
     if queue.try_start_turn(slot, message.is_some()) {
-        return Ok(Admission::Turn(Turn { queue, slot }));
+        return Ok(Admission::Turn(SendPermit { queue, slot }));
     }
     queue.wait(pool, slot, message, continuation).await
 }
@@ -258,7 +258,7 @@ impl Drop for QueuedCall<'_> {
     }
 }
 
-impl Drop for Turn {
+impl Drop for SendPermit {
     fn drop(&mut self) {
         let mut state = self.queue.state();
         state.calls.end_turn(self.slot);

@@ -12,7 +12,7 @@ mod unsent;
 pub(crate) use cache::Cache;
 pub(crate) use dialogs::{AsideReason, Dialogs, InSlot, MAX_RETIRING, SetAside};
 pub(super) use rate_limit::Rate;
-pub(super) use reports::{MovedMessages, Report};
+pub(super) use reports::{FlushReport, MovedMessages};
 pub(crate) use separate_sends::{SeparateSend, SeparateSends};
 pub use stats::PoolStats;
 pub(super) use unsent::SendNumber;

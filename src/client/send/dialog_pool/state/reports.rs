@@ -16,7 +16,7 @@ pub(crate) struct Reports {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Report {
+pub(crate) struct FlushReport {
     pub(crate) unsent: MovedMessages,
     pub(crate) forgotten: u64,
 }
@@ -46,7 +46,7 @@ struct Call {
     /// Its route, unless it is for all.
     only: Option<i64>,
     /// What other calls have reported since it began.
-    copied: Report,
+    copied: FlushReport,
 }
 
 impl Counts {
@@ -92,7 +92,7 @@ impl Reports {
     }
 
     /// What a running call has to report.
-    pub(crate) fn read(&self, call: u64) -> Report {
+    pub(crate) fn read(&self, call: u64) -> FlushReport {
         let call = &self.calls[&call];
         let mut report = call.copied;
         report.forgotten += self.forgotten;
@@ -103,7 +103,7 @@ impl Reports {
     }
 
     /// Like [`read`](Self::read), but calls that begin later do not report the same again.
-    pub(crate) fn take(&mut self, call: u64) -> Report {
+    pub(crate) fn take(&mut self, call: u64) -> FlushReport {
         let only = self.calls[&call].only;
         let forgotten = if only.is_none() { std::mem::take(&mut self.forgotten) } else { 0 };
         let taken: Vec<_> =
