@@ -3,7 +3,7 @@
 //! `terms` decides the timing. Only the lease decides when the peer may take over. The event loop, which this module
 //! notifies, and the guard ensure that none of our handlers runs by then.
 
-use super::Turn;
+use super::RoleChange;
 use super::guard::Guard;
 use super::terms::{Next, Standby, Terms};
 use crate::activator::connections::{Health, Link};
@@ -26,7 +26,7 @@ pub(super) struct Keeper {
     pub(super) link: watch::Receiver<Link>,
     pub(super) guard: Guard,
     pub(super) board: Board,
-    pub(super) turns: mpsc::Sender<Turn>,
+    pub(super) turns: mpsc::Sender<RoleChange>,
     /// Cancelled when the activator is exiting and all its handlers have ended.
     pub(super) stop: CancellationToken,
     pub(super) health: Health,
@@ -48,7 +48,7 @@ impl Keeper {
             tracing::info!(target: "activator", lease = self.lease, "this activator is now the active one");
             self.health.works();
             self.board.pair(PairRole::Active, &self.me.host, None);
-            if self.turns.send(Turn::Active).await.is_err() {
+            if self.turns.send(RoleChange::Active).await.is_err() {
                 return;
             }
             let End::Lost(reason) = self.hold(taken).await else { return };
@@ -58,7 +58,7 @@ impl Keeper {
             );
             self.board.pair(PairRole::Standby, "", Some(reason));
             let (gone, all_gone) = oneshot::channel();
-            if self.turns.send(Turn::Standby { gone }).await.is_err() || all_gone.await.is_err() {
+            if self.turns.send(RoleChange::Standby { gone }).await.is_err() || all_gone.await.is_err() {
                 return;
             }
             // An unreachable guard has nothing left to kill by now.

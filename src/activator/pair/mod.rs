@@ -31,7 +31,7 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A change of role, sent to the event loop.
 #[derive(Debug)]
-pub(crate) enum Turn {
+pub(crate) enum RoleChange {
     /// This activator is the active one from now on.
     Active,
     /// This activator is no longer active. It must kill all its handlers and then signal `gone`.
@@ -46,7 +46,7 @@ pub(crate) struct Pair {
     link: watch::Sender<Link>,
     /// A second connection to the database of the lease, so that no other request can delay a renewal.
     events_link: watch::Sender<Link>,
-    turns: mpsc::Receiver<Turn>,
+    turns: mpsc::Receiver<RoleChange>,
     stop: CancellationToken,
     keeper: JoinSet<()>,
 }
@@ -105,7 +105,7 @@ impl Pair {
     }
 
     /// Waits for the next change of role. Cancel-safe: dropping the future loses no change.
-    pub(crate) async fn turn(&mut self) -> Turn {
+    pub(crate) async fn turn(&mut self) -> RoleChange {
         match self.turns.recv().await {
             Some(turn) => turn,
             None => std::future::pending().await,
