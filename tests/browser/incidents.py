@@ -8,7 +8,12 @@ If the variable PICTURES names a folder, some tests save pictures of their pages
 
 import os
 import re
+import signal
+import subprocess
 import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from playwright.sync_api import Locator, Page, expect, sync_playwright
@@ -16,6 +21,8 @@ from stage import PASSWORD, TIMEOUT_SECONDS, Stage, dead_letters, dialogs, until
 
 GREEN = "Everything is flowing"
 MAX_CLICKS = 3
+STALL_SECONDS = 12
+RECOVERY_SECONDS = 5
 
 # Its processes run until the stage removes its folder.
 RESIDENT = """
@@ -61,6 +68,21 @@ def save_picture(page: Page, name: str) -> None:
 def turns_green(page: Page) -> None:
     page.get_by_role("link", name="Overview").click()
     expect(headline(page)).to_have_text(GREEN)
+
+
+@contextmanager
+def stalled(*processes: subprocess.Popen[str]) -> Iterator[None]:
+    """Freezes processes for STALL_SECONDS. The block must end within that time."""
+    end = time.monotonic() + STALL_SECONDS
+    for process in processes:
+        process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+        assert time.monotonic() < end, "the page has not reported the stall while it lasted"
+        time.sleep(end - time.monotonic())
+    finally:
+        for process in processes:
+            process.send_signal(signal.SIGCONT)
 
 
 def a_disabled_queue_is_one_finding_and_is_enabled(page: Page, stage: Stage) -> None:
@@ -288,6 +310,42 @@ def a_backlog_without_a_consumer_is_named_and_is_seen_to_drain(page: Page, stage
     expect(headline(page)).to_have_text("Part of the state is unknown")
 
 
+def a_stall_of_the_server_is_shown_and_the_page_is_live_soon_after(page: Page, stage: Stage) -> None:
+    activator = stage.start_activator()
+    page.goto(stage.start_console())
+    page.get_by_role("link", name="Applications").click()
+    page.get_by_role("link", name="checkout").click()
+    line = page.locator("svg.running path.line")
+    expect(line).to_have_attribute("d", re.compile(r"^M[^M]*(H[^M]*){3}$"))
+
+    with stalled(stage.emulator, activator):
+        expect(page.get_by_role("status")).to_contain_text(re.compile(r"The server is slow.*state of \d+ s ago"))
+        save_picture(page, "stall")
+
+    expect(page.locator(".notice.outdated")).to_have_count(0, timeout=RECOVERY_SECONDS * 1000)
+    assert "does not answer" not in page.locator("main").inner_text()
+
+    # The polls continue at their usual pace, on a new line.
+    expect(line).to_have_attribute("d", re.compile(r"^M.*M[^M]*(H[^M]*){3}$"), timeout=STALL_SECONDS * 1000)
+    save_picture(page, "after-stall")
+    page.get_by_role("link", name="dbo.Orders").click()
+    expect(page.locator(".depth polyline").nth(1)).to_be_attached()
+    save_picture(page, "depth-after-stall")
+
+
+def a_stall_of_the_console_is_shown_and_leaves_a_gap(page: Page, stage: Stage) -> None:
+    console = stage.start("console")
+    page.goto(stage.first_line(console).split()[-1])
+    page.get_by_role("link", name="dbo.Orders").click()
+
+    with stalled(console):
+        expect(page.get_by_role("alert")).to_contain_text(re.compile(r"last updated \d+ s ago"))
+        save_picture(page, "stalled-console")
+
+    expect(page.get_by_role("alert")).to_be_hidden(timeout=RECOVERY_SECONDS * 1000)
+    expect(page.locator(".depth polyline").nth(1)).to_be_attached()
+
+
 TESTS = (
     a_disabled_queue_is_one_finding_and_is_enabled,
     a_paused_application_is_resumed,
@@ -301,6 +359,8 @@ TESTS = (
     a_stale_watch_and_a_killed_activator_are_named,
     an_open_page_follows_the_stop_and_the_return_of_the_activator,
     an_open_page_follows_a_dropped_queue_and_reports_a_failed_refresh,
+    a_stall_of_the_server_is_shown_and_the_page_is_live_soon_after,
+    a_stall_of_the_console_is_shown_and_leaves_a_gap,
     another_database_is_named_and_its_queue_is_enabled,
     a_backlog_without_a_consumer_is_named_and_is_seen_to_drain,
 )

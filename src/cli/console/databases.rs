@@ -14,7 +14,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::lock;
 use super::observation::Observation;
-use super::poll::{self, FRESH_TIMEOUT, IDLE_AFTER, Poll, REST};
+use super::pace::Pace;
+use super::poll::{self, FRESH_TIMEOUT, IDLE_AFTER, Poll};
 use super::problems::Problem;
 use crate::cli::exit::CliError;
 use crate::cli::{server, terminal};
@@ -126,6 +127,7 @@ impl Databases {
 
     async fn keep_surveying(&self) -> Infallible {
         let mut asked = self.wanted.subscribe();
+        let mut pace = Pace::default();
         loop {
             self.wanted.send_modify(|wanted| wanted.retain(|_, at| at.elapsed() < IDLE_AFTER));
             let names: Vec<String> = asked.borrow_and_update().keys().cloned().collect();
@@ -139,8 +141,10 @@ impl Databases {
                 };
                 self.survey.send_modify(|survey| _ = survey.insert(name, problem));
             }
+            pace.record(started.elapsed());
+
             tokio::select! {
-                () = sleep(SURVEY_PAUSE.max(started.elapsed() * REST)) => {}
+                () = sleep(pace.pause(SURVEY_PAUSE)) => {}
                 _ = asked.changed() => {}
             }
         }

@@ -13,6 +13,7 @@ mod depths;
 mod ids;
 mod job_list;
 mod observation;
+mod pace;
 mod pages;
 mod poll;
 mod problems;

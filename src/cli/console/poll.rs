@@ -8,12 +8,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, SystemTime};
 
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::counters::{Counters, Start};
 use super::depths::Depths;
 use super::lock;
 use super::observation::{Observation, Reading};
+use super::pace::Pace;
 use super::rates::Rates;
 use super::timelines::Timelines;
 use super::visit::Loaded;
@@ -29,14 +30,14 @@ use crate::client::inspect::Snapshot;
 /// The shortest pause between two polls while a page is open, and while none is.
 const ACTIVE_PAUSE: Duration = Duration::from_secs(2);
 const IDLE_PAUSE: Duration = Duration::from_secs(10);
-/// The pause after a slow poll is this many times as long as the poll, to limit the load on the server.
-pub(super) const REST: u32 = 5;
+/// A poll that ends this much later than expected has missed about two updates, and leaves a gap in the charts.
+const GAP_AFTER: Duration = Duration::from_secs(4);
 /// No page counts as open after this time without a request.
 pub(super) const IDLE_AFTER: Duration = Duration::from_secs(30);
 /// How long a request waits for a new snapshot before it shows the previous one.
 pub(super) const FRESH_TIMEOUT: Duration = Duration::from_secs(3);
-/// A page says how old its snapshot is from this age on.
-const LATE_AFTER: Duration = Duration::from_secs(20);
+/// A page says how old its snapshot is once it has missed three updates.
+const LATE_AFTER: Duration = ACTIVE_PAUSE.saturating_mul(3);
 /// An older snapshot no longer shows the current state.
 const OUTDATED_AFTER: Duration = Duration::from_secs(60);
 /// After this time a poll reports the server as unreachable.
@@ -97,12 +98,21 @@ pub(super) struct History {
     pub(super) timelines: Timelines,
 }
 
+/// When the next poll begins.
+#[derive(Clone, Copy)]
+struct Schedule {
+    due: Instant,
+    /// Full polls and those for the charts take different times.
+    full: Pace,
+    for_charts: Pace,
+}
+
 pub(super) struct Poll {
     broker: Broker,
     state_dir: Option<PathBuf>,
     latest: watch::Sender<Polled>,
     wake: Notify,
-    pause: Mutex<Duration>,
+    schedule: Mutex<Schedule>,
     last_request: Mutex<Instant>,
     history: Mutex<History>,
     started: Instant,
@@ -112,10 +122,10 @@ impl Poll {
     /// Takes the first snapshot.
     pub(super) async fn start(broker: Broker, state_dir: Option<PathBuf>) -> Result<Self, CliError> {
         let started = Instant::now();
-        let (reading, (activator, activator_age)) =
-            tokio::join!(read(&broker), activator_status(state_dir.as_ref()));
+        let reading = read(&broker).await?;
+        let (activator, activator_age) = activator_status(state_dir.as_ref()).await;
 
-        let observation = Arc::new(Observation::new(reading?, activator.as_ref()));
+        let observation = Arc::new(Observation::new(reading, activator.as_ref()));
         let first = Polled {
             observation,
             observed: Instant::now(),
@@ -130,7 +140,11 @@ impl Poll {
             state_dir,
             latest: watch::Sender::new(first.clone()),
             wake: Notify::new(),
-            pause: Mutex::new(ACTIVE_PAUSE),
+            schedule: Mutex::new(Schedule {
+                due: Instant::now() + ACTIVE_PAUSE,
+                full: Pace::default(),
+                for_charts: Pace::default(),
+            }),
             last_request: Mutex::new(started),
             history: Mutex::default(),
             started,
@@ -184,34 +198,47 @@ impl Poll {
 
     /// Waits until the next poll is due, and polls.
     pub(super) async fn wait_and_poll(&self) {
-        let pause = *lock(&self.pause);
+        let mut schedule = *lock(&self.schedule);
         tokio::select! {
-            () = sleep(pause) => {}
+            () = sleep_until(schedule.due) => {}
             () = self.wake.notified() => {}
         }
+
+        // The process itself may have been stopped, so a poll is measured against the time at which it was due.
         let started = Instant::now();
-        let pause = if self.idle_time() < IDLE_AFTER {
-            let has_succeeded = self.poll(started).await;
-            ACTIVE_PAUSE.max(if has_succeeded { started.elapsed() * REST } else { Duration::ZERO })
+        let due = schedule.due.min(started);
+        if self.idle_time() < IDLE_AFTER {
+            let reading = read(&self.broker).await;
+            self.mark_gap(due + schedule.full.usual());
+            // After a failure, the console soon tries again.
+            schedule.full.record(if reading.is_ok() { started.elapsed() } else { Duration::ZERO });
+            schedule.due = Instant::now() + schedule.full.pause(ACTIVE_PAUSE);
+            self.publish(reading, started).await;
         } else {
-            self.poll_for_charts().await;
-            IDLE_PAUSE.max(started.elapsed() * REST)
-        };
-        *lock(&self.pause) = pause;
+            // A failure leaves a gap in the charts, and the next full poll reports it.
+            let depths = timeout(POLL_TIMEOUT, self.broker.look_at(&["queues"])).await;
+            self.mark_gap(due + schedule.for_charts.usual());
+            schedule.for_charts.record(started.elapsed());
+            schedule.due = Instant::now() + schedule.for_charts.pause(IDLE_PAUSE);
+
+            let (activator, _age) = activator_status(self.state_dir.as_ref()).await;
+            self.record(depths.ok().and_then(Result::ok).as_ref(), activator.as_ref());
+        }
+        *lock(&self.schedule) = schedule;
     }
 
-    /// A failure leaves a gap in the charts, and the next full poll reports it.
-    async fn poll_for_charts(&self) {
-        let depths = timeout(POLL_TIMEOUT, self.broker.look_at(&["queues"]));
-        let (depths, (activator, _age)) = tokio::join!(depths, activator_status(self.state_dir.as_ref()));
-
-        let snapshot = depths.ok().and_then(Result::ok);
-        self.record(snapshot.as_ref(), activator.as_ref());
+    /// Interrupts the lines of the charts if the server's answer, which was expected at this time, has come much later.
+    fn mark_gap(&self, expected: Instant) {
+        if expected.elapsed() >= GAP_AFTER {
+            let mut history = self.history();
+            history.depths.interrupt();
+            history.timelines.record(expected - self.started, None, None);
+        }
     }
 
-    async fn poll(&self, started: Instant) -> bool {
-        let (reading, (activator, activator_age)) =
-            tokio::join!(read(&self.broker), activator_status(self.state_dir.as_ref()));
+    /// Completes a full poll. The activator is asked only now, so that its status is not from before a stall.
+    async fn publish(&self, reading: Result<Reading, CliError>, started: Instant) {
+        let (activator, activator_age) = activator_status(self.state_dir.as_ref()).await;
         self.record(reading.as_ref().ok().map(|reading| &reading.snapshot), activator.as_ref());
 
         let previous = self.latest.borrow().clone();
@@ -224,8 +251,7 @@ impl Poll {
             }
         };
         let observation = Arc::new(Observation::new(reading, activator.as_ref()));
-        let has_succeeded = failure.is_none();
-        if has_succeeded {
+        if failure.is_none() {
             self.record_unfinished(&observation);
         }
         self.latest.send_replace(Polled {
@@ -236,14 +262,14 @@ impl Poll {
             activator_age,
             started,
         });
-        has_succeeded
     }
 
     /// Adds to the history what the server and the activator have answered.
     fn record(&self, snapshot: Option<&Snapshot>, activator: Option<&Loaded<Arc<Status>>>) {
         let status = activator.and_then(|status| status.as_deref().ok());
-        if let Some(snapshot) = snapshot {
-            self.record_depths(snapshot);
+        match snapshot {
+            Some(snapshot) => self.record_depths(snapshot),
+            None => self.history().depths.interrupt(),
         }
         if let Some(status) = status {
             self.record_counters(status);
@@ -302,6 +328,7 @@ async fn activator_status(state_dir: Option<&PathBuf>) -> (Option<Loaded<Arc<Sta
 #[cfg(test)]
 mod tests {
     use ssbroker_emulator::Emulator;
+    use tokio::time::sleep;
 
     use super::*;
     use crate::activator::{Activator, config};

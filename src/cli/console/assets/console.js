@@ -3,6 +3,8 @@
 "use strict";
 
 const REFRESH_MS = 2000;
+// A page says how old it is once it has missed three updates.
+const LATE_AFTER_MS = 3 * REFRESH_MS;
 const REFRESH_TIMEOUT_MS = 10000;
 // A whole page also reads from the server.
 const PAGE_TIMEOUT_MS = 30000;
@@ -61,14 +63,30 @@ async function update() {
   document.body.replaceWith(whole.body);
 }
 
-async function refresh() {
-  // A hidden tab is not updated, so it is out of date when it comes back.
-  let isCurrent = false;
-  if (!document.hidden) {
-    isCurrent = await update().then(() => true, () => false);
-    document.getElementById("offline").hidden = isCurrent;
-  }
+let updatedAt = Date.now();
+
+function showAge() {
+  const seconds = Math.floor((Date.now() - updatedAt) / 1000);
+  document.getElementById("offline-age").textContent = seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
+}
+
+function showCurrent(isCurrent) {
+  if (isCurrent) updatedAt = Date.now();
+  else showAge();
+  document.getElementById("offline").hidden = isCurrent;
   document.body.classList.toggle("outdated", !isCurrent);
+}
+
+async function refresh() {
+  if (document.hidden) {
+    // A hidden tab is not updated, so it is out of date when it comes back.
+    document.body.classList.add("outdated");
+  } else {
+    const late = setTimeout(showCurrent, LATE_AFTER_MS - REFRESH_MS, false);
+    const isCurrent = await update().then(() => true, () => false);
+    clearTimeout(late);
+    showCurrent(isCurrent);
+  }
   setTimeout(refresh, REFRESH_MS);
 }
 
@@ -91,3 +109,4 @@ editor?.addEventListener("submit", () => editor.toggleAttribute("data-unsaved", 
 addEventListener("beforeunload", (event) => editor?.hasAttribute("data-unsaved") && event.preventDefault());
 
 setTimeout(refresh, REFRESH_MS);
+setInterval(() => document.getElementById("offline").hidden || showAge(), 1000);

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::parts::{elapsed, number};
+use crate::cli::console::depths::Point;
 use crate::cli::console::visit::Visit;
 
 /// The chart is drawn in a square of this size, and the stylesheet stretches it.
@@ -24,27 +25,63 @@ pub(super) fn large(visit: &Visit, queue: i32) -> Markup {
     }
 }
 
-fn peak(depths: &[Option<i64>]) -> i64 {
-    depths.iter().flatten().copied().max().unwrap_or(0)
+fn peak(points: &[Point]) -> i64 {
+    points.iter().filter_map(|point| point.depth()).max().unwrap_or(0)
 }
 
-fn draw(depths: &[Option<i64>]) -> Markup {
-    let peak = peak(depths);
-    let last = i64::try_from(depths.len()).unwrap_or(i64::MAX) - 1;
-    let point = |(index, depth): (i64, &Option<i64>)| {
-        Some((SIZE - (last - index) * SIZE / last.max(1), SIZE - (*depth)? * SIZE / peak.max(1)))
-    };
-    let mut points: Vec<(i64, i64)> = (0..).zip(depths).filter_map(point).collect();
-    if let [(_, y)] = points[..] {
-        points.insert(0, (0, y));
-    }
-    let start = points.first().map_or(SIZE, |(x, _)| *x);
-    let line = points.iter().map(|(x, y)| format!("{x},{y}")).collect::<Vec<_>>().join(" ");
+fn draw(points: &[Point]) -> Markup {
+    let peak = peak(points);
     html! {
         svg.chart.idle[peak == 0] viewBox={ "0 0 " (SIZE) " " (SIZE) } preserveAspectRatio="none" role="img"
             aria-label={ "Depth since the console started, at most " (number(peak)) } {
-            polygon points={ (start) "," (SIZE) " " (line) " " (SIZE) "," (SIZE) } {}
-            polyline points=(line) {}
+            @for line in lines(points) { (draw_line(&line)) }
         }
+    }
+}
+
+/// The positions on each line between two gaps.
+fn lines(points: &[Point]) -> Vec<Vec<(i64, i64)>> {
+    let peak = peak(points);
+    let last = i64::try_from(points.len()).unwrap_or(i64::MAX) - 1;
+    let position = |(index, point): &(i64, Point)| {
+        Some((SIZE - (last - index) * SIZE / last.max(1), SIZE - point.depth()? * SIZE / peak.max(1)))
+    };
+
+    let numbered: Vec<(i64, Point)> = (0..).zip(points.iter().copied()).collect();
+    let runs = numbered.split(|(_, point)| *point == Point::Gap);
+    let mut lines: Vec<Vec<_>> = runs.map(|run| run.iter().filter_map(position).collect()).collect();
+    lines.retain(|line| !line.is_empty());
+
+    // The only depth so far fills the chart, and any other single depth is a dot.
+    let is_only = lines.len() == 1;
+    for line in &mut lines {
+        if let [(x, y)] = line[..] {
+            line.insert(0, (if is_only { 0 } else { x }, y));
+        }
+    }
+    lines
+}
+
+fn draw_line(line: &[(i64, i64)]) -> Markup {
+    let (Some((start, _)), Some((end, _))) = (line.first(), line.last()) else { return html! {} };
+    let positions = line.iter().map(|(x, y)| format!("{x},{y}")).collect::<Vec<_>>().join(" ");
+    html! {
+        polygon points={ (start) "," (SIZE) " " (positions) " " (end) "," (SIZE) } {}
+        polyline points=(positions) {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Point::{BetweenPolls, Depth, Gap};
+    use super::lines;
+
+    #[test]
+    fn a_line_ends_at_a_gap_but_not_between_two_polls() {
+        assert_eq!(
+            lines(&[Depth(0), BetweenPolls, Depth(4), Gap, Depth(2)]),
+            [[(0, 100), (50, 0)], [(100, 50), (100, 50)]]
+        );
+        assert_eq!(lines(&[Depth(4)]), [[(0, 0), (100, 0)]]);
     }
 }

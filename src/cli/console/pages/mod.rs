@@ -66,7 +66,9 @@ fn frame(visit: &Visit, section: &str, title: &str, content: &Markup) -> Respons
                 }
                 main #content {
                     p #offline .notice.stuck role="alert" hidden {
-                        "The console does not answer, so this page is out of date. If it was restarted, open its new address."
+                        "The console does not answer, so this page is out of date. It was last updated "
+                        span #offline-age aria-live="off" {}
+                        " ago. If the console was restarted, open its new address."
                     }
                     div #notices data-live role="status" { (notices(visit)) }
                     (content)
