@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
+use std::time::SystemTime;
 
 use tokio::sync::watch;
 
@@ -16,12 +17,9 @@ const REMEMBERED: usize = 100;
 #[derive(Clone, Debug)]
 pub(super) enum Progress {
     /// `total` is 0 if it is not known.
-    Running {
-        done: usize,
-        total: usize,
-    },
-    Succeeded(String),
-    Failed(String),
+    Running { done: usize, total: usize },
+    /// `outcome` describes the success or the failure.
+    Ended { outcome: Result<String, String>, at: SystemTime },
 }
 
 #[derive(Default)]

@@ -54,10 +54,11 @@ where
     let action = action(task.clone());
     let running = tokio::spawn(async move {
         let outcome = action.await.map_err(|error| terminal::chain(&error));
+        let at = SystemTime::now();
         task.log(outcome.clone().unwrap_or_else(|error| format!("Failed: {error}")));
         // The page that reports the outcome must not show the numbers from before it.
         task.poll.refresh().await;
-        task.progress.send_replace(outcome.map_or_else(Progress::Failed, Progress::Succeeded));
+        task.progress.send_replace(Progress::Ended { outcome, at });
     });
     // After the timeout, the task continues in the background.
     let _ = tokio::time::timeout(OUTCOME_TIMEOUT, running).await;

@@ -178,8 +178,14 @@ fn notices(visit: &Visit) -> Markup {
                     (number(done)) " so far"
                 }
             },
-            Some(Progress::Succeeded(text)) => p.notice.good { (with_code(text)) },
-            Some(Progress::Failed(text)) => p.notice.stuck { strong { "The action failed. " } (with_code(text)) },
+            // The notice stays with its address, so another session may have changed the state since.
+            Some(Progress::Ended { outcome, at }) => p.notice.good[outcome.is_ok()].stuck[outcome.is_err()] {
+                @match outcome {
+                    Ok(text) => (with_code(text)),
+                    Err(text) => { strong { "The action failed. " } (with_code(text)) },
+                }
+                small { "At " (moment(&rfc3339(*at))) " UTC" }
+            },
             None => {},
         }
     }
