@@ -1,5 +1,5 @@
-// Keeps the parts of a page that are marked `data-live` up to date, runs the copy buttons, and warns
-// before an edit is lost. Every page and form also works without it.
+// Keeps the parts of a page that are marked `data-live` up to date, runs the copy buttons, ignores a double click, and
+// warns before an edit is lost. Every page and form also works without it.
 "use strict";
 
 const REFRESH_MS = 2000;
@@ -8,6 +8,8 @@ const LATE_AFTER_MS = 3 * REFRESH_MS;
 const REFRESH_TIMEOUT_MS = 10000;
 // A whole page also reads from the server.
 const PAGE_TIMEOUT_MS = 30000;
+// An action leads to its next page within this time.
+const ACTION_MS = 3000;
 
 // Changes a node only where it differs, so that focus, selected text, scroll positions and open details stay.
 function patch(node, wanted) {
@@ -101,6 +103,20 @@ document.addEventListener("click", async (event) => {
     // The clipboard needs HTTPS or localhost.
     getSelection().selectAllChildren(code);
   }
+});
+
+// A repeated action would find its work done, and its notice would replace that of the first. The second click of a
+// double click can also land on the next page.
+const submitted = new WeakSet();
+document.addEventListener("click", (event) => {
+  if (event.detail > 1 && event.target.closest("button")?.form?.method === "post") event.preventDefault();
+});
+document.addEventListener("submit", (event) => {
+  const form = event.target;
+  if (form.method !== "post") return;
+  if (submitted.has(form)) event.preventDefault();
+  submitted.add(form);
+  setTimeout(() => submitted.delete(form), ACTION_MS);
 });
 
 const editor = document.getElementById("editor");
