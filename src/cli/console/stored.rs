@@ -312,6 +312,11 @@ impl Filter {
         }
     }
 
+    /// The fields of the list on which an action began.
+    pub(super) fn list_fields(query: &Fields) -> Vec<(&'static str, String)> {
+        Self::from_fields(&query.of_list()).to_fields()
+    }
+
     /// The filter as form fields, without the ids.
     pub(super) fn to_fields(&self) -> Vec<(&'static str, String)> {
         let Self { destination, pattern, search, .. } = self.clone();

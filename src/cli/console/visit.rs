@@ -27,6 +27,9 @@ const DATABASE: &str = "database";
 /// The parameter with the number of the action that led to a page.
 pub(super) const TASK: &str = "task";
 
+/// The parameter with the filter of the list on which an action began, so that the action can lead back to it.
+const LIST: &str = "list";
+
 /// The fields of a query string or a form.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Fields(Vec<(String, String)>);
@@ -58,10 +61,20 @@ impl Fields {
         self.get(name)?.parse().ok()
     }
 
+    /// The fields of the list on which an action began. Without a [`list_field`], they are the page's own.
+    pub(super) fn of_list(&self) -> Self {
+        self.get(LIST).map_or_else(|| self.clone(), |list| Self::parse(list.as_bytes()))
+    }
+
     fn except(&self, names: &[&str]) -> impl Iterator<Item = (&str, &str)> {
         let fields = self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         fields.filter(move |(name, _)| !names.contains(name))
     }
+}
+
+/// Carries the fields of a list through the pages of an action, which may select only some of its rows.
+pub(super) fn list_field(fields: &[(&str, String)]) -> (&'static str, String) {
+    (LIST, form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish())
 }
 
 /// The address of the page `to` as seen from the page `from`.

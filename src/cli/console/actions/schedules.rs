@@ -4,6 +4,7 @@ use axum::body::Bytes;
 use axum::response::Redirect;
 
 use super::{incomplete, start};
+use crate::cli::console::pages::schedules::list_fields;
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::schedule::change::{self, Action, Target};
 
@@ -15,7 +16,7 @@ pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redire
         Some((action, target)) => format!("Request to {} {target}.", action.word()),
         None => "Request to change a schedule.".to_owned(),
     };
-    start(&visit, ("/schedules", Vec::new()), description, |task| async move {
+    start(&visit, ("/schedules", list_fields(&form)), description, |task| async move {
         let (action, target) = request.ok_or_else(incomplete)?;
         change::apply(task.broker(), &target, action).await
     })

@@ -9,7 +9,7 @@ use crate::admin::repairs::RowChange;
 use crate::cli::console::body;
 use crate::cli::console::ids::Ids;
 use crate::cli::console::pages::stored_message::{self, Draft};
-use crate::cli::console::stored::Store;
+use crate::cli::console::stored::{Filter, Store};
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::exit::CliError;
 use crate::cli::stored::{Change, Resender, will_be_read};
@@ -22,7 +22,7 @@ pub(in crate::cli::console) async fn change(visit: Visit, store: Store, form: By
     let form = Fields::parse(&form);
     let verb = if form.text("action") == "delete" { "Delete" } else { store.requeue_label() };
     let request = format!("{verb} the {}s with the ids {}.", store.noun(), form.text("id"));
-    start(&visit, (store.path(), Vec::new()), request, |task| async move {
+    start(&visit, (store.path(), Filter::list_fields(&visit.query)), request, |task| async move {
         let ids = form.parsed("id").filter(|ids: &Ids| !ids.is_empty()).ok_or_else(incomplete)?;
         match form.text("action") {
             "requeue" => requeue(&task, store, &ids).await,
@@ -74,11 +74,11 @@ pub(in crate::cli::console) async fn edit(visit: Visit, store: Store, form: Byte
         format!("{} {} {id}: {change}.", if requeues { "Edit and deliver" } else { "Edit" }, store.noun());
     let redirect = if requeues {
         let action = |task| async move { requeue(&task, store, &Ids::from_iter([id])).await };
-        start(&visit, (store.path(), Vec::new()), request, action).await
+        start(&visit, (store.path(), Filter::list_fields(&visit.query)), request, action).await
     } else {
         let page = format!("{}/message", store.path());
         let action = |_| async { Ok("Saved the body.".to_owned()) };
-        start(&visit, (&page, vec![("id", id.to_string())]), request, action).await
+        start(&visit, (&page, stored_message::fields(&visit, id)), request, action).await
     };
     redirect.into_response()
 }

@@ -216,9 +216,11 @@ pub(super) fn tick(visit: &Visit, name: &str, id: i64) -> Markup {
 }
 
 /// Puts a table with checkboxes into a form that leads to a confirmation. The second action is the destructive one.
+/// The form also sends the fields in `kept`.
 pub(super) fn ticking(
     visit: &Visit,
     confirmation: &str,
+    kept: &[(&str, String)],
     table: &Markup,
     actions: [(&str, &str); 2],
 ) -> Markup {
@@ -228,7 +230,7 @@ pub(super) fn ticking(
                 (table)
                 input type="hidden" name="ticked" value="1";
                 (database_field(visit))
-                @if let Some(queue) = visit.query.get("queue") { input type="hidden" name="queue" value=(queue); }
+                (hidden_fields(kept))
                 div.actions.ticked {
                     span.muted { "Selected rows:" }
                     @for (index, (action, label)) in actions.into_iter().enumerate() {

@@ -11,6 +11,7 @@ use super::{failed_jobs, frame, job_queues, problem, queue};
 use crate::admin::Selector;
 use crate::admin::jobs::{BodyPart, Job, JobState, JobTable};
 use crate::admin::later::DelayedMessage;
+use crate::cli::console::job_list::list_fields;
 use crate::cli::console::job_list::{self, Cause, Only, RowKey, Selection, Summary};
 use crate::cli::console::problems::{Health, Page};
 use crate::cli::console::reasons;
@@ -163,8 +164,14 @@ fn results(visit: &Visit, Found { selection, summary, rows, has_more, failed }: 
             (cause_pager)
             h2 { "Oldest first" }
         }
-        (parts::ticking(visit, "/retries/confirm", &list, actions))
+        (parts::ticking(visit, "/retries/confirm", &kept_by_ticks(visit), &list, actions))
     }
+}
+
+/// The queue limits the ticked rows, whereas the search only says where the action leads back to.
+fn kept_by_ticks(visit: &Visit) -> Vec<(&'static str, String)> {
+    let queue = visit.query.get("queue").map(|queue| ("queue", queue.to_owned()));
+    queue.into_iter().chain([list_field(&list_fields(&visit.query))]).collect()
 }
 
 fn nothing(visit: &Visit, selection: &Selection) -> Markup {

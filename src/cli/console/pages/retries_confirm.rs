@@ -66,7 +66,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
                 (hidden_fields(&fields(rows)))
             };
             let button = html! { button.primary.danger[change != JobChange::Run] name="action" value=(action) { (request) } };
-            let list = job_list::list_fields(&visit.query);
+            let list = job_list::list_fields(&visit.query.of_list());
             let target = visit.link("/retries/change", &list);
             let back = visit.link("/retries", &list);
             (!rows.is_empty()).then(|| confirmation(&request, &details, &button, target, back))

@@ -12,7 +12,7 @@ use crate::activator::moment;
 use crate::cli::console::actions::schedules::{target_field, target_of};
 use crate::cli::console::job_list::RowKey;
 use crate::cli::console::problems::{Health, Page};
-use crate::cli::console::visit::Visit;
+use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::console::waiting::Source;
 use crate::cli::schedule::change::Action;
 use crate::cli::schedule::list::{self, Entries, Entry, Selection};
@@ -25,6 +25,12 @@ const CHANGE: &str = "/schedules/change";
 const NAMED_PAGE: &str = "page";
 const UNNAMED_PAGE: &str = "delayed";
 const ROWS: i32 = PAGE as i32;
+
+/// The search and the page numbers among these fields. Every action leads back to them.
+pub(in crate::cli::console) fn list_fields(fields: &Fields) -> Vec<(&'static str, String)> {
+    let given = |name: &'static str| Some((name, fields.get(name)?.to_owned()));
+    ["q", NAMED_PAGE, UNNAMED_PAGE].into_iter().filter_map(given).collect()
+}
 
 pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let (named, unnamed) = tokio::join!(
@@ -54,8 +60,10 @@ pub(in crate::cli::console) async fn confirm(visit: Visit) -> Response {
     let Some(target) = target_of(&visit.query) else {
         return missing(&visit, PATH, "No such page");
     };
+    let list = list_fields(&visit.query);
     let details = html! {
         (hidden_fields(&[target_field(&target)]))
+        (hidden_fields(&list))
         p { "Its message will not be sent, and cannot be restored. Messages that were already sent are not affected." }
     };
     let button = html! { button.danger name="action" value=(Action::Remove.word()) { "Remove" } };
@@ -64,7 +72,7 @@ pub(in crate::cli::console) async fn confirm(visit: Visit) -> Response {
         &visit,
         PATH,
         "Confirm",
-        &confirmation(&request, &details, &button, visit.to(CHANGE), visit.to(PATH)),
+        &confirmation(&request, &details, &button, visit.to(CHANGE), visit.link(PATH, &list)),
     )
 }
 
@@ -147,17 +155,14 @@ fn services(entry: &Entry) -> Markup {
 }
 
 fn button(visit: &Visit, entry: &Entry, action: Action, label: &str) -> Markup {
-    post_button(
-        visit,
-        CHANGE,
-        &[target_field(&entry.target()), ("action", action.word().to_owned())],
-        label,
-        false,
-    )
+    let mut fields = vec![target_field(&entry.target()), ("action", action.word().to_owned())];
+    fields.extend(list_fields(&visit.query));
+    post_button(visit, CHANGE, &fields, label, false)
 }
 
 fn remove_link(visit: &Visit, entry: &Entry) -> Markup {
-    let address = visit.link("/schedules/confirm", &[target_field(&entry.target())]);
+    let fields = [vec![target_field(&entry.target())], list_fields(&visit.query)].concat();
+    let address = visit.link("/schedules/confirm", &fields);
     html! { @if visit.can_change() { a.button.danger href=(address) { "Remove…" } } }
 }
 

@@ -15,7 +15,7 @@ use crate::admin::Selector;
 use crate::cli::console::ids::{Ids, MAX_IDS};
 use crate::cli::console::observation::rows_in;
 use crate::cli::console::stored::{Cause, Filter, Found, Group, Previews, Store, Stored, groups};
-use crate::cli::console::visit::Visit;
+use crate::cli::console::visit::{Visit, list_field};
 use crate::cli::exit::CliError;
 use crate::cli::stored::will_be_read;
 use crate::client::{Error, counted};
@@ -91,7 +91,8 @@ pub(super) fn results(
     let mut headings = Vec::from_iter(visit.can_change().then_some(parts::TICK));
     headings.extend(first_headings(store));
     headings.extend(["Reason and body", to, "Type", "Stored (UTC)"]);
-    let rows = shown.iter().map(|it| html! { (tick(visit, "id", it.id)) (row(visit, store, it, previews)) });
+    let rows =
+        shown.iter().map(|it| html! { (tick(visit, "id", it.id)) (row(visit, store, filter, it, previews)) });
     let requeue = format!("{}…", store.requeue_label());
 
     html! {
@@ -112,13 +113,14 @@ pub(super) fn results(
                 (empty(&format!("No {}s", store.noun()), &html! { "When there are some, you can edit them here and deliver them again." }))
             }
         } @else {
-            header.section { h2 { "By reason" } div.actions { (change_links(visit, store, filter, " all")) } }
+            header.section { h2 { "By reason" } div.actions { (change_links(visit, store, filter, filter, " all")) } }
             (table(&["Reason", to, "#Count", "Newest (UTC)", parts::ACTIONS], shown_groups.iter().map(|it| group_row(visit, store, filter, it))))
             (group_pager)
             h2 { "Messages, newest first" }
             (parts::ticking(
                 visit,
                 &format!("{}/confirm", store.path()),
+                &way_back(&filter.to_fields()),
                 &html! { (table(&headings, rows)) (pager) },
                 [("requeue", &requeue), ("delete", "Delete…")],
             ))
@@ -126,22 +128,23 @@ pub(super) fn results(
     }
 }
 
-fn group_row(visit: &Visit, store: Store, filter: &Filter, group: &Group<'_>) -> Markup {
+fn group_row(visit: &Visit, store: Store, list: &Filter, group: &Group<'_>) -> Markup {
     let to = Some(group.newest.destination.clone());
     let pattern = Some(group.pattern.clone());
-    let cause = group.newest.is_cancelled.then_some(Cause::Cancelled).or(filter.cause);
-    let filter = Filter { destination: to, pattern, cause, ..filter.clone() };
+    let cause = group.newest.is_cancelled.then_some(Cause::Cancelled).or(list.cause);
+    let filter = Filter { destination: to, pattern, cause, ..list.clone() };
     html! {
         th.wide scope="row" { a href=(visit.link(store.path(), &filter.to_fields())) { (reason(group.label.as_str())) } }
         td.name { (queue::link_or_name(visit, &group.newest.destination)) }
         td.number data-label="Count" { (number(group.count)) }
         td data-label="Newest" { (moment(group.newest.at)) }
-        td.actions { (change_links(visit, store, &filter, "")) }
+        td.actions { (change_links(visit, store, list, &filter, "")) }
     }
 }
 
-fn row(visit: &Visit, store: Store, message: &Stored, previews: &Previews) -> Markup {
-    let address = visit.link(&format!("{}/message", store.path()), &[("id", message.id.to_string())]);
+fn row(visit: &Visit, store: Store, list: &Filter, message: &Stored, previews: &Previews) -> Markup {
+    let fields = [vec![("id", message.id.to_string())], way_back(&list.to_fields())].concat();
+    let address = visit.link(&format!("{}/message", store.path()), &fields);
     html! {
         th scope="row" { a href=(address) { (message.id) } }
         (job_cell(store, message, previews))
@@ -166,9 +169,17 @@ fn preview(message: &Stored, previews: &Previews) -> Markup {
     html! { @if let Some(text) = previews.bodies.get(&message.id).filter(|text| !text.is_empty()) { code.preview { (text) } } }
 }
 
-fn change_links(visit: &Visit, store: Store, filter: &Filter, suffix: &str) -> Markup {
+/// The field that leads back to a list with these fields. A list without a filter needs none.
+pub(super) fn way_back(list: &[(&str, String)]) -> Vec<(&'static str, String)> {
+    Vec::from_iter((!list.is_empty()).then(|| list_field(list)))
+}
+
+/// The links that change the messages of `filter`, and then lead back to `list`.
+fn change_links(visit: &Visit, store: Store, list: &Filter, filter: &Filter, suffix: &str) -> Markup {
     let confirmation = |action: &str| {
-        let fields = [filter.to_fields(), vec![("action", action.to_owned())]].concat();
+        let mut fields = filter.to_fields();
+        fields.extend((list != filter).then(|| list_field(&list.to_fields())));
+        fields.push(("action", action.to_owned()));
         visit.link(&format!("{}/confirm", store.path()), &fields)
     };
     html! {
@@ -233,8 +244,9 @@ pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Resp
                 (hidden_fields(&[("id", ids.to_string())]))
             };
             let button = html! { button.primary.danger[action == "delete"] name="action" value=(action) { (request) } };
-            let target = visit.to(&format!("{}/change", store.path()));
-            let back = visit.to(store.path());
+            let list = Filter::list_fields(&visit.query);
+            let target = visit.link(&format!("{}/change", store.path()), &list);
+            let back = visit.link(store.path(), &list);
             (!ids.is_empty()).then(|| parts::confirmation(&request, &details, &button, target, back))
         },
     );

@@ -6,10 +6,11 @@ use maud::{Markup, html};
 
 use super::parts::{attachment, error_card, id_or_dash, loaded, message_body, moment, properties};
 use super::problem::sentence;
+use super::stored_list::way_back;
 use super::{frame, missing, queue};
 use crate::admin::Selector;
 use crate::cli::console::body;
-use crate::cli::console::stored::{Store, Stored, job_ids};
+use crate::cli::console::stored::{Filter, Store, Stored, job_ids};
 use crate::cli::console::visit::Visit;
 use crate::cli::stored::will_be_read;
 use crate::client::Body;
@@ -61,6 +62,8 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
     let can_change = visit.can_change() && message.as_ref().is_ok_and(|message| !message.is_requeued);
     let editable = body::editable(&content).filter(|_| can_change);
 
+    let download = visit.link(&format!("{}/body", store.path()), &[("id", id.to_string())]);
+
     let page = html! {
         header.page { h1 { (title) } @if can_change { (actions(visit, store, id, editable.is_some())) } }
         @if let Some(draft) = draft {
@@ -75,10 +78,10 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
             (sentence(may_stay_unread.then_some(REQUEUE_FOR_PLAIN_READERS)))
             (sentence(may_stay_unread.then_some(TAKE_BACK_A_REQUEUE)))
             h2 { "Body" }
-            div.card { (message_body(&content, BODY_LIMIT, &address(visit, store, "body", id))) }
+            div.card { (message_body(&content, BODY_LIMIT, &download)) }
         }))
         @if let Some(editable) = &editable {
-            (editor(&address(visit, store, "message", id), store, &content, editable, draft))
+            (editor(&visit.link(&format!("{}/message", store.path()), &fields(visit, id)), store, &content, editable, draft))
         } @else if can_change {
             p.muted {
                 "A body above " (indicatif::HumanBytes(body::EDITABLE_BYTES as u64)) " cannot be edited here."
@@ -89,8 +92,9 @@ async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Respo
     frame(visit, store.path(), &title, &page)
 }
 
-fn address(visit: &Visit, store: Store, page: &str, id: i64) -> String {
-    visit.link(&format!("{}/{page}", store.path()), &[("id", id.to_string())])
+/// The fields that name a message, and the list from which it was opened.
+pub(in crate::cli::console) fn fields(visit: &Visit, id: i64) -> Vec<(&'static str, String)> {
+    [vec![("id", id.to_string())], way_back(&Filter::list_fields(&visit.query))].concat()
 }
 
 /// The button that requeues belongs to the editor if there is one, so it never discards an edit.
@@ -98,7 +102,7 @@ fn actions(visit: &Visit, store: Store, id: i64, has_editor: bool) -> Markup {
     let confirmation = |action: &str| {
         visit.link(
             &format!("{}/confirm", store.path()),
-            &[("id", id.to_string()), ("action", action.to_owned())],
+            &[fields(visit, id), vec![("action", action.to_owned())]].concat(),
         )
     };
     html! {
