@@ -35,15 +35,18 @@ pub(super) fn pattern(summary: &str) -> String {
     without_numbers(&without_quoted_values(summary))
 }
 
-/// The name of a group. It keeps the quoted values while all members share them, as in `KeyError: 'price'`.
+/// The name of a group. It is the whole error while all members have the same one. Otherwise it keeps the quoted values
+/// while all members share them, as in `KeyError: 'price'`.
 #[derive(Debug, Default)]
 pub(super) struct Label(Option<String>);
 
 impl Label {
     pub(super) fn add(&mut self, summary: &str) {
-        let own = without_numbers(summary);
-        let is_shared = self.0.as_ref().is_none_or(|label| *label == own);
-        self.0 = Some(if is_shared { own } else { pattern(summary) });
+        self.0 = Some(match &self.0 {
+            Some(label) if without_numbers(label) != without_numbers(summary) => pattern(summary),
+            Some(label) if label != summary => without_numbers(summary),
+            _ => summary.to_owned(),
+        });
     }
 
     pub(super) fn as_str(&self) -> &str {
@@ -192,6 +195,22 @@ mod tests {
             ),
         ] {
             assert_eq!(pattern(&summary(reason)), expected);
+        }
+    }
+
+    #[test]
+    fn a_label_hides_only_what_differs_within_its_group() {
+        let mut label = Label::default();
+        for (summary, expected) in [
+            ("order 7 lacks 'price'", "order 7 lacks 'price'"),
+            ("order 7 lacks 'price'", "order 7 lacks 'price'"),
+            ("order 8 lacks 'price'", "order # lacks 'price'"),
+            ("order 7 lacks 'price'", "order # lacks 'price'"),
+            ("order 7 lacks 'name'", "order # lacks '#'"),
+            ("order 7 lacks 'price'", "order # lacks '#'"),
+        ] {
+            label.add(summary);
+            assert_eq!(label.as_str(), expected);
         }
     }
 }
