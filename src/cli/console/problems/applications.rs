@@ -95,8 +95,9 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
     let warning = PAUSES.iter().find_map(|id| app.warnings.iter().find(|warning| warning.id == *id));
     let is_held = app.paused || app.retry_after.is_some();
     let resume = is_held.then(|| Remedy::ResumeApplication(app.name.clone()));
-    let waiting = app
-        .depth
+    // The activator's depth can be a minute old, and the page shows that of the console's own poll.
+    let depth = queue.and_then(|queue| queue.row.messages).map(i64::unsigned_abs).or(app.depth);
+    let waiting = depth
         .filter(|depth| *depth > 0)
         .map(|depth| format!("its queue holds {}", counted(depth, "message")));
 
