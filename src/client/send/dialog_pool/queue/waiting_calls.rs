@@ -68,7 +68,7 @@ pub(crate) struct WaitingCalls<T> {
 /// Where a call goes in this round.
 enum Choice {
     Share(usize),
-    SendPermit(Option<usize>),
+    Turn(Option<usize>),
     Wait,
 }
 
@@ -196,7 +196,7 @@ impl<T> WaitingCalls<T> {
                     self.in_flight[slot] += 1;
                     round.shared.push((number, slot, call));
                 }
-                (Choice::SendPermit(slot), Some(call)) => {
+                (Choice::Turn(slot), Some(call)) => {
                     self.start_turn(slot);
                     if let Some(slot) = slot {
                         self.is_opening[slot] = call.slot.is_none();
@@ -261,7 +261,7 @@ impl Plan {
             (Some(slot), _) => Some(slot),
             (None, Some(_)) if self.takes_unordered => self.any_slot(),
             (None, Some(_)) => None,
-            (None, None) => return Choice::SendPermit(None),
+            (None, None) => return Choice::Turn(None),
         };
         let Some((slot, state)) = slot.and_then(|slot| Some((slot, self.slots[slot].take()?))) else {
             return Choice::Wait;
@@ -280,11 +280,11 @@ impl Plan {
             (SlotState::NeedsDialog, _) if call.slot.is_none() => match self.openings.checked_sub(1) {
                 Some(left) => {
                     self.openings = left;
-                    Choice::SendPermit(Some(slot))
+                    Choice::Turn(Some(slot))
                 }
                 None => Choice::Wait,
             },
-            _ => Choice::SendPermit(Some(slot)),
+            _ => Choice::Turn(Some(slot)),
         }
     }
 
