@@ -15,7 +15,7 @@ use crate::cli::console::job_list::list_fields;
 use crate::cli::console::job_list::{self, Cause, Only, RowKey, Selection, Summary};
 use crate::cli::console::problems::{Health, Page};
 use crate::cli::console::reasons;
-use crate::cli::console::visit::{Loaded, Visit};
+use crate::cli::console::visit::{Loaded, Visit, list_field};
 use crate::cli::console::waiting::Source;
 use crate::cli::exit::CliError;
 use crate::cli::jobs::list::{content, running_time};
