@@ -346,6 +346,63 @@ def a_stall_of_the_console_is_shown_and_leaves_a_gap(page: Page, stage: Stage) -
     expect(page.locator(".depth polyline").nth(1)).to_be_attached()
 
 
+def every_action_on_dead_letters_keeps_the_search(page: Page, stage: Stage) -> None:
+    stage.sql(dead_letters(4, "N'no price'"), dead_letters(1, "N'the price must be 1, but is 0'"))
+    stage.sql(dead_letters(2, "N'no address'"))
+    page.goto(stage.start_console().replace("/?", "/dead-letters?q=price&"))
+
+    def shows_search(messages: int) -> None:
+        expect(page.get_by_role("searchbox")).to_have_value("price")
+        expect(page.get_by_role("checkbox")).to_have_count(messages)
+
+    group_of_one = page.get_by_role("row").filter(has=page.get_by_role("link", name="must be 1, but is 0"))
+    solve(page, "Deleted 1", group_of_one.get_by_role("link", name="Delete"), page.get_by_role("button", name="Delete"))
+    shows_search(4)
+    expect(page.get_by_role("status")).to_contain_text(re.compile(r"At \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC"))
+    save_picture(page, "notice")
+
+    page.get_by_label("Select number 1").check()
+    solve(page, "Deleted 1", page.get_by_role("button", name="Delete…"), page.get_by_role("button", name="Delete 1"))
+    shows_search(3)
+
+    page.get_by_role("link", name="2", exact=True).click()
+    solve(page, "Saved", page.get_by_role("button", name="Save", exact=True))
+    solve(page, "Requeued 1", page.get_by_role("button", name="Requeue", exact=True))
+    shows_search(2)
+
+    page.get_by_role("link", name="Delete all").click()
+    page.get_by_role("link", name="Go back").click()
+    shows_search(2)
+
+
+def a_double_click_runs_a_schedule_once_and_the_search_is_kept(page: Page, stage: Stage) -> None:
+    schedule = "EXEC ssbroker.schedule N'web', N'orders', N'{}', @cron = N'0 2 29 2 *';"
+    stage.sql(schedule.format("report"), schedule.format("backup"))
+    page.goto(stage.start_console().replace("/?", "/schedules?q=report&"))
+
+    page.get_by_role("button", name="Run now").dblclick(delay=10)
+    expect(page.locator(".notice.good")).to_be_visible()
+    expect(page.get_by_role("status")).not_to_contain_text("Skipped")
+    expect(page.get_by_role("searchbox")).to_have_value("report")
+    assert (stage.folder / "console.log").read_text().count("Request to run") == 1
+
+    solve(page, "Removed", page.get_by_role("link", name="Remove"), page.get_by_role("button", name="Remove"))
+    expect(page.get_by_text("No name matches")).to_be_visible()
+
+
+def a_paused_application_has_one_number_of_waiting_messages(page: Page, stage: Stage) -> None:
+    stage.start_activator()
+    stage.run("activator", "pause", "checkout", "--config", str(stage.config))
+    stage.sql(dialogs(36))
+    stage.run("activator", "status", "--config", str(stage.config))
+    stage.sql(dialogs(36))
+
+    page.goto(stage.start_console().replace("/?", "/application?name=checkout&"))
+    expect(tile(page, "Waiting")).to_have_text("72")
+    assert "its queue holds 72 messages" in page.locator("#application").inner_text()
+    save_picture(page, "paused")
+
+
 TESTS = (
     a_disabled_queue_is_one_finding_and_is_enabled,
     a_paused_application_is_resumed,
@@ -359,6 +416,9 @@ TESTS = (
     a_stale_watch_and_a_killed_activator_are_named,
     an_open_page_follows_the_stop_and_the_return_of_the_activator,
     an_open_page_follows_a_dropped_queue_and_reports_a_failed_refresh,
+    every_action_on_dead_letters_keeps_the_search,
+    a_double_click_runs_a_schedule_once_and_the_search_is_kept,
+    a_paused_application_has_one_number_of_waiting_messages,
     a_stall_of_the_server_is_shown_and_the_page_is_live_soon_after,
     a_stall_of_the_console_is_shown_and_leaves_a_gap,
     another_database_is_named_and_its_queue_is_enabled,
