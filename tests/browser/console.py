@@ -105,10 +105,13 @@ def a_dead_letter_is_found_edited_requeued_and_handled(page, demo):
     page.get_by_role("searchbox").fill("QUANTITY")
     page.keyboard.press("Enter")
     page.wait_for_url("**/dead-letters?q=QUANTITY")
-    page.get_by_role("row", name="the quantity must be at least 1, but is 0").get_by_role("link").first.click()
+    group_and_letter = page.get_by_role("row", name="the quantity must be at least 1, but is 0")
+    expect(group_and_letter).to_have_count(2)
+    group_and_letter.last.get_by_role("link").first.click()
     page.get_by_label("Edit the body").fill('{"item": "Teekännchen", "quantity": 4711}')
     page.get_by_role("button", name="Save and requeue").click()
     expect(page.get_by_role("status")).to_contain_text("Requeued 1 dead letter.")
+    page.get_by_role("link", name="Show all").click()
     expect(page.get_by_text("No dead letters")).to_be_visible()
     handled = "SELECT quantity FROM dbo.Orders WHERE item = N'Teekännchen';"
     for _ in range(TIMEOUT_MS // 500):

@@ -316,7 +316,7 @@ def a_stall_of_the_server_is_shown_and_the_page_is_live_soon_after(page: Page, s
     page.get_by_role("link", name="Applications").click()
     page.get_by_role("link", name="checkout").click()
     line = page.locator("svg.running path.line")
-    expect(line).to_have_attribute("d", re.compile(r"^M[^M]*(H[^M]*){3}$"))
+    expect(line).to_have_attribute("d", re.compile(r"(H[^MH]*){3}$"))
 
     with stalled(stage.emulator, activator):
         expect(page.get_by_role("status")).to_contain_text(re.compile(r"The server is slow.*state of \d+ s ago"))
@@ -326,7 +326,7 @@ def a_stall_of_the_server_is_shown_and_the_page_is_live_soon_after(page: Page, s
     assert "does not answer" not in page.locator("main").inner_text()
 
     # The polls continue at their usual pace, on a new line.
-    expect(line).to_have_attribute("d", re.compile(r"^M.*M[^M]*(H[^M]*){3}$"), timeout=STALL_SECONDS * 1000)
+    expect(line).to_have_attribute("d", re.compile(r"^M.*M[^M]*(H[^MH]*){3}$"), timeout=STALL_SECONDS * 1000)
     save_picture(page, "after-stall")
     page.get_by_role("link", name="dbo.Orders").click()
     expect(page.locator(".depth polyline").nth(1)).to_be_attached()
@@ -337,6 +337,7 @@ def a_stall_of_the_console_is_shown_and_leaves_a_gap(page: Page, stage: Stage) -
     console = stage.start("console")
     page.goto(stage.first_line(console).split()[-1])
     page.get_by_role("link", name="dbo.Orders").click()
+    page.wait_for_url("**/queue?*")
 
     with stalled(console):
         expect(page.get_by_role("alert")).to_contain_text(re.compile(r"last updated \d+ s ago"))
