@@ -89,9 +89,10 @@ pub(super) async fn public_procedures(scratch: &Scratch) -> Outcome<String> {
 
     let send = format!(
         "{BEGIN_DIALOG} SEND ON CONVERSATION @h (0x01); EXEC ssbroker_internal.adopt_sent @h, @is_encrypted = 0;
-         DECLARE @handles varbinary(max) = CAST(@h AS binary(16)); EXEC ssbroker_internal.note_guarded_ends @handles, 1, 0;"
+         DECLARE @handles varbinary(max) = CAST(@h AS binary(16)); EXEC ssbroker_internal.note_guarded_ends @handles, 1, 0;
+         DECLARE @service nvarchar(256); EXEC ssbroker_internal.service_of_dialog @h, @service OUTPUT; SELECT @service;"
     );
-    user.run(&send).await?;
+    user.expect(&send, &scratch.name("a_#")).await?;
     let tracked = "SELECT COUNT(*) FROM ssbroker_internal.separate_dialogs WITH (NOLOCK) WHERE to_service_name = N'b_#';";
     scratch.expect(tracked, "1").await?;
 
