@@ -22,10 +22,11 @@ impl Readers {
     /// `unproven` is a letter of this queue that no consumer has attempted.
     fn of_queue(queue: String, has_consumer: Option<bool>, unproven: Option<i64>) -> Self {
         match (has_consumer, unproven) {
-            (Some(true), _) | (None, None) => Self::Consumers,
+            (Some(true), _) => Self::Consumers,
             (Some(false), Some(letter)) => Self::Missing { letter, queue },
             // A consumer has attempted the letters, but another reader may have replaced it.
-            (Some(false), None) | (None, Some(_)) => Self::Unknown,
+            (Some(false), None) => Self::Unknown,
+            (None, _) => Self::Unknown,
         }
     }
 }
