@@ -172,6 +172,9 @@ async fn every_example_runs_with_the_rights_of_its_role() {
                 conversation =
                     server.owner.execute(newest, &[]).await.unwrap().first_row().unwrap().get(0).unwrap();
             }
+            if command == "dlq requeue" {
+                server.batch("EXEC ssbroker_internal.record_reader N'dbo.OrderQueue';").await;
+            }
             let mut shell = shell(&example, folder.path(), &types.route(&connection));
             shell.env("CONVERSATION", conversation);
             let answering = async {

@@ -42,7 +42,7 @@ async fn every_script_runs_twice_and_the_tear_down_leaves_nothing() {
         run_script(&broker, &text).await;
         most = most.max(objects(&broker).await.len());
     }
-    assert_eq!(most, 51);
+    assert_eq!(most, 52);
     assert_eq!(objects(&broker).await, [] as [&str; 0]);
 }
 

@@ -243,7 +243,8 @@ async fn lines_from_an_open_pipe_follow_a_new_setting() {
     write_batch(&mut pipe).await;
     drop(pipe);
     assert!(child.wait().await.unwrap().success());
-    assert_eq!(stage.count(SEPARATE).await, 100);
+    // The pump also gets the dialog of the earlier lines.
+    assert_eq!(stage.count(SEPARATE).await, 101);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -261,7 +262,7 @@ async fn lines_fail_if_the_dialog_that_they_left_for_a_new_setting_has_failed() 
     let output = child.wait_with_output().await.unwrap();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stderr).contains("the conversation has failed"), "{output:?}");
-    assert_eq!(stage.count(SEPARATE).await, 100);
+    assert_eq!(stage.count(SEPARATE).await, 101);
 }
 
 #[tokio::test(start_paused = true)]
@@ -303,14 +304,14 @@ async fn lines_fail_if_the_pump_has_closed_their_failed_dialogs_before_the_input
 #[ignore = "slow, portable"]
 async fn init_does_not_share_a_service_that_has_another_reader() {
     for (queue, rule) in
-        [("mail_queue", "separate by procedure"), ("mail_queue", "separate by end"), ("Orders", "unknown")]
+        [("mail_queue", "separate by procedure"), ("mail_queue", "separate for now"), ("Orders", "unknown")]
     {
         let stage = with_pump().await;
         stage.sql("CREATE QUEUE dbo.mail_queue;").await;
         stage.sql(&format!("CREATE SERVICE [//mail/service] ON QUEUE dbo.{queue} ([DEFAULT]);")).await;
         if rule == "separate by procedure" {
             stage.attach(queue, "target_ends").await;
-        } else if rule == "separate by end" {
+        } else if rule == "separate for now" {
             stage.sql("EXEC ssbroker.send N'web', N'//mail/service', N'job', @key = N'k';").await;
             stage.has(1, "dbo.mail_queue WITH (NOLOCK)").await;
             stage.sql(&crate::pump::dialogs::end_all("far_service = N'web'", "")).await;

@@ -59,7 +59,7 @@ async fn a_reader_of_replies_leaves_the_options_of_another_pool_alone() {
 async fn a_reader_that_may_begin_no_dialog_keeps_the_messages_as_unsent() {
     let stage = with_record().await;
     let reader = second_login(&stage).await.worker("dbo.Replies", UnknownType::Ignore);
-    stage.sql("REVOKE REFERENCES ON CONTRACT::Classic FROM app; GRANT VIEW DEFINITION TO app;").await;
+    stage.sql("REVOKE REFERENCES ON CONTRACT::Classic FROM app;").await;
     strand(&stage, &orders(&stage.broker).key("k")).await;
 
     reader.run_until(stage.has(3, UNSENT)).await.unwrap();
@@ -156,7 +156,7 @@ async fn a_reply_without_a_target_is_not_resent_and_holds_up_no_other_message() 
     stage.sql(insert).await;
 
     let error = stage.fail(&["unsent", "resend", "--all", "--yes"]).await;
-    assert!(error.contains("ssbroker unsent show 1"), "{error}");
+    assert!(error.contains("its target is not known"), "{error}");
     assert_eq!((stage.count(UNSENT).await, stage.count(QUEUED).await), (1, 1));
 }
 
@@ -168,7 +168,7 @@ async fn a_requeue_fails_without_a_reader_and_has_its_note_only_if_that_is_unkno
             conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason)
         VALUES (SYSUTCDATETIME(), N'[dbo].[Orders]', N'orders', N'Classic', N'Work', NEWID(), NEWID(), 0, 0, N'attempts', N'');";
     stage.sql(&add.repeat(2)).await;
-    let requeued = "ssbroker.dead_letters WHERE cause = N'requeued'";
+    let requeued = "ssbroker.retries";
 
     for arguments in [&["dlq", "requeue", "1"][..], &["dlq", "requeue", "--all", "--yes"]] {
         let error = stage.fail(arguments).await;

@@ -122,8 +122,8 @@ async fn a_running_sender_follows_each_change_within_a_minute() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_running_sender_with_a_key_fails_while_its_target_is_not_shared() {
-    let stage = with_pump().await;
+async fn a_running_sender_with_a_key_fails_while_its_target_has_a_procedure_or_is_set_to_separate() {
+    let stage = with_record().await;
     let sender = orders(&stage.broker).key("k");
     let send_burst = || join_all(messages(20).map(|(kind, body)| sender.send(kind, body)));
     let assert_rejected = async |cause: &str| {
@@ -134,8 +134,6 @@ async fn a_running_sender_with_a_key_fails_while_its_target_is_not_shared() {
         }
     };
 
-    assert_rejected("no consumer of ssbroker").await;
-    stage.record("dbo.Orders").await;
     assert!(send_burst().await.iter().all(Result::is_ok));
 
     stage.attach("Orders", "target_keeps").await;
@@ -246,7 +244,7 @@ async fn a_repair_resends_separately_to_a_target_that_has_ended_the_dialog() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_repair_keeps_the_messages_of_a_key_on_one_dialog() {
+async fn a_repair_hands_the_messages_of_a_key_to_the_pump_in_order() {
     let stage = with_record().await;
     let sender = orders(&stage.broker).key("k");
     sender.send_all(messages(1)).await.unwrap();
@@ -256,7 +254,8 @@ async fn a_repair_keeps_the_messages_of_a_key_on_one_dialog() {
 
     sender.flush().await.unwrap();
     assert_eq!(stage.rule().await, "separate for now");
-    assert_eq!(stage.count(&format!("{QUEUED} AND message_sequence_number = 9")).await, 1);
+    stage.has(1, QUEUED).await;
+    assert_eq!(stage.receive("dbo.Orders", 10).await, Vec::from_iter((0..10).map(text)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -68,16 +68,11 @@ const UNORDERED: &[Way] = &[
 ];
 /// The ways that keep their order on the dialog to a shared target.
 const ORDERED: &[Way] = &[Way::Keyed, Way::Lines, Way::Once, Way::Resend];
-/// The ways that cannot do without a shared dialog.
-const SHARING: &[Way] = &[
-    Way::LibraryKey,
-    Way::KeyedTransaction,
-    Way::KeyedOnce,
-    Way::NarrowPool,
-    Way::Stream,
-    Way::StreamTransaction,
-    Way::Outbox,
-];
+/// The ways that need a shared dialog, or the pump in its place.
+const LIBRARY_KEYS: &[Way] =
+    &[Way::LibraryKey, Way::KeyedTransaction, Way::KeyedOnce, Way::NarrowPool, Way::Outbox];
+/// A pool with an end of stream declares its target.
+const STREAMS: &[Way] = &[Way::Stream, Way::StreamTransaction];
 
 async fn forward(delivery: Delivery, sender: Sender) -> HandlerResult {
     for (kind, body) in messages(COUNT) {
@@ -178,7 +173,7 @@ async fn assert_all_arrive(stage: &Stage, ways: &[Way], outside_reader: Option<&
     for &way in ways {
         println!("{way:?}");
         send(stage, way).await.unwrap();
-        let has_key = matches!(way, Way::Keyed | Way::KeyedSendDue);
+        let has_key = matches!(way, Way::Keyed | Way::KeyedSendDue) || LIBRARY_KEYS.contains(&way);
         if let Some(target) = outside_reader {
             stage.has(if has_key { 1 } else { COUNT }, QUEUED).await;
             stage.sql(&format!("EXEC dbo.{target};").repeat(4)).await;
@@ -200,7 +195,8 @@ async fn assert_all_arrive(stage: &Stage, ways: &[Way], outside_reader: Option<&
     stage.pass_minutes(1).await;
     // An Error message that nobody reads keeps its dialog open for a day.
     stage.sql("UPDATE ssbroker_internal.unread_errors SET noted = DATEADD(day, -1, noted);").await;
-    stage.pass_minutes(10).await;
+    // A reader that does not end its conversations has as long to reply.
+    stage.pass_minutes(24 * 60).await;
     stage.has(0, OPEN).await;
     stage.has(0, SEPARATE).await;
     assert_eq!(stage.logged_problems().await, [""; 0]);
@@ -245,7 +241,6 @@ async fn any_other_outside_reader_loses_nothing() {
 
 /// That holds for every send that succeeds.
 async fn assert_outside_reader_gets_all(target: &str) {
-    let all = [UNORDERED, ORDERED, &[Way::KeyedSendDue]].concat();
     for setting in [None, Some("separate")] {
         println!("{target}, {setting:?}");
         let stage = with_pump().await;
@@ -253,12 +248,16 @@ async fn assert_outside_reader_gets_all(target: &str) {
         if target.contains("replies") || setting.is_some() {
             stage.attach("Replies", "cleanup_ends_all").await;
         }
-        // A pool with an end of stream declares its target.
-        let is_declared = |way| setting.is_none() && matches!(way, Way::Stream | Way::StreamTransaction);
-        for way in SHARING.iter().copied().filter(|way| !is_declared(*way)) {
-            assert_eq!(send(&stage, way).await.unwrap_err().kind(), ErrorKind::Config, "{way:?}");
+
+        let mut all = [UNORDERED, ORDERED, &[Way::KeyedSendDue]].concat();
+        if setting.is_none() {
+            all.extend(LIBRARY_KEYS);
+        } else {
+            for way in [LIBRARY_KEYS, STREAMS].concat() {
+                assert_eq!(send(&stage, way).await.unwrap_err().kind(), ErrorKind::Config, "{way:?}");
+            }
+            assert_eq!(stage.count(INITIATORS).await, 0);
         }
-        assert_eq!(stage.count(INITIATORS).await, 0);
         assert_all_arrive(&stage, &all, Some(target)).await;
     }
 }
@@ -266,7 +265,7 @@ async fn assert_outside_reader_gets_all(target: &str) {
 #[tokio::test(start_paused = true)]
 async fn the_ways_with_an_order_keep_one_dialog_to_a_shared_target() {
     let stage = with_record().await;
-    for way in [ORDERED, SHARING].concat() {
+    for way in [ORDERED, LIBRARY_KEYS, STREAMS].concat() {
         send(&stage, way).await.unwrap();
         stage.has(COUNT, QUEUED).await;
         let rows = stage.sql("RECEIVE CAST(message_body AS nvarchar(99)) FROM dbo.Orders;").await;

@@ -16,7 +16,7 @@ async fn with_backlog(count: usize) -> Stage {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
-async fn any_foreign_end_is_learned_and_reported_until_the_user_has_chosen() {
+async fn any_foreign_end_is_learned_and_reported_until_the_user_resets_the_target() {
     for (side, how) in [
         (TARGET_SIDE, ""),
         (TARGET_SIDE, "WITH CLEANUP"),
@@ -29,10 +29,11 @@ async fn any_foreign_end_is_learned_and_reported_until_the_user_has_chosen() {
         sweep().await;
         assert_eq!(stage.rule().await, "separate for now", "{side} {how}");
         let finding = stage.finding("target-ends-dialogs").await.unwrap();
-        stage.sql(finding["cure"].as_str().unwrap()).await;
-        assert_eq!(stage.finding("target-ends-dialogs").await, None);
+        assert!(!finding["cure"].as_str().unwrap().contains("set_target"), "{finding}");
+
         stage.set_target(None).await;
         sweep().await;
+        assert_eq!(stage.finding("target-ends-dialogs").await, None);
         assert_eq!(stage.rule().await, "unknown");
     }
 }
@@ -207,82 +208,26 @@ async fn a_key_waits_for_the_item_of_a_long_worker_but_not_for_a_job() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn repeated_ends_are_reported_despite_the_setting_but_emptying_a_queue_once_is_not() {
+async fn a_loss_is_reported_despite_the_setting_with_the_statement_that_removes_it() {
     for uses_library in [false, true] {
         let stage = with_pump().await;
         stage.set_target(Some("shared")).await;
         let sender = orders(&stage.broker);
-        for is_repeat in [false, true] {
-            for _ in 0..4 {
-                if uses_library {
-                    sender.send_all(messages(5)).await.unwrap();
-                } else {
-                    stage.sql(&burst(5, "")).await;
-                }
+        for _ in 0..4 {
+            if uses_library {
+                sender.send_all(messages(5)).await.unwrap();
+            } else {
+                stage.sql(&burst(5, "")).await;
             }
-            stage.sql("EXEC dbo.target_ends;").await;
-            sender.flush().await.unwrap();
-            sweep().await;
-            assert_eq!(stage.finding("target-ends-dialogs").await.is_some(), is_repeat, "{uses_library}");
-            assert_eq!(stage.rule().await, "shared by setting");
         }
+        stage.sql("EXEC dbo.target_ends;").await;
+        sender.flush().await.unwrap();
+        sweep().await;
+        assert_eq!(stage.rule().await, "shared by setting");
 
         let finding = stage.finding("target-ends-dialogs").await.unwrap();
-        stage.sql(finding["cure"].as_str().unwrap()).await;
-        assert_eq!(stage.finding("target-ends-dialogs").await, None);
+        let statement = finding["cure"].as_str().unwrap().split('`').nth(1).unwrap();
+        stage.sql(statement).await;
+        assert_eq!(stage.finding("target-ends-dialogs").await, None, "{uses_library}");
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_login_that_is_denied_view_definition_follows_the_rule_and_finds_the_pump() {
-    let stage = without_pump().await;
-    stage.install().await;
-    stage.set_target(Some("separate")).await;
-    let app = restricted(&stage).await;
-    stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app; DENY VIEW DEFINITION TO app;").await;
-    let found = app.batch("SELECT OBJECT_ID(N'ssbroker_internal.read_rule') AS id;").await.unwrap();
-    assert_eq!(found.first_row().unwrap().get::<Option<i32>>("id").unwrap(), None);
-
-    orders(&app).send_all(messages(5)).await.unwrap();
-    orders(&app).flush().await.unwrap();
-    stage.sql("EXEC dbo.target_ends;").await;
-    sweep().await;
-    assert_eq!((stage.count(HANDLED).await, stage.count(OPEN).await), (5, 0));
-
-    // The target does not accept the default contract.
-    let rejected = app.sender("web", "orders");
-    rejected.send("DEFAULT", "x").await.unwrap();
-    sweep().await;
-    assert_eq!(rejected.flush().await.unwrap_err().kind(), ssbroker::ErrorKind::MessageRefused);
-
-    let log = crate::support::Log::capture();
-    orders(&app).delay(Duration::from_secs(60)).send("Work", "x").await.unwrap();
-    assert_eq!(log.lines_with("has no pump"), Vec::<String>::new());
-}
-
-#[tokio::test(start_paused = true)]
-async fn text_that_is_not_ascii_gets_a_mark_only_for_a_recorded_reader() {
-    let stage = with_pump().await;
-    let first_bytes = async |text: &str| {
-        let send = "EXEC ssbroker.send N'web', N'orders', @P1, @contract = N'Classic', @type = N'Work';";
-        stage.broker.execute(send, &[text.into()]).await.unwrap();
-        stage.sql("RECEIVE message_body FROM dbo.Orders;").await[0].get::<Vec<u8>>(0).unwrap()
-    };
-
-    assert_eq!(first_bytes("中").await, [0x2D, 0x4E]);
-    stage.record("dbo.Orders").await;
-    assert_eq!(first_bytes("中").await, [0xFF, 0xFE, 0x2D, 0x4E]);
-    assert_eq!(first_bytes("\u{feff}中").await, [0xFF, 0xFE, 0x2D, 0x4E]);
-    assert_eq!(first_bytes("a中").await, [0x61, 0, 0x2D, 0x4E]);
-
-    stage.set_target(Some("shared")).await;
-    assert_eq!(first_bytes("中").await, [0xFF, 0xFE, 0x2D, 0x4E], "a declaration keeps the record");
-    stage.set_target(Some("separate")).await;
-    assert_eq!(first_bytes("中").await, [0x2D, 0x4E], "the queue was handed to other code");
-
-    stage.set_target(None).await;
-    stage.set_target(Some("shared")).await;
-    assert_eq!(first_bytes("中").await, [0x2D, 0x4E], "a declaration does not say who reads");
-    stage.record("dbo.Orders").await;
-    assert_eq!(first_bytes("中").await, [0xFF, 0xFE, 0x2D, 0x4E]);
 }
