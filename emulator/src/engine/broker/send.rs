@@ -11,6 +11,7 @@ use uuid::Uuid;
 use super::error_numbers::{self, Naming};
 use super::system_messages::names;
 use crate::engine::errors;
+use crate::engine::instance::locks::{LockDuration, LockMode};
 use crate::engine::instance::statement::Op;
 use crate::engine::instance::tx::Tx;
 use crate::engine::state::definitions::{
@@ -26,13 +27,14 @@ const LARGEST_MESSAGE: usize = i32::MAX as usize - 4096;
 impl Tx<'_> {
     /// Sends one message on each handle. `message_type`: `None` is `DEFAULT`. Errors: 8402 for a repeated
     /// handle (U-38), 208, 8426, 8429, 8431, 8432, 8433, 8434, 8459, 9618, 229; then nothing is sent
-    /// anywhere. Waits for the locks of the handles' groups.
+    /// anywhere. Waits for the locks of the handles' queues and groups.
     pub(crate) fn send(&mut self, handles: &[Uuid], message_type: Option<&str>, body: &Body) -> Op<()> {
         self.require_writable()?;
         require_distinct(handles)?;
         let body = stored_body(body)?;
         let mut endpoints = Vec::with_capacity(handles.len());
         for handle in handles {
+            self.lock_own_queue(*handle)?;
             endpoints.push(self.locked_endpoint(*handle, Naming::Send)?);
         }
         let name = message_type.unwrap_or(names::DEFAULT);
@@ -45,6 +47,17 @@ impl Tx<'_> {
             self.send_on(endpoint, &message_type, body.clone());
         }
         Ok(())
+    }
+
+    /// Makes the statement wait behind an ALTER QUEUE of the sender's queue, even one that is itself waiting.
+    /// `sys.dm_tran_locks` has shown that on SQL Server 2014 (<https://dba.stackexchange.com/q/73833>). That the lock
+    /// ends with the statement is assumed.
+    fn lock_own_queue(&mut self, handle: Uuid) -> Op<()> {
+        let endpoint = self.endpoint_in(self.database(), handle);
+        match endpoint.and_then(|endpoint| self.state().queue_of(&endpoint)) {
+            Some(queue) => self.lock_object(queue, LockMode::IS, LockDuration::Statement),
+            None => Ok(()),
+        }
     }
 
     fn check_send(&self, endpoint: &Endpoint, message_type: &MessageType) -> Result<(), SqlError> {
