@@ -71,6 +71,8 @@ fn principal_row(tx: &Tx<'_>, it: &User, database_owner: LoginId) -> Vec<Value> 
         Some(_) if is_external => (4, "EXTERNAL"),
         Some(login) if login.contained_in.is_some() => (2, "DATABASE"),
         Some(_) => (1, "INSTANCE"),
+        // An orphaned user, whose login has been dropped.
+        None if matches!(it.kind, UserKind::Login(_)) => (1, "INSTANCE"),
         None => (0, "NONE"),
     };
 
