@@ -2246,11 +2246,17 @@ GO
 -- Lanes: deciding how a lane sends, and holding one that cannot.
 
 -- The pump finds a held row only through its lane. So the row becomes new again if that is deleted, also by hand.
-CREATE OR ALTER TRIGGER [ssbroker_internal].[held_lanes_release_rows] ON [ssbroker_internal].[held_lanes] AFTER DELETE AS
+DECLARE @trigger nvarchar(max) = N'CREATE OR ALTER TRIGGER [ssbroker_internal].[held_lanes_release_rows] ON [ssbroker_internal].[held_lanes] AFTER DELETE AS
 BEGIN
     SET NOCOUNT ON;
     UPDATE o SET hold_id = 0 FROM deleted AS d JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.hold_id = d.id;
-END;
+END;';
+-- Altering a trigger locks its table, so an unchanged one is left alone. The server does not store the words OR ALTER.
+DECLARE @after_verb nvarchar(max) = STUFF(@trigger, 1, LEN(N'CREATE OR ALTER'), N'');
+IF NOT EXISTS (SELECT 1 FROM sys.triggers AS t JOIN sys.sql_modules AS m ON m.object_id = t.object_id
+    WHERE t.object_id = OBJECT_ID(N'ssbroker_internal.held_lanes_release_rows') AND t.is_disabled = 0
+        AND RIGHT(m.definition, LEN(@after_verb)) = @after_verb COLLATE Latin1_General_BIN2)
+    EXEC (@trigger);
 GO
 -- Ignores a lane for a second. A lane that keeps failing is tried less often, but at least every 30 seconds.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[hold_lane]
