@@ -48,7 +48,9 @@ IF @problem IS NOT NULL THROW 50000, @problem, 1;
 IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = N'ssbroker_pump' AND (type <> 'S' OR authentication_type <> 0))
     THROW 50000, N'The name ssbroker_pump belongs to a role, or to a user who can log in. Rename it first.', 1;
 IF USER_ID(N'ssbroker_pump') IS NULL CREATE USER [ssbroker_pump] WITHOUT LOGIN;
-ALTER ROLE [db_owner] ADD MEMBER [ssbroker_pump];
+IF NOT EXISTS (SELECT 1 FROM sys.database_role_members
+    WHERE role_principal_id = DATABASE_PRINCIPAL_ID(N'db_owner') AND member_principal_id = USER_ID(N'ssbroker_pump'))
+    ALTER ROLE [db_owner] ADD MEMBER [ssbroker_pump];
 IF SCHEMA_ID(N'ssbroker_internal') IS NULL EXEC (N'CREATE SCHEMA [ssbroker_internal] AUTHORIZATION [dbo]');
 GO
 -- Tables: the log, what the pump knows about dialogs and targets, and its queue.

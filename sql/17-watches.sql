@@ -1004,7 +1004,7 @@ GO
 --
 -- Each watch has a user without a login in ssbroker_capture. Its trigger and its backfill run as that user. Without UNMASK, a masked
 -- column would be masked in the events too.
-IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 0 AND state = 'D'
+IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 0
     AND permission_name = N'UNMASK' AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_capture'))
     GRANT UNMASK TO [ssbroker_capture];
 DECLARE @grant nvarchar(max);
@@ -1025,7 +1025,8 @@ DECLARE grants CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         WHERE class = 1 AND major_id = OBJECT_ID(N'ssbroker.resume_watches') AND type = 'EX' AND state = 'G'
     ) AS wanted (grantee, object, permission)
     WHERE NOT EXISTS (SELECT 1 FROM sys.database_permissions
-        WHERE class = 1 AND state = 'D' AND major_id = OBJECT_ID(object) AND grantee_principal_id = grantee);
+        WHERE class = 1 AND major_id = OBJECT_ID(object) AND grantee_principal_id = grantee
+            AND (state = 'D' OR minor_id = 0 AND permission_name COLLATE DATABASE_DEFAULT = permission));
 OPEN grants;
 WHILE 1 = 1
 BEGIN

@@ -142,11 +142,18 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'monitor', N'ssbroker_internal.pump_queue', N'VIEW DEFINITION')
 ) AS grants (role, object, permission)
 WHERE OBJECT_ID(object) IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.database_permissions
-    WHERE class = 1 AND state = 'D' AND major_id = OBJECT_ID(object) AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_' + role));
+    WHERE class = 1 AND state = 'D' AND major_id = OBJECT_ID(object) AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_' + role))
+    -- The transaction below keeps the locks of its grants, so it repeats none.
+    AND EXISTS (
+        SELECT 1 FROM (VALUES (N'SELECT'), (N'INSERT'), (N'UPDATE'), (N'DELETE'), (N'EXECUTE'), (N'VIEW DEFINITION')) AS single (name)
+        WHERE CHARINDEX(single.name, grants.permission) > 0 AND NOT EXISTS (SELECT 1 FROM sys.database_permissions AS p
+            WHERE p.class = 1 AND p.major_id = OBJECT_ID(grants.object) AND p.minor_id = 0
+                AND p.permission_name COLLATE DATABASE_DEFAULT = single.name
+                AND p.grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_' + grants.role)));
 INSERT INTO @steps (step)
 SELECT N'GRANT VIEW DEFINITION ON [ssbroker_watch].' + QUOTENAME(name) + N' TO [ssbroker_monitor];'
 FROM sys.service_queues AS q WHERE schema_id = SCHEMA_ID(N'ssbroker_watch') AND NOT EXISTS (SELECT 1 FROM sys.database_permissions
-    WHERE class = 1 AND state = 'D' AND major_id = q.object_id AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor'));
+    WHERE class = 1 AND (state = 'D' OR type = 'VW') AND major_id = q.object_id AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor'));
 
 -- One transaction, so that a role never has a permission on a table without its policy.
 DECLARE @sql nvarchar(max) = N'', @step nvarchar(max);
@@ -263,11 +270,13 @@ ELSE IF NOT EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'
         IF USER_ID(N''ssbroker_leases'') IS NULL CREATE USER [ssbroker_leases] WITHOUT LOGIN;
         IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
             AND major_id = OBJECT_ID(N''ssbroker.work_items'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
+            AND 3 > (SELECT COUNT(*) FROM sys.database_permissions WHERE class = 1 AND minor_id = 0 AND type IN (''SL'', ''UP'', ''DL'')
+                AND major_id = OBJECT_ID(N''ssbroker.work_items'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
             GRANT SELECT, UPDATE, DELETE ON [ssbroker].[work_items] TO [ssbroker_leases];
-        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
+        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND (state = ''D'' OR type = ''SL'')
             AND major_id = OBJECT_ID(N''ssbroker.job_queues'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
             GRANT SELECT ON [ssbroker].[job_queues] TO [ssbroker_leases];
-        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
+        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND (state = ''D'' OR type = ''IN'')
             AND major_id = OBJECT_ID(N''ssbroker.finished_jobs'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
             GRANT INSERT ON [ssbroker].[finished_jobs] TO [ssbroker_leases];
         EXEC (@change_lease);
