@@ -6,6 +6,12 @@ DECLARE @name nvarchar(100) = {{ name|text }}, @owns_table bit, @owns_database b
 IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @name)
         THROW 50000, N'This is the name of a subscriber''s queue. Remove it with `ssbroker watch unsubscribe WATCH SUBSCRIBER`.', 1;
+-- Running it again must not pause the pump. A damaged watch can have lost its row, and still have objects.
+IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name = @name)
+    AND NOT EXISTS (SELECT 1 FROM sys.triggers WHERE name = N'ssbroker_watch_' + @name)
+    AND COALESCE(OBJECT_ID({{ names.queue|text }}), OBJECT_ID({{ names.reader|text }}), OBJECT_ID({{ names.position|text }}),
+        OBJECT_ID({{ names.changes|text }}), USER_ID({{ names.user|text }})) IS NULL
+    RETURN;
 {{ begin_settings() }}
 BEGIN TRANSACTION;
 EXEC [ssbroker_internal].[lock_pump] 'Exclusive';
