@@ -24,6 +24,8 @@ const ESCAPED_DOLLAR: &str = "\u{1}";
 const DOLLAR_VARIABLE: &str = "\
     -- A name in this script has a dollar sign before a parenthesis. This variable keeps sqlcmd from expanding it.\n\
     :setvar SsbrokerDollar \"$\"\n";
+/// Whether the macro `check_logins` has stopped the script.
+pub(in crate::cli) const HAS_LOGIN_PROBLEM: &str = "SESSION_CONTEXT(N'ssbroker.login_problem') IS NOT NULL";
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
@@ -173,6 +175,7 @@ fn values(arguments: &Arguments, topology: &Topology) -> Value {
         roles => Part::Roles.script(),
         require_owner => REQUIRE_OWNER,
         skip_unless_owner => SKIP_UNLESS_OWNER,
+        has_login_problem => HAS_LOGIN_PROBLEM,
         expires => arguments.expires.clone(),
     }
 }

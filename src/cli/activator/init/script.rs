@@ -6,7 +6,7 @@ use super::configured::Configured;
 use super::objects::Objects;
 use super::plan::{Handler, Plan, ProgramKind, REPLY_TYPE, sources};
 use crate::cli::exit::CliError;
-use crate::cli::setup::{check_name, render};
+use crate::cli::setup::{HAS_LOGIN_PROBLEM, check_name, render};
 use crate::client::statements::setup_tables::{REQUIRE_OWNER, SKIP_UNLESS_OWNER};
 use crate::client::{JobNames, WATCH_SCHEMA, quote};
 use crate::printable::{shell_command, shell_option};
@@ -68,12 +68,13 @@ impl Plan<'_> {
         if self.needs_owner() {
             tables.push_str(SKIP_UNLESS_OWNER);
         }
-        if self.avoids_system_databases() {
-            // SSMS and sqlcmd continue after the error of the guard, so its effect must last to the end.
-            let skip_again = format!("{END_OF_SKIP}GO\nIF {IN_SYSTEM_DATABASE} SET NOEXEC ON;\n");
-            tables = tables.replace(END_OF_SKIP, &skip_again);
-        }
-        tables
+
+        // SSMS and sqlcmd continue after the error of a check, so its effect must last to the end.
+        let is_stopped = match self.avoids_system_databases() {
+            true => format!("{IN_SYSTEM_DATABASE} OR {HAS_LOGIN_PROBLEM}"),
+            false => HAS_LOGIN_PROBLEM.to_owned(),
+        };
+        tables.replace(END_OF_SKIP, &format!("{END_OF_SKIP}GO\nIF {is_stopped} SET NOEXEC ON;\n"))
     }
 
     fn quoted_queue(&self, watch: Option<&str>) -> String {

@@ -1,4 +1,5 @@
 {% from "shared" import in_database, user, owner, master_key, new_certificate, import_certificate, show_certificate %}
+{% from "shared" import check_logins, grant_send, limit_waits, restore_settings %}
 {% set from_certificate = from.user ~ "Certificate" ~ (expires or "") %}
 {% set to_certificate = to.user ~ "Certificate" ~ (expires or "") %}
 -- Dialog security: keys, users and certificates, so that each side knows the other.
@@ -24,6 +25,8 @@ EXEC {{ source|name }}.sys.sp_executesql
     N'@name sysname, @certificate varbinary(max) OUTPUT', {{ certificate|text }}, @certificate OUTPUT;
 {{ import_certificate(certificate, owner) }}
 {% endmacro %}
+{{ limit_waits() }}
+{{ check_logins(([from] if at_from else []) + ([to] if at_to else [])) }}
 {% if at_from %}
 {{ own(from, from_certificate, not anonymous, not one_server) }}
 {% if not one_server and not anonymous %}
@@ -39,13 +42,13 @@ EXEC {{ source|name }}.sys.sp_executesql
 {% if one_server %}
 -- The target knows the initiator, and lets it send.
 {% if anonymous %}
-GRANT SEND ON SERVICE::{{ to.service|name }} TO public;
+{{ grant_send(to.service, "public") }}
 GO
 {% else %}
 {{ user(from.user, none) }}
 GO
 -- Before the certificate is here: what waits is refused for good when its sender is known and may not send.
-GRANT SEND ON SERVICE::{{ to.service|name }} TO {{ from.user|name }};
+{{ grant_send(to.service, from.user) }}
 GO
 {{ copied(from_certificate, from.user, from.database) }}
 {% endif %}
@@ -55,4 +58,6 @@ GO
 GO
 {{ copied(to_certificate, to.user, to.database) }}
 {% include "binding" %}
+
 {% endif %}
+{{ restore_settings() }}

@@ -1,4 +1,4 @@
-{% from "shared" import in_database, user, other_certificate %}
+{% from "shared" import grant_send, in_database, user, other_certificate %}
 -- Dialog security between two servers, second step: takes the certificate that dialog-security has printed on the other server.
 --
 -- Needs CONTROL on the database. Put the certificate (0x3082..) into $(OtherCertificate), in the environment or with -v. Take it
@@ -26,13 +26,13 @@ GO
 {% else %}
 {{ in_database(to.database) }}
 {% if anonymous %}
-GRANT SEND ON SERVICE::{{ to.service|name }} TO public;
+{{ grant_send(to.service, "public") }}
 GO
 {% else %}
 {{ user(from.user, none) }}
 GO
 -- Before the certificate is here: what waits is refused for good when its sender is known and may not send.
-GRANT SEND ON SERVICE::{{ to.service|name }} TO {{ from.user|name }};
+{{ grant_send(to.service, from.user) }}
 GO
 {{ other_certificate(from.user ~ "Certificate" ~ (expires or ""), from.user) }}
 {% endif %}

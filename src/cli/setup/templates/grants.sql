@@ -1,4 +1,5 @@
-{% from "shared" import activator_grants, allow_reenable, in_database, owner, receiver_grants, sender_grants, user %}
+{% from "shared" import activator_grants, allow_reenable, check_logins, grant_on_queue, grant_on_table, grant_send, in_database %}
+{% from "shared" import lacks_receive_on_q, limit_waits, owner, receiver_grants, restore_settings, sender_grants, user %}
 {# The part for the sender's database, if the receiver is in another database of the same server. #}
 {% macro inspector(name, login) %}
 {{ in_database(from.database) }}
@@ -9,16 +10,21 @@
 DECLARE @inspector sysname = (SELECT name FROM sys.database_principals WHERE sid = SUSER_SID({{ login|text }}));
 IF @inspector IS NULL
 BEGIN
-    CREATE USER {{ name|name }} FOR LOGIN {{ login|name }};
+    IF USER_ID({{ name|text }}) IS NULL CREATE USER {{ name|name }} FOR LOGIN {{ login|name }};
     SET @inspector = {{ name|text }};
 END;
-DECLARE @to nvarchar(300) = CONCAT(N' TO ', QUOTENAME(@inspector), N';');
-DECLARE @grants nvarchar(max) = CONCAT(N'GRANT VIEW DEFINITION ON ', {{ from.queue|queue|text }}, @to);
-IF OBJECT_ID(N'ssbroker_internal.dialogs') IS NOT NULL
-    SET @grants += CONCAT(N'GRANT SELECT ON [ssbroker_internal].[dialogs]', @to);
-ELSE
+DECLARE @to nvarchar(300) = CONCAT(N' TO ', QUOTENAME(@inspector), N';'), @grants nvarchar(max) = N'';
+{% set inspector_has %}
+EXISTS (SELECT 1 FROM sys.database_permissions WHERE grantee_principal_id = USER_ID(@inspector) AND class = 1 AND minor_id = 0
+    AND state IN ('G', 'W')
+{%- endset %}
+IF NOT {{ inspector_has }} AND type = 'VW' AND major_id = OBJECT_ID({{ from.queue|queue|text }}))
+    SET @grants += CONCAT(N'GRANT VIEW DEFINITION ON ', {{ from.queue|queue|text }}, @to);
+IF OBJECT_ID(N'ssbroker_internal.dialogs') IS NULL
     PRINT CONCAT(N'If you install ssbroker.send in the database ', DB_NAME(), N', run this script again afterwards. ',
         N'Otherwise the receiver cannot tell which of its dialogs are shared.');
+ELSE IF NOT {{ inspector_has }} AND type = 'SL' AND major_id = OBJECT_ID(N'ssbroker_internal.dialogs'))
+    SET @grants += CONCAT(N'GRANT SELECT ON [ssbroker_internal].[dialogs]', @to);
 IF @inspector <> N'dbo' EXEC (@grants);
 GO
 {% endmacro %}
@@ -33,11 +39,27 @@ GO
 {% set receiver = to.user or (activator_user if activator_receives else none) %}
 {% set receiver_login = activator.login if activator_receives else to.login %}
 {% set needs_inspector = receiver and receiver_login and one_server and not one_database %}
+{% set logins = [
+    {"database": from.database, "user": from.user, "login": from.login if at_from else none, "service": from.service},
+    {"database": to.database, "user": receiver, "login": receiver_login if at_to else none, "service": to.service},
+    {"database": to.database, "user": activator_user, "login": activator.login if at_to and not activator_receives else none},
+    {"database": from.database, "user": (receiver or "") ~ "Inspector", "login": receiver_login if needs_inspector else none, "takes_any_user": true},
+]|selectattr("user")|selectattr("login")|list %}
+{# The script of the roles ends the skipping after a failed check. #}
+{% macro create_roles() %}
+{{ roles|sql }}
+{{ skip_unless_owner|sql }}
+{% if logins %}
+IF {{ has_login_problem|word }} SET NOEXEC ON;
+GO
+{% endif %}
+{% endmacro %}
+{{ limit_waits() }}
+{{ check_logins(logins) }}
 {% if from.user and at_from %}
 {{ in_database(from.database) }}
 {{ require_owner|sql }}
-{{ roles|sql }}
-{{ skip_unless_owner|sql }}
+{{ create_roles() }}
 -- Begins conversations, sends, and reads the replies. The role ssbroker_consumer keeps a failing or late reply as a dead letter,
 -- and shows only the rows of the queues that the user may receive from.
 {{ user(from.user, from.login) }}
@@ -54,8 +76,7 @@ GO
 {{ in_database(to.database) }}
 {{ require_owner|sql }}
 {% if not (from.user and at_from and one_database) %}
-{{ roles|sql }}
-{{ skip_unless_owner|sql }}
+{{ create_roles() }}
 {% endif %}
 -- Receives, replies and ends conversations, and keeps attempts, retries and dead letters in the schema ssbroker.
 {{ user(receiver, receiver_login) }}
@@ -66,7 +87,7 @@ GO
 {% endif %}
 {% if from.user and one_database and one_server %}
 -- After a change of owner, which takes all rights on the service away.
-GRANT SEND ON SERVICE::{{ to.service|name }} TO {{ from.user|name }};
+{{ grant_send(to.service, from.user) }}
 GO
 {% endif %}
 {% if activator.login and at_to %}
@@ -76,10 +97,12 @@ GO
 {{ user(activator_user, activator.login) }}
 GO
 {% if activator.queue %}
-GRANT RECEIVE ON {{ activator.queue|queue }} TO {{ activator_user|name }};
+{{ grant_on_queue(["RECEIVE"], activator.queue, activator_user) }}
 {% else %}
 DECLARE @grant nvarchar(max) = (
-    SELECT TOP (1) CONCAT(N'GRANT RECEIVE ON ', QUOTENAME(SCHEMA_NAME(q.schema_id)), N'.', QUOTENAME(q.name), N' TO ', {{ activator_user|name|text }})
+    SELECT TOP (1) CASE WHEN {{ lacks_receive_on_q(activator_user) }}
+        THEN CONCAT(N'GRANT RECEIVE ON ', QUOTENAME(SCHEMA_NAME(q.schema_id)), N'.', QUOTENAME(q.name), N' TO ', {{ activator_user|name|text }})
+        ELSE N'' END
     FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
 {% if activator.service %}
     WHERE s.name = {{ activator.service|text }}
@@ -90,12 +113,12 @@ DECLARE @grant nvarchar(max) = (
 {% endif %}
     ORDER BY s.name);
 IF @grant IS NOT NULL EXEC (@grant);
-ELSE GRANT RECEIVE ON [dbo].[NotificationQueue] TO {{ activator_user|name }};
+ELSE {{ grant_on_queue(["RECEIVE"], "NotificationQueue", activator_user) }}
 {% endif %}
 {{ activator_grants(activator_user, to.queue) }}
 -- For [history] and [pair].
-IF OBJECT_ID(N'ssbroker.runs') IS NOT NULL GRANT SELECT, INSERT, DELETE ON [ssbroker].[runs] TO {{ activator_user|name }};
-IF OBJECT_ID(N'ssbroker.leases') IS NOT NULL GRANT SELECT, INSERT, UPDATE ON [ssbroker].[leases] TO {{ activator_user|name }};
+{{ grant_on_table(["SELECT", "INSERT", "DELETE"], "runs", activator_user) }}
+{{ grant_on_table(["SELECT", "INSERT", "UPDATE"], "leases", activator_user) }}
 -- Only for a queue that launches programs, that rollbacks can disable, and that reports this to the activator.
 IF EXISTS (SELECT 1 FROM sys.service_queues
            WHERE object_id = OBJECT_ID({{ to.queue|queue|text }}) AND is_poison_message_handling_enabled = 1)
@@ -118,5 +141,4 @@ GO
 {% if needs_inspector and from.database %}
 {{ inspector(receiver ~ "Inspector", receiver_login) }}
 {% endif %}
-SET NOEXEC OFF;
-GO
+{{ restore_settings() }}

@@ -1,4 +1,4 @@
-{% from "shared" import in_database, user %}
+{% from "shared" import check_logins, in_database, limit_waits, restore_settings, user %}
 -- Message types, contract, queues and services. What exists stays as it is.
 --
 -- Needs CREATE MESSAGE TYPE, CREATE CONTRACT, CREATE QUEUE and CREATE SERVICE, and with owners of services ALTER ANY USER.
@@ -39,6 +39,8 @@ IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ side.service|text }})
     CREATE SERVICE {{ side.service|name }}{% if side.user %} AUTHORIZATION {{ side.user|name }}{% endif %} ON QUEUE {{ side.queue|queue }}{% if takes %} ({{ (contract or "DEFAULT")|name }}){% endif %};
 GO
 {% endmacro %}
+{{ limit_waits() }}
+{{ check_logins(([from] if at_from else []) + ([to] if at_to else [])) }}
 {% if at_from %}
 {{ language(from.database) }}
 -- Begins conversations, so it names no contract.
@@ -50,3 +52,4 @@ GO
 {% endif %}
 {{ service(to, true) }}
 {% endif %}
+{{ restore_settings() }}

@@ -22,6 +22,150 @@ END;
 GO
 {% endmacro %}
 
+{# Stops the script unless each login can get its permissions through the user of the given name. SQL Server links the two by SID.
+   Each entry has `user` and `login`, and is ignored without either. It may have a `database`, a `service` that the user will own, and
+   `takes_any_user` if the script uses a user of another name too. If the login does not exist, the user stands in for it.
+   After a later SET NOEXEC OFF, the script must test HAS_LOGIN_PROBLEM of print.rs. #}
+{% macro check_logins(entries) %}
+{% set entries = entries|selectattr("user")|selectattr("login")|list %}
+{% if entries %}
+-- Each login must belong to the user who gets its permissions. The script never maps a user to another login.
+DECLARE @logins TABLE (
+    position int NOT NULL, database_name sysname NOT NULL, login_name sysname NOT NULL, login_sid varbinary(85) NULL,
+    user_name sysname NOT NULL, user_sid varbinary(85) NULL, user_exists bit NOT NULL, has_had_login bit NOT NULL,
+    other_user sysname NULL, takes_any_user bit NOT NULL, service_of_group nvarchar(256) NULL);
+{% for entry in entries %}
+{% set database = entry.database|default(none) %}
+{% set sys %}{% if database %}{{ database|name }}.{% endif %}sys{% endset %}
+INSERT INTO @logins
+SELECT {{ loop.index }}, {% if database %}{{ database|text }}{% else %}DB_NAME(){% endif %}, {{ entry.login|text }}, wanted.sid,
+    {{ entry.user|text }}, named.sid, IIF(named.name IS NULL, 0, 1), IIF(named.authentication_type IN (1, 3), 1, 0),
+    (SELECT MIN(name) FROM {{ sys }}.database_principals WHERE sid = wanted.sid AND name <> {{ entry.user|text }}),
+    {{ 1 if entry.takes_any_user is defined else 0 }},
+{% if entry.service|default(none) %}
+    CASE WHEN (named.type IN ('G', 'X') OR EXISTS (SELECT 1 FROM sys.server_principals WHERE sid = wanted.sid AND type IN ('G', 'X')))
+        AND NOT EXISTS (SELECT 1 FROM {{ sys }}.services WHERE name = {{ entry.service|text }} AND principal_id = named.principal_id)
+        THEN {{ entry.service|text }} END
+{% else %}
+    NULL
+{% endif %}
+FROM (SELECT SUSER_SID({{ entry.login|text }}) AS sid) AS wanted
+LEFT JOIN {{ sys }}.database_principals AS named ON named.name = {{ entry.user|text }};
+{% endfor %}
+DECLARE @problem nvarchar(2047) = (
+    SELECT TOP (1) problem
+    FROM (
+        SELECT position, CASE
+            WHEN other_user IS NOT NULL AND takes_any_user = 1 THEN NULL
+            WHEN other_user = N'dbo' THEN CONCAT(N'The login ', login_name, N' is the user dbo of the database ', database_name,
+                N', so it cannot be the user ', user_name, N'. Name another login, or give the database another owner: ',
+                N'ALTER AUTHORIZATION ON DATABASE::', QUOTENAME(database_name), N' TO [sa];')
+            WHEN other_user IS NOT NULL THEN CONCAT(N'The login ', login_name, N' has the user ', other_user, N' in the database ',
+                database_name, N', but this script is for the user ', user_name, N'. ',
+                IIF(user_exists = 1, CONCAT(N'Rename or drop ', user_name, N', and then rename '), N'Rename '), other_user,
+                N', which keeps its permissions: ALTER USER ', QUOTENAME(other_user), N' WITH NAME = ', QUOTENAME(user_name), N';')
+            WHEN user_exists = 1 AND login_sid <> ISNULL(user_sid, 0x) THEN CONCAT(N'The user ', user_name, N' of the database ',
+                database_name, N' does not belong to the login ', login_name, N'. ',
+                IIF(has_had_login = 1,
+                    CONCAT(N'It is orphaned, as after a restore on another server, or it belongs to another login. ',
+                        N'If no other login needs it, run: ALTER USER ', QUOTENAME(user_name), N' WITH LOGIN = ', QUOTENAME(login_name), N';'),
+                    N'It is a role, or was created without a login, so it cannot get one. Rename or drop it first.'))
+            WHEN service_of_group IS NOT NULL THEN CONCAT(N'The login ', login_name, N' is a group, which cannot own the service ',
+                service_of_group, N'. Name the account of the program instead. A member of a Windows group needs no login of its own.')
+            -- Without this permission, a login may only be hidden.
+            WHEN user_exists = 0 AND login_sid IS NULL AND HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW ANY DEFINITION') = 1
+                THEN CONCAT(N'The login ', login_name, N' does not exist. Create it, or let another login stand in for it in the database ',
+                    database_name, N': CREATE USER ', QUOTENAME(user_name), N' FOR LOGIN [OTHER];')
+        END AS problem
+        FROM @logins
+    ) AS checked
+    WHERE problem IS NOT NULL
+    ORDER BY position);
+-- SSMS and sqlcmd go on after an error, so the later parts of the script read this too.
+EXEC sys.sp_set_session_context N'ssbroker.login_problem', @problem;
+IF @problem IS NOT NULL
+BEGIN
+    RAISERROR(N'%s', 16, 1, @problem);
+    SET NOEXEC ON;
+END;
+GO
+{% endif %}
+{% endmacro %}
+
+{# Readers and senders queue up behind a change that waits for a lock. #}
+{% macro limit_waits() %}
+SET LOCK_TIMEOUT 5000;
+GO
+{% endmacro %}
+
+{# Ends `limit_waits`, and the skipping after a failed check. #}
+{% macro restore_settings() %}
+SET NOEXEC OFF;
+SET LOCK_TIMEOUT -1;
+GO
+{% endmacro %}
+
+{# For a CATCH block that has caught error 1222. #}
+{% macro explain_timeout(subject) %}
+    {{ fail("The script could not change " ~ subject ~ ", because another transaction held a lock for five seconds (error 1222). "
+        ~ "Readers and senders would wait behind the change, so the script does not wait longer. Stop the readers, and run it again.") }}
+{% endmacro %}
+
+{# The caller's statement changes a queue that may be in use. It counts as one statement, so it can follow an IF. #}
+{% macro changing_queue(queue) %}
+BEGIN TRY
+{{ caller() }}
+END TRY
+BEGIN CATCH
+    IF ERROR_NUMBER() <> 1222 THROW;
+{{ explain_timeout("the queue " ~ queue|queue|plain) }}
+END CATCH;
+{% endmacro %}
+
+{# Whether a user lacks a permission. Every GRANT clears the server's security cache and locks metadata, even one that changes nothing. #}
+{% macro lacks(permission, class, id, user) -%}
+NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID({{ user|text }})
+    AND permission_name = {{ permission|text }} AND state IN ('G', 'W') AND class = {{ class }} AND minor_id = 0
+    AND major_id = {{ id }})
+{%- endmacro %}
+
+{# `object` is a quoted name. Like the next macros, it counts as one statement. #}
+{% macro grant_on_object(permissions, object, user) %}
+IF {% for permission in permissions %}{% if not loop.first %}
+
+    OR {% endif %}{{ lacks(permission, 1, ("OBJECT_ID(" ~ object|text|plain ~ ")")|word, user) }}{% endfor %}
+
+    GRANT {{ permissions|join(", ")|word }} ON {{ object|sql }} TO {{ user|name }};
+{% endmacro %}
+
+{% macro grant_on_queue(permissions, queue, user) %}
+{{ grant_on_object(permissions, queue|queue|plain, user) }}
+{% endmacro %}
+
+{% macro grant_on_database(permission, user) %}
+IF {{ lacks(permission, 0, 0, user) }}
+    GRANT {{ permission|word }} TO {{ user|name }};
+{% endmacro %}
+
+{% macro grant_send(service, user) %}
+IF {{ lacks("SEND", 17, ("(SELECT service_id FROM sys.services WHERE name = " ~ service|text|plain ~ ")")|word, user) }}
+    GRANT SEND ON SERVICE::{{ service|name }} TO {{ user|name }};
+{% endmacro %}
+
+{# For a table of ssbroker, which may not be installed. #}
+{% macro grant_on_table(permissions, table, user) %}
+IF OBJECT_ID({{ ("ssbroker." ~ table)|text }}) IS NOT NULL
+BEGIN
+{{ grant_on_object(permissions, "[ssbroker].[" ~ table ~ "]", user) }}
+END;
+{% endmacro %}
+
+{# A condition that the user has no RECEIVE yet on the queue `q` of sys.service_queues. #}
+{% macro lacks_receive_on_q(user) -%}
+{{ lacks("RECEIVE", 1, "q.object_id"|word, user) }}
+{%- endmacro %}
+
+{# With a login, it follows `check_logins`. #}
 {% macro user(name, login) %}
 IF NOT EXISTS (SELECT 1 FROM sys.database_principals WHERE name = {{ name|text }})
 {% if login %}
@@ -59,6 +203,7 @@ DECLARE @types nvarchar(max) = N'';
     JOIN sys.service_message_types AS t ON t.message_type_id = u.message_type_id
     WHERE t.validation <> 'N'
         AND t.name NOT LIKE N'http://schemas.microsoft.com/SQL/%'
+        AND {{ lacks("VIEW DEFINITION", 15, "t.message_type_id"|word, user) }}
         AND (c.name = {{ (contract or "DEFAULT")|text }} OR EXISTS (
             SELECT 1
             FROM sys.services AS s
@@ -139,13 +284,17 @@ END;
 
 {# The script of `init --minimal --kind launch` creates no roles. #}
 {% macro join_role(role, user) %}
-IF DATABASE_PRINCIPAL_ID({{ role|text }}) IS NOT NULL ALTER ROLE {{ role|name }} ADD MEMBER {{ user|name }};
+IF DATABASE_PRINCIPAL_ID({{ role|text }}) IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.database_role_members
+    WHERE role_principal_id = DATABASE_PRINCIPAL_ID({{ role|text }}) AND member_principal_id = DATABASE_PRINCIPAL_ID({{ user|text }}))
+    ALTER ROLE {{ role|name }} ADD MEMBER {{ user|name }};
 {% endmacro %}
 
 {# What a sender needs beside the ownership of its service, and SEND on the target. A batch can use it only once. #}
 {% macro sender_grants(user, queue, contract=none) %}
-GRANT RECEIVE ON {{ queue|queue }} TO {{ user|name }};
-GRANT REFERENCES ON CONTRACT::{{ (contract or "DEFAULT")|name }} TO {{ user|name }};
+{{ grant_on_queue(["RECEIVE"], queue, user) }}
+{% set contract_id %}(SELECT service_contract_id FROM sys.service_contracts WHERE name = {{ (contract or "DEFAULT")|text }}){% endset %}
+IF {{ lacks("REFERENCES", 16, contract_id, user) }}
+    GRANT REFERENCES ON CONTRACT::{{ (contract or "DEFAULT")|name }} TO {{ user|name }};
 {{ see_message_types(user, queue, contract) }}
 {{ join_role("ssbroker_sender", user) }}
 {{ join_role("ssbroker_consumer", user) }}
@@ -154,12 +303,14 @@ GRANT REFERENCES ON CONTRACT::{{ (contract or "DEFAULT")|name }} TO {{ user|name
 {# What a receiver needs beside the ownership of its service. `senders_queue` is none unless it is in the same database.
    A batch can use it only once. #}
 {% macro receiver_grants(user, queue, senders_queue, contract=none) %}
-GRANT RECEIVE ON {{ queue|queue }} TO {{ user|name }};
+{{ grant_on_queue(["RECEIVE"], queue, user) }}
 {{ see_message_types(user, queue, contract) }}
 {% if senders_queue %}
 -- Shows the sender's dialogs, but no message. That tells a request or a shared dialog even without ssbroker's procedures.
 IF OBJECT_ID({{ senders_queue|queue|text }}, N'SQ') IS NOT NULL
-    GRANT VIEW DEFINITION ON {{ senders_queue|queue }} TO {{ user|name }};
+BEGIN
+{{ grant_on_queue(["VIEW DEFINITION"], senders_queue, user) }}
+END;
 {% endif %}
 {{ join_role("ssbroker_consumer", user) }}
 {{ join_role("ssbroker_sender", user) }}
@@ -168,16 +319,16 @@ IF OBJECT_ID({{ senders_queue|queue|text }}, N'SQ') IS NOT NULL
 {# What the activator needs to watch a queue, whichever login receives its messages. #}
 {% macro activator_grants(user, queue) %}
 -- With RECEIVE, the role shows the queue's dead letters, retries and jobs. The activator launches a handler when one is due.
-GRANT RECEIVE, SELECT ON {{ queue|queue }} TO {{ user|name }};
+{{ grant_on_queue(["RECEIVE", "SELECT"], queue, user) }}
 {{ join_role("ssbroker_consumer", user) }}
-GRANT VIEW DEFINITION TO {{ user|name }};
-GRANT VIEW DATABASE STATE TO {{ user|name }};
+{{ grant_on_database("VIEW DEFINITION", user) }}
+{{ grant_on_database("VIEW DATABASE STATE", user) }}
 {% endmacro %}
 
 {% macro allow_reenable(queue, user) %}
 -- With ALTER on this queue, the activator can enable it again (`reenable`). The permission also lets the login disable the queue and
 -- change its other settings, including its activation, which can run a procedure as the queue's owner.
-GRANT ALTER ON {{ queue|queue }} TO {{ user|name }};
+{{ grant_on_queue(["ALTER"], queue, user) }}
 {% endmacro %}
 
 {% macro master_key() %}

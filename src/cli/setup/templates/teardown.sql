@@ -1,3 +1,4 @@
+{% from "shared" import explain_timeout %}
 -- Removes what the other scripts made, in the order the server enforces. It is one batch and one transaction, so it changes
 -- everything or nothing.
 --
@@ -69,6 +70,7 @@
 DECLARE @delete_messages bit = 0; -- Set it to 1 to delete the messages too.
 DECLARE @messages bigint, @error nvarchar(1000), @statement nvarchar(max), @handle uniqueidentifier, @body nvarchar(max);
 SET XACT_ABORT ON;
+SET LOCK_TIMEOUT 5000;
 BEGIN TRY
     BEGIN TRANSACTION;
 {% if at_from %}
@@ -88,6 +90,9 @@ BEGIN TRY
 END TRY
 BEGIN CATCH
     IF @@TRANCOUNT > 0 ROLLBACK;
-    THROW;
+    SET LOCK_TIMEOUT -1;
+    IF ERROR_NUMBER() <> 1222 THROW;
+{{ explain_timeout("the queues and services") }}
 END CATCH;
+SET LOCK_TIMEOUT -1;
 GO

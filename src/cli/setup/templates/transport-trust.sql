@@ -1,4 +1,4 @@
-{% from "shared" import user, other_certificate, fail %}
+{% from "shared" import check_logins, user, other_certificate, fail %}
 -- Lets another server connect to the endpoint.
 --
 {% if peer_is_windows %}
@@ -23,6 +23,7 @@ BEGIN
     EXEC (@statement);
 END;
 GO
+{{ check_logins([{"user": peer, "login": peer}]) }}
 {{ user(peer, peer) }}
 GO
 {{ other_certificate(certificate, peer) }}
@@ -34,4 +35,6 @@ DECLARE @statement nvarchar(max) = (
 IF @statement IS NULL
     {{ fail("This server has no Service Broker endpoint. Run transport-security here, and then this script again.") }}
 EXEC (@statement);
+GO
+SET NOEXEC OFF;
 GO
