@@ -821,7 +821,7 @@ catalogue! {
     TRANSFER_OF_CHILD = 15347, Statement, FixCall, "what belongs to a table moves with it only";
     TRANSFER_OF_BOUND = 15348, Statement, FixCall, "a schema-bound object refers to the object to move";
     TRANSFER_TARGET_FIXED = 15349, Statement, FixCall, "the object cannot be moved to another schema";
-    CERTIFICATE_OWNER_INVALID = 15353, Statement, FixCall, "a certificate cannot be owned by a role";
+    CERTIFICATE_OWNER_INVALID = 15353, Statement, FixCall, "an object of this kind cannot be owned by a role or a group";
     CANNOT_IMPERSONATE = 15406, PermissionDenied, FixGrant, "the principal cannot be impersonated";
     WINDOWS_NAME_INVALID = 15407, Statement, FixCall, "the name of a Windows account needs its domain";
     PRIVATE_KEY_PASSWORD_WRONG = 15465, Statement, FixCall, "the password of the private key is wrong";

@@ -19,12 +19,13 @@ pub(super) async fn notification_dialog(scratch: &Scratch) -> Outcome<String> {
     Ok(format!("is_system and state: {before}; ended by its target: {after}; notifications left: {left}"))
 }
 
+/// The user has what `init` grants to the activator of a worker, which includes no ALTER on the queue.
 pub(super) async fn notifications_seen(scratch: &Scratch) -> Outcome<String> {
     scratch.run(NOTIFICATION).await?;
     scratch
         .run(
             "CREATE USER [u_#] WITHOUT LOGIN; GRANT RECEIVE ON [qe_#] TO [u_#];
-             GRANT VIEW DEFINITION ON SERVICE::[e_#] TO [u_#]; GRANT REFERENCES ON SCHEMA::dbo TO [u_#];",
+             GRANT RECEIVE, SELECT ON [qb_#] TO [u_#]; GRANT VIEW DEFINITION, VIEW DATABASE STATE TO [u_#];",
         )
         .await?;
     scratch

@@ -132,7 +132,8 @@ fn in_shared_database() -> Vec<Question> {
         "group of a receiver whose connection died" => locks::dead_receiver,
             needs("free within ten seconds", &[Receiving]);
         "dialog of an event notification" => broker::notification_dialog;
-        "event notifications seen with the rights of an activator" => broker::notifications_seen;
+        "event notifications seen with the grants of init" => broker::notifications_seen,
+            needs("1", &[Activator]);
         "XACT_STATE() after errors of SEND" => broker::state_after_errors,
             needs("8429: 1", &[Sending, Procedure]);
         "CAST(message_body AS xml) of UTF-16 without a byte order mark" => broker::body_as_xml;
@@ -150,6 +151,7 @@ fn in_shared_database() -> Vec<Question> {
         "database of IS_MEMBER in a security predicate" => security::predicate_from_another_database,
             needs("that of the table", &[Roles]);
         "principal_id of an initiator" => security::principal_of_dialog;
+        "a role as the owner of a service" => security::role_as_owner;
         "permissions that reveal a conversation endpoint" => security::revealing_permissions;
         "pending body of a secured dialog without a route" => security::pending_body_of_secured_dialog,
             needs("as sent", &[Sending]);

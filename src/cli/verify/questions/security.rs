@@ -43,6 +43,13 @@ pub(super) async fn principal_of_dialog(scratch: &Scratch) -> Outcome<String> {
         .await
 }
 
+/// Microsoft documents that a role can own a service, but error 15353 has been reported for it. The set-up scripts assume
+/// that this error also applies to a Windows group.
+pub(super) async fn role_as_owner(scratch: &Scratch) -> Outcome<String> {
+    scratch.run("CREATE ROLE [r_#];").await?;
+    scratch.attempt("ALTER AUTHORIZATION ON SERVICE::[a_#] TO [r_#]; SELECT N'allowed';").await
+}
+
 /// Gives one user after another a permission, and asks whether it sees a target's endpoint that belongs to `dbo`. The
 /// emulator assumes that any permission on the queue or the service is enough.
 pub(super) async fn revealing_permissions(scratch: &Scratch) -> Outcome<String> {
