@@ -17,6 +17,7 @@ mod connection_strings;
 mod console;
 #[cfg(unix)]
 mod demo;
+mod deployments;
 mod diagnosis_page;
 mod doctor;
 mod emulator;
