@@ -103,6 +103,30 @@ async fn what_tsql_sends_is_its_text_or_base64() {
 }
 
 #[tokio::test]
+async fn tsql_reads_a_document_whatever_it_declared_and_however_it_was_sent() {
+    let server = AtServer::start(SHOP).await;
+    let mut sent = 0;
+
+    for attribute in [" encoding='utf-8'", " encoding='windows-1252'", " encoding='UTF-16'", ""] {
+        let document = format!("<?xml version='1.0'{attribute}?><name>Zoë</name>");
+        let line = format!("{}\n", json!({"body": document}));
+        for options in [&[][..], &["--encoding=utf-8"], &["--encoding=1252"]] {
+            let ended = server.run(&[&["send"], &TO_ORDERS[..], options, &[&document]].concat()).await;
+            assert_eq!(ended.code, Some(0), "{ended:?}");
+            send_lines(&server, &line, options).await;
+            sent += 2;
+        }
+        send_bodies(&server, &[Body::from(&document), Body::utf16(&document)]).await;
+        sent += 2;
+    }
+
+    let query = "SELECT CAST(message_body AS xml).value('/name[1]', 'nvarchar(50)') FROM dbo.OrderQueue
+        WHERE message_type_name = N'//shop/new'";
+    let names: Vec<String> = server.batch(query).await.deserialize().unwrap();
+    assert_eq!(names, vec!["Zoë"; sent]);
+}
+
+#[tokio::test]
 async fn what_receive_prints_is_sent_again_byte_for_byte() {
     let server = AtServer::start(SHOP).await;
     let envelope =

@@ -32,7 +32,8 @@ impl FeedResources {
             tracing::warn!(
                 target: "activator", app,
                 "a body for {app} cannot be read as text, so its handler gets binary data; set `encoding` to that of the \
-                 sender, such as \"windows-1252\" for varchar or \"utf-16\" for nvarchar, or to \"bytes\" if the bodies are binary"
+                 sender, such as \"windows-1252\" for varchar or \"utf-16\" for nvarchar, to \"utf-8\" for XML in UTF-8 that \
+                 declares a code page, or to \"bytes\" if the bodies are binary"
             );
         }
     }

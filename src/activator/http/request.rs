@@ -49,7 +49,7 @@ pub(super) struct Outgoing<'a> {
 
 impl<'a> Outgoing<'a> {
     pub(super) fn new(message: &'a Message, content: &'a Content<'a>, attempt: u32) -> Self {
-        let text = text_of(content).map(|text| redeclare_encoding(text, Charset::Utf8));
+        let text = text_of(content).map(|text| redeclare_encoding(&text, Charset::Utf8).into_owned());
         Self { message, content, attempt, text }
     }
 

@@ -4,7 +4,7 @@ use super::media_type::MediaType;
 use crate::activator::config::{HttpSettings, parse_duration};
 use crate::activator::monitoring::status::ENDPOINT_ANSWERED;
 use crate::activator::text::lines::readable;
-use crate::client::{Body, Charset, SentAs, redeclare_encoding, retry_after, split_stack_trace};
+use crate::client::{Body, Charset, SentAs, retry_after, split_stack_trace};
 use hyper::header::{CONTENT_TYPE, LOCATION};
 use hyper::{HeaderMap, StatusCode};
 use percent_encoding::percent_decode_str;
@@ -64,8 +64,10 @@ impl Response {
         let Some((sent_as, text)) = of_message.and_then(|sent_as| Some((sent_as, self.text()?))) else {
             return Body::bytes(self.body);
         };
-        let encode = |sent_as: SentAs| sent_as.encode(&redeclare_encoding(text.clone(), sent_as.charset()));
-        encode(sent_as).or_else(|_| encode(SentAs::DEFAULT)).unwrap_or_else(|_| Body::bytes(self.body))
+        sent_as
+            .encode(&text)
+            .or_else(|_| SentAs::DEFAULT.encode(&text))
+            .unwrap_or_else(|_| Body::bytes(self.body))
     }
 
     fn text(&self) -> Option<String> {

@@ -67,6 +67,11 @@ impl Charset {
         matches!(self, Self::Utf16 | Self::Utf16Be)
     }
 
+    /// Whether it is neither UTF-8 nor UTF-16.
+    pub(super) fn is_code_page(self) -> bool {
+        matches!(self, Self::Windows1252 | Self::Other(_))
+    }
+
     /// Returns the name that options, configuration files and JSON lines use, such as `utf-16`.
     #[must_use]
     pub const fn name(self) -> &'static str {

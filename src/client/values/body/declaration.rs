@@ -1,5 +1,6 @@
 //! The encoding that an XML document declares. Pure.
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use super::Charset;
@@ -23,25 +24,50 @@ pub(crate) fn declared_charset(bytes: &[u8]) -> Option<Charset> {
 
 /// The encoding in the XML declaration, if there is one.
 pub(super) fn declared_encoding(document: &str) -> Option<&str> {
-    Some(&document[position_of_encoding(document)?])
+    Some(&document[position_of(document, "encoding")?])
 }
 
-/// Makes a document that is about to be written in `charset` declare that encoding. Any other text, and a document
-/// that declares none, stays as it is.
-pub(crate) fn redeclare_encoding(mut document: String, charset: Charset) -> String {
-    let is_other = |name: &Range<usize>| !document[name.clone()].eq_ignore_ascii_case(charset.name());
-    if let Some(name) = position_of_encoding(&document).filter(is_other) {
-        document.replace_range(name, charset.name());
+/// Makes a document that is about to be written in `charset` declare that encoding. Any other text stays as it is, and
+/// so does a document whose declaration fits those bytes.
+pub(crate) fn redeclare_encoding(text: &str, charset: Charset) -> Cow<'_, str> {
+    // A string from a file can begin with that file's byte order mark, which is no part of the document.
+    let document = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let name = charset.name();
+
+    if let Some(declared) = position_of(document, "encoding") {
+        if fits(&document[declared.clone()], document, charset) {
+            return document.into();
+        }
+        return [&document[..declared.start], name, &document[declared.end..]].concat().into();
     }
-    document
+
+    // A declaration without an encoding stands for UTF-8 or UTF-16.
+    match position_of(document, "version") {
+        Some(version) if charset.is_code_page() && !document.is_ascii() => {
+            let (before, after) = document.split_at(version.end + 1);
+            format!("{before} encoding=\"{name}\"{after}").into()
+        }
+        Some(_) => document.into(),
+        None => text.into(),
+    }
 }
 
-fn position_of_encoding(document: &str) -> Option<Range<usize>> {
+/// Whether a reader that believes the declared name gets the document from its bytes in `charset`.
+fn fits(declared: &str, document: &str, charset: Charset) -> bool {
+    let has_same_bytes = |other: Charset| other.encode(document) == charset.encode(document);
+
+    declared.eq_ignore_ascii_case(charset.name())
+        || (charset.is_utf16() && declared.eq_ignore_ascii_case(Charset::Utf16.name()))
+        || declared.parse().is_ok_and(|other: Charset| other.is_code_page() && has_same_bytes(other))
+}
+
+/// Where the value of an attribute of the declaration is, without its quotes.
+fn position_of(document: &str, attribute: &str) -> Option<Range<usize>> {
     let declaration = declaration(document)?.strip_suffix("?>")?;
-    let value = declaration.split_once("encoding")?.1.trim_start().strip_prefix('=')?.trim_start();
+    let value = declaration.split_once(attribute)?.1.trim_start().strip_prefix('=')?.trim_start();
     let quote = value.chars().next().filter(|quote| matches!(quote, '"' | '\''))?;
     let start = declaration.len() - value.len() + 1;
-    Some(start..start + value[1..].split(quote).next()?.len())
+    Some(start..start + value[1..].find(quote)?)
 }
 
 #[cfg(test)]
@@ -50,7 +76,7 @@ mod tests {
 
     #[test]
     fn only_the_encoding_of_the_declaration_is_replaced() {
-        let redeclared = |text: &str| redeclare_encoding(text.to_owned(), Charset::Utf8);
+        let redeclared = |text: &str| redeclare_encoding(text, Charset::Utf8).into_owned();
         assert_eq!(
             redeclared("<?xml\nversion=\"1.0\" encoding = 'UCS-2' standalone='no'?><a encoding='ä'/>"),
             "<?xml\nversion=\"1.0\" encoding = 'utf-8' standalone='no'?><a encoding='ä'/>"
@@ -61,8 +87,21 @@ mod tests {
             "<?xml-stylesheet encoding='utf-16'?><a/>",
             "<?xml encoding='utf-16'",
             "<?xml encoding=?>",
+            "<?xml version='1.0' encoding='windows-1252'?><a>only ASCII</a>",
+            "\u{feff}text",
         ] {
             assert_eq!(redeclared(kept), kept);
         }
+    }
+
+    #[test]
+    fn a_code_page_is_declared_unless_the_document_has_a_name_for_it() {
+        let gbk = "gbk".parse().unwrap();
+        let by_another_name = "<?xml version='1.0' encoding='gb2312'?><a>小说</a>";
+        assert_eq!(redeclare_encoding(by_another_name, gbk), by_another_name);
+        assert_eq!(
+            redeclare_encoding("\u{feff}<?xml version='1.0' standalone='no'?><a>小说</a>", gbk),
+            "<?xml version='1.0' encoding=\"GBK\" standalone='no'?><a>小说</a>"
+        );
     }
 }

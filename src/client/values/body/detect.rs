@@ -1,7 +1,7 @@
 //! Finds the encoding of a body that names none. Pure.
 //!
-//! A byte order mark decides. Without one, the body is UTF-8 or UTF-16LE, whichever gives ordinary text. If neither
-//! does, or both do, only an XML declaration can still name the encoding. No code page is guessed.
+//! A byte order mark decides. Without one, XML is in the code page that it declares, unless it is also UTF-8 with another
+//! text. Any other body is UTF-8 or UTF-16LE, whichever gives ordinary text. No code page is guessed.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -17,14 +17,45 @@ static EVERYDAY: LazyLock<[BTreeSet<char>; 4]> = LazyLock::new(|| {
     [first_rows(GBK, 0xd7), first_rows(BIG5, 0xc6), first_rows(EUC_JP, 0xcf), first_rows(EUC_KR, 0xc8)]
 });
 
-/// Reads a body as text. Returns `None` if it is not UTF-8 or UTF-16, or could be both.
+/// Reads a body as text. Returns `None` if it has no reading, or two.
 pub(crate) fn read(bytes: &[u8]) -> Option<Text<'_>> {
-    read_unicode(bytes, None).or_else(|| declared_charset(bytes)?.read(bytes))
+    match declared_code_page(bytes) {
+        Some(declared) => read_document(bytes, declared),
+        None => read_unicode(bytes, None).or_else(|| declared_charset(bytes)?.read(bytes)),
+    }
 }
 
 /// Like [`read`], but uses the expected encoding for a body that could be both or is neither.
 pub(crate) fn read_expecting(bytes: &[u8], expected: Charset) -> Option<Text<'_>> {
+    if let Some(declared) = declared_code_page(bytes) {
+        // The declaration is in single bytes, so the body is not UTF-16.
+        return read_document(bytes, declared)
+            .or_else(|| expected.read(bytes).filter(|_| !expected.is_utf16()));
+    }
     read_unicode(bytes, Some(expected)).or_else(|| expected.read(bytes)).or_else(|| read(bytes))
+}
+
+/// The code page that a document declares, if the document is unreadable only because it is valid UTF-8 too.
+pub(super) fn contested_code_page(bytes: &[u8]) -> Option<Charset> {
+    let declared = declared_code_page(bytes)?;
+    (declared.read(bytes).is_some() && read_document(bytes, declared).is_none()).then_some(declared)
+}
+
+/// A body with a byte order mark does not begin with a declaration, so it has none.
+fn declared_code_page(bytes: &[u8]) -> Option<Charset> {
+    declared_charset(bytes).filter(|charset| charset.is_code_page())
+}
+
+/// Many senders write UTF-8 under an old declaration, so the declaration alone cannot decide.
+fn read_document(bytes: &[u8], declared: Charset) -> Option<Text<'_>> {
+    match (Charset::Utf8.read(bytes), declared.read(bytes)) {
+        // A reply takes the encoding of its message, and UTF-8 has every character.
+        (Some(utf8), Some(as_declared)) if utf8.text == as_declared.text => Some(utf8),
+        // ISO-2022-JP writes all of its characters with the bytes of ASCII.
+        (_, as_declared) if bytes.is_ascii() => as_declared,
+        (Some(_), Some(_)) => None,
+        (utf8, as_declared) => utf8.or(as_declared),
+    }
 }
 
 fn read_unicode(bytes: &[u8], expected: Option<Charset>) -> Option<Text<'_>> {
@@ -57,10 +88,17 @@ fn is_ordinary_utf16(text: &str) -> bool {
         && (begins_with_ascii || text.contains(' ') || is_one_alphabet(text) || is_everyday_east_asian(text))
 }
 
-/// Whether the text stays in one block of 256 characters below U+2000, apart from Latin-1 and punctuation.
+/// Whether the text stays in one block of 256 characters below U+2000, apart from Latin letters, accents and
+/// punctuation. Ethiopic fills two blocks, which count as one.
 fn is_one_alphabet(text: &str) -> bool {
-    let letters = text.chars().filter(|it| !matches!(it, '\0'..='\u{ff}' | '\u{2000}'..='\u{2026}'));
-    let mut blocks = letters.map(|letter| u32::from(letter) >> 8);
+    let is_shared =
+        |it: &char| matches!(it, '\0'..='\u{36f}' | '\u{1e00}'..='\u{1eff}' | '\u{2000}'..='\u{2026}');
+    let block_of = |letter: char| match letter {
+        '\u{1200}'..='\u{139f}' => 0x12,
+        _ => u32::from(letter) >> 8,
+    };
+
+    let mut blocks = text.chars().filter(|it| !is_shared(it)).map(block_of);
     blocks.next().is_none_or(|first| first < 0x20 && blocks.all(|block| block == first))
 }
 
@@ -79,10 +117,13 @@ fn first_rows(standard: &'static Encoding, last_row: u8) -> BTreeSet<char> {
     codes.filter_map(decode).filter(|character| !matches!(character, '\u{e000}'..='\u{f8ff}')).collect()
 }
 
-/// Whether UTF-8 wins a tie: it has two bytes, or consists of words, numbers and their usual separators.
+/// Whether UTF-8 wins a tie: it has two bytes, or consists of words, numbers and their usual separators. ASCII letters
+/// beside another script are what Japanese names in UTF-16 look like.
 fn is_plain(text: &str) -> bool {
     let is_usual = |it: char| it.is_alphanumeric() || " -_.,:/@|\\'\"=+#".contains(it);
-    text.len() <= 2 || text.trim_end().chars().all(is_usual)
+    let mixes_scripts =
+        text.contains(|it: char| it.is_ascii_alphabetic()) && text.contains(|it| it > '\u{24f}');
+    text.len() <= 2 || (text.trim_end().chars().all(is_usual) && !mixes_scripts)
 }
 
 #[cfg(test)]
@@ -123,6 +164,46 @@ mod tests {
         let (text, charset) =
             found(b"<?xml version='1.0' encoding='windows-1250'?><a>H\xf8ivna</a>").unwrap();
         assert!(text.ends_with("<a>Hřivna</a>") && charset.name() == "windows-1250", "{text}");
+    }
+
+    #[test]
+    fn a_declared_code_page_is_never_read_as_other_text() {
+        let document =
+            |name: &str, word: &str| format!("<?xml version='1.0' encoding='{name}'?><a>{word}</a>");
+        for (declared, written_in, word, is_readable) in [
+            ("gb2312", "gb2312", "小说", false),
+            ("windows-1252", "utf-8", "Zoë", false),
+            ("gb2312", "gb2312", "订单", true),
+            ("iso-2022-jp", "iso-2022-jp", "注文", true),
+            ("windows-1252", "utf-8", "Zoe", true),
+            ("us-ascii", "utf-8", "Zoë", true),
+        ] {
+            let text = document(declared, word);
+            let bytes = written_in.parse::<Charset>().unwrap().encode(&text).unwrap();
+            let expected = is_readable.then_some(text.as_str());
+
+            assert_eq!(read(&bytes).map(|it| it.text).as_deref(), expected, "{text}");
+            assert_eq!(
+                read_expecting(&bytes, Charset::Utf16).map(|it| it.text).as_deref(),
+                expected,
+                "{text}"
+            );
+        }
+
+        let sent_as_string = document("windows-1252", "Zoë");
+        assert_eq!(read_expecting(sent_as_string.as_bytes(), Charset::Utf8).unwrap().text, sent_as_string);
+    }
+
+    #[test]
+    fn a_bare_nvarchar_word_is_its_text_or_unreadable() {
+        let found_in_utf16 = |word: &str| found(&Charset::Utf16.encode(word).unwrap()).map(|(text, _)| text);
+        for word in ["Đức", "Đồng", "İsveçrə", "Вʼєтнам", "Смирно́в", "ፖርቱጋል"]
+        {
+            assert_eq!(found_in_utf16(word).as_deref(), Some(word));
+        }
+        for name in ["高橋", "佐野", "中野", "藤原", "黑山"] {
+            assert_eq!(found_in_utf16(name), None, "{name}");
+        }
     }
 
     #[test]

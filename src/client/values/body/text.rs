@@ -1,8 +1,9 @@
 //! Writes text into a body and reads it back, in a named encoding or in the one that the bytes show.
 
+use std::borrow::Cow;
 use std::str;
 
-use super::{Body, Charset, detect};
+use super::{Body, Charset, detect, redeclare_encoding};
 use crate::client::error::{Error, Result};
 
 const UTF8_MARK: &[u8] = Charset::Utf8.mark();
@@ -54,13 +55,16 @@ impl SentAs {
 
 impl Body {
     /// Text in this encoding.
+    ///
+    /// Like every method that takes text, it corrects an XML declaration that names another encoding. Only
+    /// [`xml`](Self::xml) follows the declaration instead.
     #[must_use]
     pub fn text(text: &str, encoding: TextEncoding) -> Self {
         match encoding {
             TextEncoding::Utf16 => Self(utf16_bytes(text)),
             TextEncoding::MarkedUtf16 => Self([UTF16_MARK, &utf16_bytes(text)].concat()),
-            TextEncoding::Utf8 => Self(text.as_bytes().to_vec()),
-            TextEncoding::MarkedUtf8 => Self([UTF8_MARK, text.as_bytes()].concat()),
+            TextEncoding::Utf8 => Self(utf8_bytes(text.to_owned())),
+            TextEncoding::MarkedUtf8 => Self([UTF8_MARK, &utf8_bytes(text.to_owned())].concat()),
         }
     }
 
@@ -79,6 +83,7 @@ impl Body {
     }
 
     /// Text as UTF-8. As with [`utf16`](Self::utf16), it gets a byte order mark only if it would not read back without one.
+    /// An XML declaration that names another encoding is corrected.
     ///
     /// # Examples
     /// ```
@@ -86,7 +91,7 @@ impl Body {
     /// ```
     #[must_use]
     pub fn utf8(text: impl Into<String>) -> Self {
-        Self(text.into().into_bytes()).marked_if_needed(Charset::Utf8)
+        Self(utf8_bytes(text.into())).marked_if_needed(Charset::Utf8)
     }
 
     /// Puts a byte order mark before text in `charset`, unless readers find that encoding and the whole text without one.
@@ -106,7 +111,7 @@ impl Body {
     /// [`ErrorKind::Value`](crate::client::ErrorKind::Value) if the encoding lacks a character of the text.
     pub fn text_in(text: &str, charset: Charset) -> Result<Self> {
         let lacks = |character| Error::value(format!("{charset} has no character {character:?}; use utf-16"));
-        charset.encode(text).map(Self).map_err(lacks)
+        charset.encode(&redeclare_encoding(text, charset)).map(Self).map_err(lacks)
     }
 
     /// Reads text in UTF-8 or UTF-16, which includes `nvarchar`, `xml` and `varchar` without accents. An
@@ -130,16 +135,10 @@ impl Body {
     ///
     /// # Errors
     /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) if the body is in neither encoding or could
-    /// be in both, and for a damaged envelope.
+    /// be in both, for XML that has one text in its declared code page and another in UTF-8, and for a damaged envelope.
     pub fn to_text(&self) -> Result<String> {
         let content = self.content()?;
-        detect::read(content).map(|read| read.text.into_owned()).ok_or_else(|| {
-            Error::unreadable(format!(
-                "the body ({} bytes) is not UTF-8 or UTF-16, or could be both; name its encoding with `to_text_in`, \
-                 such as windows-1252 for varchar or utf-16 for nvarchar",
-                content.len()
-            ))
-        })
+        detect::read(content).map(|read| read.text.into_owned()).ok_or_else(|| explain_unreadable(content))
     }
 
     /// Reads text in this encoding, skipping a byte order mark. An [`Envelope`](crate::client::Envelope) is
@@ -189,7 +188,29 @@ pub(super) fn read_in(bytes: &[u8], charset: Charset) -> Result<String> {
 }
 
 fn utf16_bytes(text: &str) -> Vec<u8> {
-    text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+    redeclare_encoding(text, Charset::Utf16).encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
+/// Most strings need no change, and are not copied.
+fn utf8_bytes(text: String) -> Vec<u8> {
+    match redeclare_encoding(&text, Charset::Utf8) {
+        Cow::Borrowed(same) if same.len() == text.len() => text.into_bytes(),
+        changed => changed.into_owned().into_bytes(),
+    }
+}
+
+fn explain_unreadable(bytes: &[u8]) -> Error {
+    let length = bytes.len();
+    Error::unreadable(match detect::contested_code_page(bytes) {
+        Some(declared) => format!(
+            "the body ({length} bytes) declares {declared}, but is also valid UTF-8 with another text; name its encoding \
+             with `to_text_in`: utf-8 if ssbroker 0.13.0 or earlier has sent it as a string, and otherwise {declared}"
+        ),
+        None => format!(
+            "the body ({length} bytes) is not UTF-8 or UTF-16, or could be both; name its encoding with `to_text_in`, \
+             such as windows-1252 for varchar or utf-16 for nvarchar"
+        ),
+    })
 }
 
 #[cfg(test)]
@@ -253,6 +274,72 @@ mod tests {
                 assert_eq!(body == unmarked, needs_no_mark, "{text:?} in {charset}");
             }
         }
+    }
+
+    /// Every way in which text becomes a body. The command line and replies use `SentAs`.
+    fn ways_to_send(text: &str, charset: Charset) -> Vec<Result<Body>> {
+        let encodings =
+            [TextEncoding::Utf8, TextEncoding::MarkedUtf8, TextEncoding::Utf16, TextEncoding::MarkedUtf16];
+        let sent_as = [SentAs::Named(charset), SentAs::Chosen(charset), SentAs::Marked(charset)];
+
+        let mut bodies =
+            vec![Ok(text.into()), Ok(Body::utf16(text)), Body::text_in(text, charset), Body::xml(text)];
+        bodies.extend(encodings.map(|encoding| Ok(Body::text(text, encoding))));
+        bodies.extend(sent_as.map(|way| way.encode(text)));
+        bodies
+    }
+
+    #[test]
+    fn any_document_agrees_with_its_declaration_however_it_is_sent() {
+        const NAMES: [&str; 10] = [
+            "UTF-8",
+            "utf-16",
+            "utf-16be",
+            "windows-1252",
+            "iso-8859-1",
+            "us-ascii",
+            "gb2312",
+            "iso-2022-jp",
+            "koi8-r",
+            "ibm850",
+        ];
+        let alphabets = ["abc ", "Zoëä", "да", "小说女", "注文", "aë💡"].map(|it| Vec::from_iter(it.chars()));
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut checked = 0;
+
+        for _ in 0..1_500 {
+            let alphabet = random.choice(&alphabets).unwrap();
+            let word: String = (0..random.usize(..5)).map(|_| random.choice(alphabet).unwrap()).collect();
+            let attribute = NAMES.get(random.usize(..=NAMES.len())).map(|name| format!(" encoding='{name}'"));
+            let element = format!("?><a>{word}</a>");
+            let document = format!("<?xml version='1.0'{}{element}", attribute.unwrap_or_default());
+            let charset = random.choice(&NAMES[..9]).unwrap().parse().unwrap();
+
+            for (way, body) in ways_to_send(&document, charset).into_iter().enumerate() {
+                // The encoding lacks a character, or is not known.
+                let Ok(body) = body else { continue };
+                let case = format!("{document} in {charset}, way {way}");
+                checked += 1;
+
+                assert_eq!(body.xml_problem(), None, "{case}");
+                assert!(body.to_xml_text().unwrap().ends_with(&element), "{case}");
+                match body.to_text() {
+                    Ok(text) => assert!(text.ends_with(&element), "{case}"),
+                    Err(_) => assert!(way > 1, "a string must read back: {case}"),
+                }
+            }
+        }
+        assert!(checked > 12_000, "{checked}");
+    }
+
+    #[test]
+    fn the_error_for_a_document_with_two_readings_names_both() {
+        let body = Body::bytes("<?xml version='1.0' encoding='windows-1252'?><a>Zoë</a>");
+
+        let error = body.to_text().unwrap_err().to_string();
+
+        assert!(error.contains("declares windows-1252") && error.contains("`to_text_in`: utf-8"), "{error}");
+        assert!(body.to_text_in(Charset::Utf8).unwrap().ends_with("<a>Zoë</a>"));
     }
 
     #[test]

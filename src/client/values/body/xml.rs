@@ -19,6 +19,7 @@ impl Body {
     /// [`ErrorKind::Value`](crate::client::ErrorKind::Value) when it declares an encoding that [`Charset`] does not
     /// know, or has a character the declared one lacks.
     pub fn xml(document: &str) -> Result<Self> {
+        let document = document.strip_prefix('\u{feff}').unwrap_or(document);
         let charset: Charset = declared_encoding(document).unwrap_or("utf-8").parse()?;
         if charset.is_utf16() {
             return Ok(Self::text(document, TextEncoding::MarkedUtf16));
@@ -103,6 +104,11 @@ mod tests {
         format!("<?xml version=\"1.0\" encoding='{encoding}'?><a>{text}</a>")
     }
 
+    /// What a plain SEND makes of the text, whatever it declares.
+    fn nvarchar(text: &str) -> Body {
+        Body::bytes(Charset::Utf16.encode(text).unwrap())
+    }
+
     #[test]
     fn xml_is_recognised_with_and_without_a_byte_order_mark() {
         let xml = "<a>ö</a>";
@@ -145,12 +151,12 @@ mod tests {
         let valid = [
             Body::text("<a>ö</a>", TextEncoding::MarkedUtf16),
             Body::utf16(&declared("utf-16", "ö")),
-            Body::utf8(declared("ibm850", "a")),
+            Body::bytes(declared("ibm850", "a")),
         ];
         assert!(valid.iter().all(|body| body.xml_problem().is_none()));
         let invalid = [
-            Body::utf16(&declared("utf-8", "a")),
-            Body::utf8(declared("utf-16", "a")),
+            nvarchar(&declared("utf-8", "a")),
+            Body::bytes(declared("utf-16", "a")),
             Body::bytes(*b"<a>\xe4</a>"),
             Body::utf16(" <a/>"),
             Envelope::new("<a/>").into(),
@@ -161,7 +167,7 @@ mod tests {
     #[test]
     fn text_of_an_nvarchar_may_declare_anything() {
         let document = declared("utf-8", "ö");
-        assert_eq!(Body::utf16(&document).to_xml_text().unwrap(), document);
+        assert_eq!(nvarchar(&document).to_xml_text().unwrap(), document);
     }
 
     #[test]
@@ -171,8 +177,8 @@ mod tests {
         assert!(written(&declared("us-ascii", "ö")).contains("us-ascii, which has no character 'ö'"));
         assert!(written(&declared("ibm850", "a")).contains("ibm850"));
         let read = |body: Body| text(body.to_xml_text());
-        assert!(read(Body::utf8(declared("utf-16", "a"))).contains("single bytes"));
-        assert!(read(Body::utf8(declared("ascii", "ö"))).contains("not valid us-ascii"));
+        assert!(read(Body::bytes(declared("utf-16", "a"))).contains("single bytes"));
+        assert!(read(Body::bytes(declared("ascii", "ö"))).contains("not valid us-ascii"));
         let hole = [declared("windows-1252", "").as_bytes(), b"\x81"].concat();
         assert!(read(Body::bytes(hole)).contains("not valid windows-1252"));
     }
