@@ -4,7 +4,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use quick_xml::events::{BytesText, Event};
 
 use crate::cli::preview::hex_lines;
-use crate::client::{Body, Envelope, SentAs, Text, detect};
+use crate::client::{Body, Envelope, SentAs, Text, detect, redeclare_encoding};
 use crate::printable;
 
 /// A larger body is neither indented nor editable.
@@ -103,13 +103,18 @@ fn open(body: &Body) -> (Option<Envelope>, Body) {
     (envelope, content)
 }
 
-/// The text of a body, if submitting it unchanged in a form would reproduce the same bytes.
+/// The text of a body, if submitting it unchanged in a form would reproduce the same bytes, apart from a wrong XML
+/// declaration, which an edit corrects.
 fn editable_text(content: &Body) -> Option<Text<'_>> {
     let empty = Text { text: "".into(), charset: crate::client::Charset::Utf8, has_mark: false };
     let text = if content.is_empty() { empty } else { detect::read(content.as_bytes())? };
     let submitted =
         text.text.replace("\r\n", "\n").replace('\r', "\n").replace('\n', "\r\n").replace('\0', "\u{fffd}");
-    encode(&submitted, &text).is_ok_and(|bytes| bytes == content.as_bytes()).then_some(text)
+    let bytes = encode(&submitted, &text).ok()?;
+    let corrected = redeclare_encoding(&text.text, text.charset);
+    let is_only_corrected =
+        corrected != text.text && text.charset.read(&bytes).is_some_and(|saved| saved.text == corrected);
+    (bytes == content.as_bytes() || is_only_corrected).then_some(text)
 }
 
 /// A form submits every line break as CR LF.
@@ -256,6 +261,8 @@ mod tests {
     fn an_edit_keeps_the_encoding_or_is_rejected() {
         assert_eq!(edited(&Body::utf16("hello"), "bye").unwrap(), Body::utf16("bye"));
         assert_eq!(edited(&Body::utf16("hello"), "歯").unwrap().to_text().unwrap(), "歯");
+        let from_tsql = crate::client::Charset::Utf16.encode("<?xml version='1.0' encoding='utf-8'?><a/>");
+        assert!(!editable(&Body::bytes(from_tsql.unwrap())).unwrap().is_hex);
         let declared = Body::xml("<?xml version='1.0' encoding='windows-1252'?><a>Köln</a>").unwrap();
         assert!(edited(&declared, "<a>Киев</a>").unwrap_err().contains("has no character"));
         assert!(edited(&Body::bytes(42_i32.to_be_bytes()), "2a f").unwrap_err().contains("hexadecimal"));
