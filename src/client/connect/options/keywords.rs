@@ -16,10 +16,30 @@ use crate::client::error::{Error, Result};
 
 /// The settings of a connection string or URL.
 pub(super) fn settings(text: &str) -> Result<Vec<Pair>> {
+    reject_wrapped(text)?;
     match url::scheme(text) {
         Some((scheme, rest)) => url::read(&scheme, rest),
         None => split(text),
     }
+}
+
+/// Names the mistake if a connection string was pasted together with what surrounded it.
+fn reject_wrapped(text: &str) -> Result<()> {
+    if text.trim_start().starts_with(['"', '\'']) {
+        return Err(Error::config(
+            "connection string: it begins with a quote; remove the quotes around it, which Docker's --env-file and \
+             `set` in cmd.exe keep",
+        ));
+    }
+
+    let mut keywords = text.split(';').filter_map(|setting| Some(setting.split_once('=')?.0.trim()));
+    if keywords.any(|keyword| keyword.eq_ignore_ascii_case("provider connection string")) {
+        return Err(Error::config(
+            "connection string: it is one for Entity Framework; use only the value of its 'provider connection string', \
+             without the quotes",
+        ));
+    }
+    Ok(())
 }
 
 /// Reads a connection string or URL into checked options. No error repeats a value: it may hold a password
@@ -88,7 +108,7 @@ pub(crate) fn windows_login_host_without_tls(text: &str) -> Result<Option<String
     if url::scheme(text).is_some() {
         return Ok(None);
     }
-    let pairs = split(text)?;
+    let pairs = settings(text)?;
     let setting = |keyword| {
         pairs
             .iter()

@@ -10,7 +10,9 @@ const MARK: &str = "zq";
 const CASES: usize = 10_000;
 
 /// Strings as users write them; `%P` is the password, never quoted or encoded as it should be.
-const FORMS: [&str; 17] = [
+const FORMS: [&str; 19] = [
+    "\"Server=db;User ID=u;Password=%P\"",
+    "metadata=res://*/Shop.csdl;provider connection string=\"data source=db;user id=u;password=%P\"",
     "Server=db,1433;Database=Shop;User ID=u;Password=%P;Encrypt=true",
     "Password=%P;Server=db;User ID=u",
     "Server=db;User ID=u;Password='%P';Connect Timeout=5",
@@ -106,4 +108,25 @@ fn no_part_of_a_password_is_shown_however_the_string_is_malformed() {
     }
     assert!(leaks.is_empty(), "{} leaks, such as\n{}", leaks.len(), leaks[..leaks.len().min(20)].join("\n"));
     assert!((CASES / 2..CASES * 19 / 20).contains(&rejected), "{rejected} of {CASES} were rejected");
+}
+
+#[test]
+fn a_string_that_was_pasted_with_its_surroundings_names_them() {
+    const OF_ENTITY_FRAMEWORK: &str =
+        "metadata=res://*/Shop.csdl|res://*/Shop.msl;provider=System.Data.SqlClient";
+    let inner = format!("Server=db;User ID=u;Password={MARK}");
+
+    for (text, cause) in [
+        (format!("\"{inner}\""), "remove the quotes"),
+        (format!(" '{inner}' "), "remove the quotes"),
+        (format!("\"sqlserver://u:{MARK}@db\""), "remove the quotes"),
+        (format!("{OF_ENTITY_FRAMEWORK};provider connection string=\"{inner}\""), "Entity Framework"),
+        (
+            format!("{OF_ENTITY_FRAMEWORK}; Provider Connection String=&quot;{inner}&quot;"),
+            "Entity Framework",
+        ),
+    ] {
+        let error = shown(&BrokerOptions::from_connection_string(&text));
+        assert!(error.contains(cause) && !error.contains(MARK), "{error}");
+    }
 }
