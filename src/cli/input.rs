@@ -18,7 +18,8 @@ pub(super) const TEXT_LIMIT: u64 = 64 << 20;
 /// Options of a command that reads a file.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 pub(super) struct InputArguments {
-    /// Encoding of input that has no byte order mark and is not UTF-8, such as 1252, cp932 or utf-16le
+    /// Read every file without a byte order mark in this encoding, such as 1252, cp932 or utf-16le. That includes
+    /// files in UTF-8, and those that a script includes with :r [default: utf-8]
     #[arg(long, value_name = "NAME")]
     pub(super) code_page: Option<Charset>,
     #[command(flatten)]
@@ -49,9 +50,24 @@ impl InputArguments {
 
     /// The text of a file with its line ends unchanged. `-` is stdin.
     pub(super) fn read_verbatim(&self, path: &Path, default_limit: u64) -> Result<String, CliError> {
+        self.decode(path, default_limit, suggest_code_page)
+    }
+
+    /// The text of a file that a script includes. Its error does not suggest `--code-page`, which would apply to the
+    /// script's other files too.
+    pub(super) fn read_included(&self, path: &Path) -> Result<String, CliError> {
+        self.decode(path, TEXT_LIMIT, |error| error.suggesting("save it as UTF-8 with a byte order mark"))
+    }
+
+    fn decode(
+        &self,
+        path: &Path,
+        default_limit: u64,
+        suggest: fn(NotText) -> NotText,
+    ) -> Result<String, CliError> {
         let bytes = read_bytes(path, self.limit.or(default_limit))?;
         let decoded = file::decode(&bytes, self.code_page);
-        Ok(decoded.map_err(|error| cannot_read(path).because(suggest_code_page(error)))?.text)
+        Ok(decoded.map_err(|error| cannot_read(path).because(suggest(error)))?.text)
     }
 }
 

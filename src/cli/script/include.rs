@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use crate::cli::input::{InputArguments, TEXT_LIMIT, excerpt};
+use crate::cli::input::{InputArguments, excerpt};
 use crate::cli::terminal;
 
 /// The path and the text of a file that the script `named_in` includes. The file is in the working directory,
@@ -16,7 +16,7 @@ pub(in crate::cli) fn file_beside(
     let exact = folders.iter().map(|folder| folder.join(name)).find(|path| path.exists());
     let path = exact.or_else(|| folders.iter().find_map(|folder| as_on_windows(folder, name)));
     let path = path.ok_or_else(|| format!("there is no file {}", excerpt(name)))?;
-    let text = input.read_verbatim(&path, TEXT_LIMIT).map_err(|error| terminal::chain(&error))?;
+    let text = input.read_included(&path).map_err(|error| terminal::chain(&error))?;
     Ok((path.display().to_string(), text))
 }
 
