@@ -66,7 +66,8 @@ async fn a_script_from_windows_includes_files_in_any_encoding() {
     // A file system that ignores case opens the path as the script spells it.
     let ignores_case = folder.path().join("DB").exists();
     let place = if ignores_case { "part0.sql: line 2: " } else { "Part0.sql: line 2: " };
-    assert!(error.contains(place) && error.contains("--code-page 1252"), "{error}");
+    assert!(error.contains(place) && error.contains("save it as UTF-8"), "{error}");
+    assert!(!error.contains("--code-page"), "it would garble the other files: {error}");
 }
 
 #[tokio::test]
@@ -146,6 +147,27 @@ async fn a_configuration_and_its_secret_are_read_in_every_saved_form() {
     fs::write(folder.path().join("a.toml"), b"\n\n# Auftr\xe4ge").unwrap();
     let error = run_in(&folder, &["activator", "check", "a.toml"]).await.err;
     assert!(error.contains("line 3: ") && error.contains("save it as UTF-8"), "{error}");
+}
+
+#[tokio::test]
+async fn a_secret_that_ends_with_a_space_is_named_as_the_cause() {
+    let server = AtServer::start("").await;
+    let folder = TempDir::new().unwrap();
+    let config = format!(
+        "[[notification]]\nname = 'events'\nconnection = '{}'\n[[app]]\nname = 'a'\ncommand = 'a'\n\
+         on = {{ schema = 'dbo', queue = 'Orders' }}\nenv = {{ SSBROKER_CONNECTION = '${{file:connection}}' }}\n",
+        server.connection_of("sa", "${file:secret}")
+    );
+    fs::write(folder.path().join("a.toml"), config).unwrap();
+    fs::write(folder.path().join("secret"), format!("{} \r\n", server.password())).unwrap();
+    fs::write(folder.path().join("connection"), "Server=db;User ID=w;Password=x \r\n").unwrap();
+
+    let ended = run_in(&folder, &["activator", "check", "--live", "a.toml"]).await;
+
+    let printed = ended.out + &ended.err;
+    assert!(printed.contains("secret' ends with a space"), "{printed}");
+    assert!(printed.contains("the password ends with a space"), "{printed}");
+    assert!(!printed.contains("connection' ends") && !printed.contains(server.password()), "{printed}");
 }
 
 #[tokio::test]

@@ -96,6 +96,23 @@ pub(crate) fn files(written: &str, folder: &Path) -> impl Iterator<Item = PathBu
     references(written, "${file:").map(|path| folder.join(path))
 }
 
+/// A warning for each secret file of `written` whose secret ends with a space.
+pub(super) fn trailing_spaces(written: &str, folder: &Path, resolver: &dyn Resolver) -> Vec<String> {
+    let ends_with_space = |path: &PathBuf| {
+        let Ok(text) = resolver.file(path) else { return false };
+        let secret = without_blank_lines(&text);
+        // A space after a whole connection string is ignored.
+        secret.ends_with(char::is_whitespace) && BrokerOptions::from_connection_string(secret).is_err()
+    };
+    let warning = |path: PathBuf| {
+        format!(
+            "the secret in '{}' ends with a space, which counts as part of it; in cmd.exe, `echo SECRET > FILE` adds one",
+            path.display()
+        )
+    };
+    files(written, folder).filter(ends_with_space).map(warning).collect()
+}
+
 /// The environment variables that `written` refers to.
 pub(crate) fn variables(written: &str) -> impl Iterator<Item = &str> {
     references(written, "${env:")

@@ -2,7 +2,7 @@
 
 use super::super::model::Environment;
 use super::super::raw::Located;
-use super::super::secret::{ConnectionString, files, resolve, substitute_in_variable};
+use super::super::secret::{ConnectionString, files, resolve, substitute_in_variable, trailing_spaces};
 use super::Judge;
 
 const CONNECTION: &str = Environment::CONNECTION;
@@ -91,7 +91,8 @@ impl Judge<'_> {
 
         let doubts =
             files(&written.value, self.folder).filter_map(|file| self.resolver.doubt_about_file(&file));
-        for warning in warnings.into_iter().chain(doubts) {
+        let spaces = trailing_spaces(&written.value, self.folder, self.resolver);
+        for warning in warnings.into_iter().chain(doubts).chain(spaces) {
             self.report.warn(written.line, format!("env.{name}: {warning}"));
         }
         Some(value)

@@ -20,7 +20,7 @@ use super::model::{
 };
 use super::place;
 use super::raw::{Format, Located, RawConfig, RawLog, RawNotification, RawPair};
-use super::secret::{ConnectionString, Resolver, files, resolve, variables};
+use super::secret::{ConnectionString, Resolver, files, resolve, trailing_spaces, variables};
 use super::unique;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -211,7 +211,8 @@ impl Judge<'_> {
         let warning = self.resolver.check_connection(connection.expose())?;
         let doubts =
             files(&written.value, self.folder).filter_map(|file| self.resolver.doubt_about_file(&file));
-        for warning in doubts.chain(warning) {
+        let spaces = trailing_spaces(&written.value, self.folder, self.resolver);
+        for warning in doubts.chain(spaces).chain(warning) {
             self.report.warn(written.line, warning);
         }
         Ok(connection)

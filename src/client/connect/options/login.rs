@@ -21,6 +21,10 @@ impl Secret {
     pub(crate) fn expose(&self) -> &str {
         &self.0
     }
+
+    pub(crate) fn ends_with_space(&self) -> bool {
+        self.0.ends_with(char::is_whitespace)
+    }
 }
 
 impl fmt::Debug for Secret {
