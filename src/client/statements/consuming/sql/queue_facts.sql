@@ -6,7 +6,7 @@ DECLARE @record_error nvarchar(4000), @awaits_reading int = 0;
 IF @records = 1 AND OBJECT_ID(N'ssbroker_internal.record_reader') IS NOT NULL
     AND HAS_PERMS_BY_NAME(N'ssbroker_internal.record_reader', N'OBJECT', N'EXECUTE') = 1
 BEGIN TRY
-    EXEC @awaits_reading = [ssbroker_internal].[record_reader] @queue;
+    EXEC @awaits_reading = [ssbroker_internal].[record_reader] @queue = @queue;
 END TRY
 BEGIN CATCH
     -- 2627: another replica has just recorded them.
