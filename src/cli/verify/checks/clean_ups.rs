@@ -1,4 +1,4 @@
-//! A clean-up by hand, a change of login and a deployment stop no sender. The users have no role, except for the consumer.
+//! A clean-up by hand, a change of login and a deployment stop no sender. The users have only the permissions that they need.
 
 use super::super::problem::{Outcome, same};
 use super::super::scratch::{BEGIN_DIALOG, END_TARGETS, Scratch};
@@ -69,7 +69,10 @@ pub(super) async fn other_user_closes(scratch: &Scratch) -> Outcome<String> {
     scratch.wait_for(QUEUED, "1").await?;
     of_owner.close().await?;
 
-    let of_user = scratch.sender(&sender(scratch).await?).key("one");
+    // Only a member of the role can confirm a delivery to a target that it does not see.
+    let user = sender(scratch).await?;
+    scratch.run("ALTER ROLE ssbroker_sender ADD MEMBER [u_#];").await?;
+    let of_user = scratch.sender(&user).key("one");
     of_user.send(TYPE, Body::utf8("second")).await?;
     scratch.wait_for(QUEUED, "2").await?;
     of_user.close().await?;
