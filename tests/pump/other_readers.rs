@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::dialogs::end_all;
-use super::stage::{Stage, send};
+use super::stage::{DAY, Stage, send};
 
 const KINDS: [&str; 2] = ["shared", "separate"];
 const TARGET: &str = "far_service = N'web'";
@@ -35,8 +35,8 @@ async fn assert_open_after(stage: &Stage, steps: &[u32]) {
 }
 
 async fn assert_closes(stage: &Stage) {
-    for _ in 0..3 {
-        stage.pass_minutes(11).await;
+    for minutes in [11, DAY, 11] {
+        stage.pass_minutes(minutes).await;
     }
     stage.has(0, &format!("{ENDPOINTS} AND state <> 'CD'")).await;
     for table in ["dialogs", "separate_dialogs"] {

@@ -16,6 +16,9 @@ use crate::support::{
 const OBJECTS: &str = "CREATE QUEUE dbo.Replies; CREATE SERVICE [web] ON QUEUE dbo.Replies;
     CREATE QUEUE dbo.Inbox; CREATE SERVICE [orders] ON QUEUE dbo.Inbox ([DEFAULT]);";
 
+/// In minutes. A reader has this long to reply on a separate dialog.
+pub(crate) const DAY: u32 = 24 * 60;
+
 pub(crate) struct Stage {
     pub(crate) backend: Arc<dyn Backend>,
     pub(crate) broker: Broker,

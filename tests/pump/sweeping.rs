@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::stage::{Stage, send};
+use super::stage::{DAY, Stage, send};
 use crate::support::{Embedded, InDatabase};
 
 const SEPARATE: &str = "ssbroker_internal.separate_dialogs WITH (NOLOCK)";
@@ -76,7 +76,7 @@ async fn quiet_dialogs_are_closed_without_the_pause_of_a_backlog() {
     stage.pass_minutes(2).await;
     stage.pass_minutes(0).await;
     assert_eq!(stage.count(&format!("{SEPARATE} WHERE quiet_since IS NOT NULL")).await, DIALOGS);
-    stage.pass_minutes(11).await;
+    stage.pass_minutes(DAY).await;
     stage.pass_minutes(0).await;
     assert_eq!(stage.count(SEPARATE).await, 0);
 }

@@ -132,6 +132,7 @@ async fn a_disabled_queue_holds_back_no_message_whose_route_leads_elsewhere() {
     stage
         .sql(
             "CREATE ROUTE moved WITH SERVICE_NAME = 'orders', ADDRESS = 'TCP://far.invalid:4022';
+             EXEC ssbroker.set_target N'orders', N'shared';
              ALTER QUEUE dbo.Inbox WITH STATUS = OFF;",
         )
         .await;

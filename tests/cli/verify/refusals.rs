@@ -43,8 +43,7 @@ impl Verification {
 #[tokio::test]
 async fn an_error_that_a_catch_block_ignores_is_listed_and_fails_its_check_only_if_it_is_a_compile_error() {
     for (number, result) in [(8622, "failed"), (8134, "passed")] {
-        let server =
-            refusing(Trigger::statement, &[("[record_reader] @queue = @queue", number)]).await;
+        let server = refusing(Trigger::statement, &[("[record_reader] @queue = @queue", number)]).await;
         let (run, saved) = run_and_save(&server, "worker").await;
 
         assert_eq!(run.with_result(result), ["worker"], "{}", run.ended.err);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use ssbroker::client::{Destination, OutgoingMessage, PoolOptions, Table, UnknownType};
+use ssbroker::client::{Destination, OutgoingMessage, PoolOptions, Table};
 use ssbroker::{Body, Delivery, ErrorKind};
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
@@ -165,7 +165,12 @@ async fn a_flush_whose_result_is_never_read_leaves_its_report_to_the_next() {
     let sender = shop.admin.sender("web", "nowhere");
     sender.send("DEFAULT", "order").await.unwrap();
     shop.fail_dialogs().await;
-    shop.admin.worker("Web", UnknownType::Refuse).drain_then_exit(SECOND).run_forever().await.unwrap();
+    // A worker would send the message again, whereas a receiver makes it unsent.
+    let mut receiver = shop.admin.receive("Web").open().await.unwrap();
+    let mut batch = receiver.next().await.unwrap();
+    let conversation = batch.messages()[0].conversation;
+    batch.end_if_finished(conversation).await.unwrap();
+    batch.commit().await.unwrap();
 
     let unread = begin(sender.flush());
     sleep(10 * SECOND).await;

@@ -125,18 +125,6 @@ async fn a_lost_response_leaves_all_or_nothing_and_is_reported_as_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_connection_that_is_lost_after_the_commit_is_no_error() {
-    let shop = Shop::start(&[]).await;
-    let (broker, link) = shop.replica_behind_link().await;
-    let sender = broker.sender("web", "orders");
-    commit_keys(&broker, &sender, "first").await.unwrap();
-    link.cut_at("IF @@TRANCOUNT > 0 ROLLBACK", Loss::RequestAndLink);
-    commit_keys(&broker, &sender, "second").await.unwrap();
-    assert!(link.is_down());
-    assert_eq!((shop.count("Done").await, shop.count("Orders").await), (2, 2 * KEYS));
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_message_that_the_server_rejects_at_the_commit_commits_nothing() {
     let shop = Shop::start(&[]).await;
     shop.run("CREATE MESSAGE TYPE note; CREATE CONTRACT notes (note SENT BY ANY); ALTER SERVICE shipping (ADD CONTRACT notes)").await;

@@ -36,7 +36,7 @@ async fn receive_all(broker: &Broker) -> Vec<Ending> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pending_messages_are_copied_only_by_the_reader_that_ends_their_dialog() {
+async fn pending_messages_are_moved_only_by_the_reader_that_ends_their_dialog() {
     for reader in ["receiver", "worker", "repairing worker"] {
         let ((shop, app), log) = (start(Table::Sending).await, Log::capture());
         shop.run("ALTER QUEUE Orders WITH STATUS = OFF").await;
@@ -60,7 +60,9 @@ async fn pending_messages_are_copied_only_by_the_reader_that_ends_their_dialog()
         assert_eq!((log.lines_with(WARNING).len(), log.lines_with("are moved").len()), (1, 0), "{reader}");
 
         worker(&shop.admin).drain_then_exit(6 * QUIET).run_forever().await.unwrap();
-        assert_eq!(counts().await, (0, 4), "{reader}");
+        // They now wait on new dialogs.
+        let failed = shop.count("sys.conversation_endpoints WHERE is_initiator = 1 AND state = 'ER'").await;
+        assert_eq!((counts().await, failed), ((4, 0), 0), "{reader}");
     }
 }
 

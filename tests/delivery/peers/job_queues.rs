@@ -223,5 +223,13 @@ pub(super) async fn play(stage: &Stage<'_>, mut random: Rng, is_sender_prompt: b
 
     let errors = handle_errors(admin, random.fork());
     tokio::join!(errors, read_by_hand(stage, random, is_sender_prompt));
+
+    // A reader that keeps its conversations open has a day to reply.
+    stage
+        .run("UPDATE ssbroker_internal.separate_dialogs SET quiet_since = DATEADD(day, -1, quiet_since);")
+        .await;
+    sleep(Duration::from_secs(660)).await;
+    stage.run("EXEC dbo.read_replies @fails = 0;").await;
+    sleep(Duration::from_secs(60)).await;
     audit(stage, &jobs).await;
 }

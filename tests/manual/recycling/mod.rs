@@ -21,7 +21,7 @@ async fn the_example_of_recycling_leaves_no_dead_letter_and_no_open_dialog() {
     let page = read("docs/library/dialog-pools.md");
     let (_, code) = include_str!("example.rs").split_once("use ").unwrap();
     assert!(page.contains(code), "the manual has another example");
-    let (contract, _) = page.split_once("```sql").unwrap().1.split_once("```").unwrap();
+    let (contract, _) = page.rsplit_once("```sql").unwrap().1.split_once("```").unwrap();
 
     let server = Embedded::start().await;
     let broker = server.create_database("Shop").await;

@@ -5,6 +5,7 @@ use ssbroker::client::{PoolOptions, SendOutcome};
 use ssbroker::{ErrorKind, with_state};
 
 use super::*;
+use crate::pump::stage::DAY;
 use crate::support::Log;
 
 /// More than the 16 shared dialogs, so that some of them carry two.
@@ -196,7 +197,7 @@ async fn assert_all_arrive(stage: &Stage, ways: &[Way], outside_reader: Option<&
     // An Error message that nobody reads keeps its dialog open for a day.
     stage.sql("UPDATE ssbroker_internal.unread_errors SET noted = DATEADD(day, -1, noted);").await;
     // A reader that does not end its conversations has as long to reply.
-    stage.pass_minutes(24 * 60).await;
+    stage.pass_minutes(DAY).await;
     stage.has(0, OPEN).await;
     stage.has(0, SEPARATE).await;
     assert_eq!(stage.logged_problems().await, [""; 0]);

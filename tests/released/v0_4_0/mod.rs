@@ -1,7 +1,7 @@
 //! The separate dialogs, held keys and settings of targets in a database of commit 5ee63795 survive `setup upgrade`.
 
 use super::releases::v0_4_0::RELEASE;
-use crate::pump::stage::Stage;
+use crate::pump::stage::{DAY, Stage};
 
 const SEPARATE_DIALOGS: &str = "ssbroker_internal.separate_dialogs";
 
@@ -26,8 +26,9 @@ async fn assert_all_is_kept(stage: &Stage) {
     stage.has(2, "dbo.Hooks").await;
     assert_eq!(stage.count("sys.conversation_endpoints WHERE far_service = N'//Hooks'").await, 1);
 
-    // The pump closes a dialog at its first check after ten idle minutes.
+    // The pump closes a dialog at its first check after an idle day.
     tokio::time::sleep(std::time::Duration::from_secs(700)).await;
+    stage.pass_minutes(DAY).await;
     stage.has(0, SEPARATE_DIALOGS).await;
     let open =
         "sys.conversation_endpoints WHERE far_service IN (N'//Mails', N'//Invoices') AND state <> 'CD'";

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::releases::v0_5_0::RELEASE;
-use crate::pump::stage::Stage;
+use crate::pump::stage::{DAY, Stage};
 
 const SEPARATE_DIALOGS: &str = "ssbroker_internal.separate_dialogs";
 
@@ -30,6 +30,7 @@ async fn assert_all_is_kept(stage: &Stage) {
     assert_eq!(stage.receive("dbo.Invoices", 1).await, ["delayed"]);
 
     sleep(Duration::from_secs(1_800)).await;
+    stage.pass_minutes(DAY).await;
     stage.has(0, SEPARATE_DIALOGS).await;
     stage.has(0, "sys.conversation_endpoints WHERE far_service = N'//Web' AND state <> 'CD'").await;
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::releases::v0_6_0::RELEASE;
-use crate::pump::stage::Stage;
+use crate::pump::stage::{DAY, Stage};
 
 const REJECTION: &str = "ssbroker.rejections WHERE error_code = 402 AND reason = N'the card was declined'";
 
@@ -22,6 +22,7 @@ async fn assert_all_is_kept(stage: &Stage) {
     sleep(Duration::from_secs(720)).await;
     assert_eq!(stage.receive("dbo.Mails", 1).await, ["delayed"]);
     assert_eq!(stage.receive("dbo.Hooks", 1).await, ["tick"]);
+    stage.pass_minutes(DAY).await;
     stage.has(0, "ssbroker_internal.separate_dialogs WHERE to_service_name = N'//Invoices'").await;
 
     assert_eq!(stage.count(REJECTION).await, 1);
