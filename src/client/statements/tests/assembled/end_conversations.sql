@@ -164,6 +164,17 @@ ELSE IF @count <= 256 AND @are_initiators = 0 AND LEFT(@far_broker, 8) = @owner
     AND SCHEMA_ID(N'ssbroker_internal') IS NULL AND ISNULL(@asks_procedure, 0) = 0
     AND ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 AND NOT EXISTS (SELECT 1 FROM @checked)
     SET @are_hidden = 1;
+BEGIN TRY
+    DECLARE @ending varbinary(max) = @handles;
+    IF HAS_PERMS_BY_NAME(N'ssbroker_internal.note_guarded_ends', N'OBJECT', N'EXECUTE') = 1
+        EXEC [ssbroker_internal].[note_guarded_ends] @ending, @count, 0;
+END TRY
+BEGIN CATCH
+    IF XACT_STATE() <> 1
+        THROW;
+    SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+        ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
+END CATCH;
 DECLARE @checks_stored bit = CASE WHEN 'CO' = 'CO' THEN 1 ELSE 0 END;
 IF IS_MEMBER(N'db_owner') = 1
 BEGIN
@@ -354,7 +365,17 @@ BEGIN
                             ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
                     END CATCH;
                 END;
-                END CONVERSATION @handle;
+                BEGIN TRY
+                    END CONVERSATION @handle;
+                END TRY
+                BEGIN CATCH
+                    DECLARE @is_slot_ended bit = 0;
+                    IF ERROR_NUMBER() <> 8426 AND XACT_STATE() = 1
+                        IF HAS_PERMS_BY_NAME(N'ssbroker_internal.end_slot_dialog', N'OBJECT', N'EXECUTE') = 1
+                        EXEC [ssbroker_internal].[end_slot_dialog] @handle, @is_slot_ended OUTPUT;
+                    IF @is_slot_ended = 0
+                        THROW;
+                END CATCH;
                 SET @outcome = 'ended';
             END;
             IF @outcome <> 'ended'

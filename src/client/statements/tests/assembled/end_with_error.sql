@@ -127,6 +127,17 @@ IF @outcome = 'active'
     SET @outcome = 'unread';
 IF @outcome = 'active'
 BEGIN
+    BEGIN TRY
+        DECLARE @ending varbinary(max) = CAST(@handle AS binary(16));
+        IF HAS_PERMS_BY_NAME(N'ssbroker_internal.note_guarded_ends', N'OBJECT', N'EXECUTE') = 1
+            EXEC [ssbroker_internal].[note_guarded_ends] @ending, 1, 0;
+    END TRY
+    BEGIN CATCH
+        IF XACT_STATE() <> 1
+            THROW;
+        SELECT ERROR_NUMBER() AS ssb_caught, ERROR_MESSAGE() AS error_message,
+            ERROR_PROCEDURE() AS error_procedure, ERROR_LINE() AS error_line;
+    END CATCH;
     DECLARE @unread TABLE (
         conversation_group_id uniqueidentifier,
             message_sequence_number bigint,

@@ -11,12 +11,12 @@ IF @rule IS NOT NULL AND HAS_PERMS_BY_NAME(N'ssbroker_internal.adopt_separate', 
     SET @may_adopt = 1;
 SET @rule_kind = CASE
     WHEN @rule IN ('shared by setting', 'shared by record', 'shared by upgrade') THEN 1
-    WHEN @rule = 'separate for now' THEN 2
+    WHEN (@rule = 'separate for now' OR @rule = 'unknown' AND @may_adopt = 1)
+    THEN IIF(HAS_PERMS_BY_NAME(N'ssbroker_internal.needs_pump', N'OBJECT', N'EXECUTE') = 1, 2, 4)
     WHEN @rule = 'separate by procedure' THEN 8
     WHEN @rule = 'separate by end' THEN 16
     WHEN @rule LIKE 'separate%' THEN 32
     WHEN @may_adopt = 0 THEN 128
-    WHEN @rule = 'unknown' THEN 4
     ELSE 64
 END;
 SELECT @rule_kind AS rule_kind;
@@ -29,7 +29,7 @@ SET LOCK_TIMEOUT 20;
 SET NOCOUNT ON;
 DECLARE @position int;
 BEGIN TRANSACTION;
-DECLARE @handle uniqueidentifier;
+DECLARE @handle uniqueidentifier, @refused int;
 BEGIN TRY
     DECLARE @owner nchar(8) = (
         SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8)
@@ -89,19 +89,34 @@ BEGIN TRY
             ORDER BY CASE WHEN state IN ('SO', 'CO') THEN 0 ELSE 1 END, lifetime DESC, conversation_handle;
         SET @scans -= 1;
     END;
-    IF @found IS NOT NULL
-        SET @handle = @found;
-    ELSE
+    SET @handle = @found;
+    IF @found IS NULL
     BEGIN
-        BEGIN DIALOG CONVERSATION @handle FROM SERVICE [//shop/web] TO SERVICE @to WITH RELATED_CONVERSATION_GROUP = @slot, ENCRYPTION = OFF;
-        SET @origin = CASE WHEN @own_service IS NULL THEN 1 ELSE 0 END;
+        DECLARE @needs_pump bit, @is_recorded bit;
+        IF HAS_PERMS_BY_NAME(N'ssbroker_internal.needs_pump', N'OBJECT', N'EXECUTE') = 1
+            EXEC [ssbroker_internal].[needs_pump]
+            @first_group, @from, @to, @contract, @slot_instance, @is_declared, @needs_pump OUTPUT, @is_recorded OUTPUT;
+        IF @needs_pump = 1
+            SET @refused = IIF(@is_recorded = 1, 51003, 51004);
+        ELSE
+        BEGIN
+            BEGIN DIALOG CONVERSATION @handle FROM SERVICE [//shop/web] TO SERVICE @to WITH RELATED_CONVERSATION_GROUP = @slot, ENCRYPTION = OFF;
+            SET @origin = CASE WHEN @own_service IS NULL THEN 1 ELSE 0 END;
+        END;
     END;
-    SELECT @origin AS origin;
+    IF @refused IS NULL
+        SELECT @origin AS origin;
 END TRY
 BEGIN CATCH
     IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;
     THROW;
 END CATCH;
+IF @refused IS NOT NULL
+BEGIN
+    SELECT @refused AS refused;
+    IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;
+    RETURN;
+END;
 BEGIN TRY
     SET @position = 0;
     SEND ON CONVERSATION @handle MESSAGE TYPE @type (@b0);
@@ -124,6 +139,10 @@ END;
 -- parameter @to nvarchar(256)
 -- parameter @related uniqueidentifier
 -- parameter @overflow uniqueidentifier
+-- parameter @from nvarchar(256)
+-- parameter @contract nvarchar(256)
+-- parameter @slot_instance nvarchar(128)
+-- parameter @is_declared int
 -- parameter @count int
 -- parameter @type nvarchar(128)
 -- parameter @b0 varbinary(max)
