@@ -53,7 +53,7 @@ impl Admin<'_> {
     /// Our service of a conversation; `None` if it does not exist or this login cannot see it.
     pub(crate) async fn service_of(self, conversation: ConversationHandle) -> Result<Option<ServiceName>> {
         let endpoint = pending::read_endpoint(&mut *self.session().await?, conversation).await?;
-        Ok(endpoint.map(|endpoint| endpoint.spec.from))
+        Ok(endpoint.filter(|endpoint| endpoint.sees_service).map(|endpoint| endpoint.spec.from))
     }
 
     /// The status of a conversation, counting only the application's messages as pending.
@@ -202,7 +202,7 @@ impl Admin<'_> {
 }
 
 async fn queue_of(session: &mut Session, conversation: ConversationHandle) -> Result<QueueName> {
-    match pending::read_endpoint(session, conversation).await? {
+    match pending::read_endpoint(session, conversation).await?.filter(|endpoint| endpoint.sees_service) {
         Some(endpoint) => conversation::queue_of(session, &endpoint.spec.from).await,
         None => conversation::hidden_queue::find(session, conversation).await,
     }

@@ -12,6 +12,9 @@ use crate::client::values::{
 pub(crate) struct Endpoint {
     pub(crate) state: String,
     pub(crate) is_initiator: bool,
+    /// Whether this login sees our service in the catalog, and so can look up its queue.
+    #[cfg_attr(not(feature = "activator"), allow(dead_code, reason = "only the commands need it"))]
+    pub(crate) sees_service: bool,
     pub(crate) spec: DialogSpec,
 }
 
@@ -101,7 +104,12 @@ async fn read_visible_parts(
     };
     spec.broker_instance = row.get("broker_instance")?;
     let is_initiator = row.get::<i32>("is_initiator")? != 0;
-    Ok(Some(Endpoint { state: row.get("state")?, is_initiator, spec }))
+    Ok(Some(Endpoint {
+        state: row.get("state")?,
+        is_initiator,
+        sees_service: row.get("sees_service")?,
+        spec,
+    }))
 }
 
 /// Copies the pending messages of a conversation that can no longer deliver them to `ssbroker.unsent`, and

@@ -141,10 +141,8 @@ async fn send(stage: &Stage, way: Way) -> ssbroker::Result<()> {
             sweep().await;
             sender.delay(Duration::from_millis(1)).send_all(messages(COUNT)).await?;
             tokio::time::sleep(Duration::from_secs(1)).await;
-            assert_eq!(
-                sender.pool().send_due().await?.sent,
-                if way == Way::SendDue { COUNT as u64 } else { 0 }
-            );
+            let is_left_to_pump = way == Way::KeyedSendDue && stage.rule().await == "separate by setting";
+            assert_eq!(sender.pool().send_due().await?.sent, if is_left_to_pump { 0 } else { COUNT as u64 });
             stage.sql("ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (STATUS = ON);").await;
         }
         Way::Once | Way::KeyedOnce => {

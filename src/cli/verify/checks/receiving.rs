@@ -191,6 +191,14 @@ pub(super) async fn dead_letters(scratch: &Scratch) -> Outcome<String> {
         scratch.wait_for(dead, "").await
     };
     beside_worker(scratch, &scratch.broker, with_state(job.clone(), refuse_if_broken), requeue).await?;
+
+    let add = "INSERT INTO ssbroker.dead_letters (parked, queue_name, service_name, service_contract_name, message_type_name,
+            conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason, message_body)
+        VALUES (SYSUTCDATETIME(), N'[dbo].[qb_#]', N'b_#', N'DEFAULT', N'DEFAULT', NEWID(), NEWID(), 0, 0, N'refused', N'',
+            CAST('sent again' AS varbinary(max)));";
+    scratch.run(add).await?;
+    scratch.command(&format!("dlq requeue {} --from a_#", scratch.run(dead).await?)).await?;
+    scratch.expect_messages("qb_#", &["sent again"]).await?;
     Ok("a refused message becomes a dead letter, and is handled after `dlq requeue`".to_owned())
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn count_pending(handles: &[ConversationHandle]) -> Statement<'static
 }
 
 /// The endpoint of a conversation and the destination of its dialog. Returns one row (`state`, `is_initiator`,
-/// `from_service`, `to_service`, `broker_instance`, `contract`), or none.
+/// `from_service`, `sees_service`, `to_service`, `broker_instance`, `contract`), or none.
 pub(crate) fn endpoint(handle: ConversationHandle) -> Statement<'static> {
     Statement::look(template!("sql/endpoint.sql")).bind_handle("@handle", handle)
 }
