@@ -6,8 +6,8 @@ use crate::activator::process::launcher::Feed;
 use crate::activator::supervisor::{Event, FeedEvent};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
 /// How long a feed may take to settle its batch after its handler has exited.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -30,15 +30,16 @@ pub(super) struct Feeding {
     pub(super) reports: EventSender,
 }
 
-/// The task of a feed.
+/// The task of a feed. It ends with the activator, because it would otherwise hold messages that no handler reads.
 pub(super) struct RunningFeed {
     signals: Signals,
-    task: JoinHandle<()>,
+    task: AbortOnDropHandle<()>,
 }
 
 impl Feeding {
     pub(super) fn start(self) -> RunningFeed {
-        RunningFeed { signals: self.control.signals.clone(), task: tokio::spawn(self.run()) }
+        let signals = self.control.signals.clone();
+        RunningFeed { signals, task: AbortOnDropHandle::new(tokio::spawn(self.run())) }
     }
 
     async fn run(self) {
@@ -86,7 +87,6 @@ impl RunningFeed {
         let _ = self.signals.exit.set(exit);
         if tokio::time::timeout(SETTLE_TIMEOUT, &mut self.task).await.is_err() {
             tracing::warn!(target: "activator", app, "a feed of {app} did not stop and is abandoned");
-            self.task.abort();
         }
     }
 }
