@@ -171,7 +171,8 @@ impl World {
 
     async fn start_worker(&mut self) {
         let broker = self.connect("worker", "worker").await;
-        self.worker = Some(Running::start(broker.worker("dbo.Orders", handle).readers(3)));
+        // There is a reader for each key's next dialog too, so that it can overtake the previous one.
+        self.worker = Some(Running::start(broker.worker("dbo.Orders", handle).readers(6)));
     }
 
     async fn stop_worker(&mut self) {
