@@ -33,7 +33,8 @@ const OBJECTS: &str = "CREATE QUEUE Web; CREATE SERVICE web ON QUEUE Web; CREATE
 /// The emulator takes no schema lock on a queue. So this trigger makes a take wait, for the table `Gate`.
 const GATE: &str = "CREATE TRIGGER ssbroker.gate ON ssbroker.work_items AFTER INSERT AS
     DECLARE @rows int = (SELECT COUNT(*) FROM dbo.Gate);";
-const UNFINISHED: &str = "SELECT (SELECT COUNT(*) FROM ssbroker.work_items WITH (NOLOCK))
+/// It waits for locked work items, because a silent connection can have deleted one without committing.
+const UNFINISHED: &str = "SELECT (SELECT COUNT(*) FROM ssbroker.work_items)
     + (SELECT COUNT(*) FROM Jobs WITH (NOLOCK))";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
