@@ -193,7 +193,7 @@ fn warnings_end_when_all_is_well(plan: &Plan, outcome: &Outcome) -> Vec<String> 
 fn a_healthy_run_raises_no_warning(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     // A much longer call holds its transaction for long enough to raise `receive-uncommitted`.
     let is_harmless = |trouble| match trouble {
-        Trouble::Long(time) => time < 10 * SECOND,
+        Trouble::Long(time) => time <= 20 * SECOND,
         other => other == Trouble::Postponed,
     };
     if plan.outage.is_some() || !plan.troubles.iter().all(|(_, trouble)| is_harmless(*trouble)) {
