@@ -33,9 +33,11 @@ const OBJECTS: &str = "CREATE QUEUE Web; CREATE SERVICE web ON QUEUE Web; CREATE
 /// The emulator takes no schema lock on a queue. So this trigger makes a take wait, for the table `Gate`.
 const GATE: &str = "CREATE TRIGGER ssbroker.gate ON ssbroker.work_items AFTER INSERT AS
     DECLARE @rows int = (SELECT COUNT(*) FROM dbo.Gate);";
-/// It waits for locked work items, because a silent connection can have deleted one without committing.
-const UNFINISHED: &str = "SELECT (SELECT COUNT(*) FROM ssbroker.work_items)
-    + (SELECT COUNT(*) FROM Jobs WITH (NOLOCK))";
+/// A silent connection can have deleted a work item without committing. So the last count waits for locks, once no other
+/// job runs that it could deadlock with.
+const UNFINISHED: &str =
+    "IF EXISTS (SELECT 1 FROM ssbroker.work_items WITH (NOLOCK)) OR EXISTS (SELECT 1 FROM Jobs WITH (NOLOCK))
+    SELECT 1 ELSE SELECT COUNT(*) FROM ssbroker.work_items";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Hazard {
