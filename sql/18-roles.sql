@@ -100,7 +100,6 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'sender', N'ssbroker.rejections', N'SELECT'),
     (N'sender', N'ssbroker.delayed_messages', N'INSERT'),
     (N'sender', N'ssbroker.sent_messages', N'SELECT, INSERT, DELETE'),
-    (N'sender', N'ssbroker.pool_dialogs', N'SELECT, INSERT, UPDATE'),
     (N'sender', N'ssbroker.waiters', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'sender', N'ssbroker.waiter_messages', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'consumer', N'ssbroker.count_pending', N'EXECUTE'),

@@ -23,7 +23,8 @@ BEGIN TRY
         (5, 'IF', N'FUNCTION'), (5, 'TF', N'FUNCTION'), (6, 'U', N'TABLE'), (7, 'SO', N'SEQUENCE')) AS k (position, type, kind)
         ON k.type = o.type COLLATE DATABASE_DEFAULT
     WHERE s.name = N'ssbroker_internal' OR s.name = N'ssbroker' AND o.name IN (
-        N'attempts', N'dead_letters', N'pool_dialogs', N'unsent', N'sent_messages', N'delayed_messages', N'waiters', N'waiter_messages',
+        N'pool_dialogs', -- Only a database that was installed before schema version 13 has it.
+        N'attempts', N'dead_letters', N'unsent', N'sent_messages', N'delayed_messages', N'waiters', N'waiter_messages',
         N'retries', N'work_items', N'job_queues', N'finished_jobs', N'dead_jobs', N'handled_messages', N'runs', N'leases', N'rejections',
         N'send', N'set_target', N'wake_pump', N'resume_watches', N'pump_state', N'watch_states', N'pending_messages', N'count_pending',
         N'is_shared_dialog', N'schedule', N'unschedule', N'schedules', N'next_run', N'incoming_jobs', N'set_jobs', N'job_counts',

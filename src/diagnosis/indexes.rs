@@ -27,8 +27,6 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker.dead_letters", "pk_dead_letters", PrimaryKey, "(id)"),
     ("ssbroker.dead_letters", "ix_dead_letters_parked", Plain, "(parked)"),
     ("ssbroker.dead_letters", "ix_dead_letters_cause", Plain, "(cause, queue_name, parked)"),
-    ("ssbroker.pool_dialogs", "pk_pool_dialogs", PrimaryKey, "(pool_name, route, place)"),
-    ("ssbroker.pool_dialogs", "ix_pool_dialogs_conversation", Plain, "(conversation_handle, pool_name)"),
     ("ssbroker.unsent", "pk_unsent", PrimaryKey, "(id)"),
     ("ssbroker.unsent", "ix_unsent_noted", Plain, "(noted)"),
     ("ssbroker.unsent", "ix_unsent_conversation", Plain, "(conversation_handle)"),

@@ -78,7 +78,6 @@ async fn a_script_adds_the_indexes_that_are_missing() {
     let indexes = [
         ("05-dead-letters", "attempts", "ix_attempts_last_attempt"),
         ("05-dead-letters", "dead_letters", "ix_dead_letters_parked"),
-        ("06-shared-pool", "pool_dialogs", "ix_pool_dialogs_conversation"),
         ("07-sending", "unsent", "ix_unsent_noted"),
         ("07-sending", "sent_messages", "ix_sent_messages_sent"),
         ("09-waiters", "waiters", "ix_waiters_requester"),

@@ -6,7 +6,7 @@ use super::common::database::{UPGRADE, assert_same, catalog, restore};
 use super::releases::{self, v0_3_0};
 use super::v0_1_0_ab172c2::SCRIPTS as FIRST;
 use crate::pump::stage::{Stage, send};
-use crate::support::{Embedded, InDatabase, Log, TABLES_WITHOUT_PUMP};
+use crate::support::{Embedded, InDatabase, Log, TABLES_WITHOUT_PUMP, run_script};
 
 #[derive(Clone, Copy, Debug)]
 enum Installer {
@@ -69,6 +69,24 @@ async fn an_upgrade_of_the_first_release_adds_no_feature() {
     Installer::Command.run(&stage).await;
     fresh.broker.ensure_tables(&TABLES_WITHOUT_PUMP).await.unwrap().into_result().unwrap();
     assert_same(&catalog(&stage).await, &catalog(&fresh).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_an_old_database_has_pool_dialogs_and_keeps_its_rows_until_the_teardown() {
+    let tables = "SELECT name FROM sys.tables WHERE name = N'pool_dialogs';";
+    assert!(Stage::start().await.sql(tables).await.is_empty());
+
+    let row = "INSERT INTO ssbroker.pool_dialogs (pool_name, route, place, from_service_name, to_service_name, contract_name)
+        VALUES (N'web', 1, 0, N'from', N'to', N'contract');";
+    let stage = restore(FIRST).await;
+    stage.sql(row).await;
+    for installer in Installer::BOTH {
+        installer.run(&stage).await;
+        assert_eq!(stage.sql("SELECT place FROM ssbroker.pool_dialogs;").await.len(), 1, "{installer:?}");
+    }
+
+    run_script(&stage.broker, include_str!("../../sql/99-teardown.sql")).await;
+    assert!(stage.sql(tables).await.is_empty());
 }
 
 /// Drops each of ssbroker's objects that meets the condition, one at a time, and has each installer repair that.

@@ -61,9 +61,8 @@ pub(crate) use wait::{DEADLINE, eventually, poll, until, until_number, within};
 pub(crate) use watchdog::set_deadline;
 
 /// The tables for senders, workers and a single activator, in a database that has no pump.
-pub(crate) const TABLES_WITHOUT_PUMP: [Table; 9] = [
+pub(crate) const TABLES_WITHOUT_PUMP: [Table; 8] = [
     Table::DeadLetters,
-    Table::SharedPool,
     Table::Sending,
     Table::DelayedMessages,
     Table::Waiters,

@@ -7,10 +7,9 @@ use super::server_error::ServerError;
 pub(crate) const CREATE_TABLES: &str = "`ssbroker setup print tables | ssbroker setup run -`";
 
 /// The tables in the schema `ssbroker`, each with its script in `sql/`.
-const TABLES: [(&str, &str); 16] = [
+const TABLES: [(&str, &str); 15] = [
     ("attempts", "05-dead-letters.sql"),
     ("dead_letters", "05-dead-letters.sql"),
-    ("pool_dialogs", "06-shared-pool.sql"),
     ("unsent", "05-unsent.sql"),
     ("sent_messages", "07-sending.sql"),
     ("delayed_messages", "08-delayed-messages.sql"),

@@ -13,7 +13,6 @@ const GO: &str = "\nGO\n";
 pub(crate) enum Part {
     DeadLetters,
     Unsent,
-    SharedPool,
     Sending,
     DelayedMessages,
     Pump,
@@ -49,10 +48,9 @@ macro_rules! part {
 }
 
 /// In the order of the variants. The titles appear in the JSON of `setup upgrade`, so they must not change.
-static PARTS: [Definition; 17] = [
+static PARTS: [Definition; 16] = [
     part!(DeadLetters, "05-dead-letters.sql", "the tables of attempts and dead letters"),
     part!(Unsent, "05-unsent.sql", "the table of unsent messages"),
-    part!(SharedPool, "06-shared-pool.sql", "the table of shared pools"),
     part!(Sending, "07-sending.sql", "the procedures for pending messages"),
     part!(DelayedMessages, "08-delayed-messages.sql", "the table of delayed messages"),
     part!(Pump, "15-pump.sql", "the pump and ssbroker.send"),

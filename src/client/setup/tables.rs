@@ -15,9 +15,6 @@ pub enum Table {
     /// `ssbroker.attempts` and `ssbroker.dead_letters` (`sql/05-dead-letters.sql`): for workers that
     /// dead-letter poison messages.
     DeadLetters,
-    /// `ssbroker.pool_dialogs` (`sql/06-shared-pool.sql`): lists the dialogs of the former pools in a table. No
-    /// feature needs it.
-    SharedPool,
     /// `ssbroker.unsent`, `ssbroker.sent_messages` and procedures (`sql/07-sending.sql`): for repairing
     /// dialogs and for sends under an identifier.
     Sending,
@@ -53,9 +50,8 @@ struct Shape {
 
 impl Table {
     /// The tables for senders, workers and a single activator.
-    pub(crate) const WITHOUT_PUMP: [Table; 9] = [
+    pub(crate) const WITHOUT_PUMP: [Table; 8] = [
         Table::DeadLetters,
-        Table::SharedPool,
         Table::Sending,
         Table::DelayedMessages,
         Table::Waiters,
@@ -74,7 +70,6 @@ impl Table {
     pub(super) fn part(self) -> Part {
         match self {
             Table::DeadLetters => Part::DeadLetters,
-            Table::SharedPool => Part::SharedPool,
             Table::Sending => Part::Sending,
             Table::DelayedMessages => Part::DelayedMessages,
             Table::Waiters => Part::Waiters,
@@ -192,7 +187,6 @@ mod tests {
                 ("attempts", 5),
                 ("dead_letters", 13),
                 ("unsent", 11),
-                ("pool_dialogs", 10),
                 ("sent_messages", 3),
                 ("delayed_messages", 9),
                 ("waiters", 9),
@@ -204,7 +198,7 @@ mod tests {
                 ("leases", 6),
             ]
         );
-        assert_eq!(shapes[3].columns[0], ("pool_name", "nvarchar(64) NOT NULL".to_owned()));
+        assert_eq!(shapes[0].columns[0], ("conversation_handle", "uniqueidentifier NOT NULL".to_owned()));
         assert_eq!(shapes[0].columns[3], ("last_reason", "nvarchar(2000) NULL".to_owned()));
     }
 

@@ -192,14 +192,9 @@ async fn the_tables_refuse_half_a_lease_and_empty_names() {
         let taken = broker.batch(&format!("{item}{lease}{rest}")).await;
         assert_eq!(taken.is_ok(), is_taken, "{lease}: {taken:?}");
     }
-    for empty in [
-        "INSERT INTO ssbroker.waiters (conversation_handle, requester, created, deadline, is_ended)
-            VALUES (NEWID(), N'', SYSUTCDATETIME(), SYSUTCDATETIME(), 0)",
-        "INSERT INTO ssbroker.pool_dialogs (pool_name, route, place, from_service_name, to_service_name, contract_name)
-            VALUES (N'', 1, 1, N'f', N't', N'c')",
-    ] {
-        assert_eq!(broker.batch(empty).await.unwrap_err().server_number(), Some(547), "{empty}");
-    }
+    let empty = "INSERT INTO ssbroker.waiters (conversation_handle, requester, created, deadline, is_ended)
+        VALUES (NEWID(), N'', SYSUTCDATETIME(), SYSUTCDATETIME(), 0)";
+    assert_eq!(broker.batch(empty).await.unwrap_err().server_number(), Some(547));
 }
 
 /// Goal L10: plain use creates no object.

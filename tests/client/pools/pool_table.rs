@@ -1,4 +1,4 @@
-//! No pool uses the dialogs in `ssbroker.pool_dialogs` any more, but their messages are not lost.
+//! No pool uses the dialogs that the pools in a table have left, but their messages are not lost.
 
 use std::time::Duration;
 
@@ -24,15 +24,11 @@ async fn with_pending_messages() -> Stage {
              BEGIN DIALOG @h FROM SERVICE [{from}] TO SERVICE '{to}' ON CONTRACT [{contract}]
                  WITH RELATED_CONVERSATION_GROUP = '55B0C0DE-0004-4A71-9C3E-5D20B8F61E07', ENCRYPTION = OFF;
              SEND ON CONVERSATION @h MESSAGE TYPE [{request}] ('first');
-             SEND ON CONVERSATION @h MESSAGE TYPE [{request}] ('second');
-             INSERT INTO ssbroker.pool_dialogs
-                 (pool_name, route, place, conversation_handle, from_service_name, to_service_name, contract_name)
-             VALUES (N'web', 1, 0, @h, N'{from}', N'{to}', N'{contract}');"
+             SEND ON CONVERSATION @h MESSAGE TYPE [{request}] ('second');"
         ))
         .await;
 
     objects.broker.install().await.unwrap().into_result().unwrap();
-    assert_eq!(stage.number("SELECT COUNT(*) FROM ssbroker.pool_dialogs").await, 1);
     stage
 }
 

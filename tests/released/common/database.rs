@@ -8,7 +8,8 @@ use crate::support::{Embedded, InDatabase, run_script};
 
 pub(in crate::released) const UPGRADE: [&str; 4] = ["setup", "upgrade", "--yes", "--json"];
 
-/// One line for each of ssbroker's objects, columns, index columns, definitions and permissions.
+/// One line for each of ssbroker's objects, columns, index columns, definitions and permissions. It leaves out
+/// `pool_dialogs`, which only an upgraded database has.
 const CATALOG: &str = "
     SELECT CONCAT(SCHEMA_NAME(o.schema_id), N'.', o.name, N': ', fact.text) FROM sys.objects AS o CROSS APPLY (
         SELECT CAST(o.type_desc AS nvarchar(max)) COLLATE DATABASE_DEFAULT
@@ -22,7 +23,8 @@ const CATALOG: &str = "
         UNION ALL SELECT CONCAT_WS(N' ', state_desc, permission_name, USER_NAME(grantee_principal_id)) COLLATE DATABASE_DEFAULT
         FROM sys.database_permissions WHERE class = 1 AND major_id = o.object_id
     ) AS fact (text)
-    WHERE (SCHEMA_NAME(o.schema_id) LIKE N'ssbroker%' OR o.name LIKE N'ssbroker%') AND o.name NOT LIKE N'PK[_][_]%';";
+    WHERE (SCHEMA_NAME(o.schema_id) LIKE N'ssbroker%' OR o.name LIKE N'ssbroker%') AND o.name NOT LIKE N'PK[_][_]%'
+        AND o.name NOT LIKE N'%pool[_]dialogs%';";
 
 pub(in crate::released) async fn restore(scripts: impl IntoIterator<Item: AsRef<str>>) -> Stage {
     restore_on_server(scripts).await.0

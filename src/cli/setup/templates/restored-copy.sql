@@ -45,7 +45,6 @@ BEGIN TRY
 {{ empty("ssbroker_internal", ["scheduled", "outgoing", "held_lanes", "rejections"]) }}
     -- The pump forgets its dialogs, or it would blame their targets for the ends below. What it knows about targets stays.
 {{ empty("ssbroker_internal", ["dialogs", "separate_dialogs", "unread_errors", "close_attempts", "explained_ends"]) }}
-    IF OBJECT_ID(N'ssbroker.pool_dialogs', N'U') IS NOT NULL UPDATE [ssbroker].[pool_dialogs] SET conversation_handle = NULL;
     -- WITH CLEANUP deletes the queued and the pending messages, and sends nothing to the peers of the original. The server drops an
     -- event notification whose dialog has ended, so events are received instead.
     DECLARE conversations CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR

@@ -27,10 +27,6 @@ BEGIN TRY
 {% endif %}
     ELSE
     BEGIN
-{% if resends %}
-        IF OBJECT_ID(N'ssbroker.pool_dialogs', N'U') IS NOT NULL
-            SELECT @lock = place FROM [ssbroker].[pool_dialogs] WITH (ROWLOCK, UPDLOCK, FORCESEEK) WHERE conversation_handle = @handle;
-{% endif %}
         SELECT @queue = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
         FROM sys.conversation_endpoints AS e WITH (NOLOCK) JOIN sys.services AS s ON s.service_id = e.service_id
         JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id WHERE e.conversation_handle = @handle AND q.is_receive_enabled = 1;
@@ -88,9 +84,6 @@ BEGIN TRY
             END;
             IF @lane IS NOT NULL
                 DELETE d FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
-            ELSE IF OBJECT_ID(N'ssbroker.pool_dialogs', N'U') IS NOT NULL
-                UPDATE p SET conversation_handle = @successor FROM [ssbroker].[pool_dialogs] AS p WITH (ROWLOCK, FORCESEEK)
-                WHERE conversation_handle = @handle;
 {% endif %}
             IF OBJECT_ID(N'ssbroker_internal.announce_end', N'P') IS NOT NULL EXEC [ssbroker_internal].[announce_end] @handle;
 {% if is_restored is defined %}
