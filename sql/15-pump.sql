@@ -478,7 +478,7 @@ BEGIN
     WHERE noted < DATEADD(day, -1, @now);
 END;
 GO
--- Targets: the rule that says whether the messages to a service share dialogs.
+-- Services: the route to a service, where it is, and what reads its queue.
 
 CREATE OR ALTER FUNCTION [ssbroker_internal].[route_of] (
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128)
@@ -496,6 +496,32 @@ BEGIN
     RETURN CASE WHEN @service = N'//ssbroker/pump' OR @service LIKE N'//ssbroker/watch/%' THEN 1 ELSE 0 END;
 END;
 GO
+-- Whether dialogs to this service stay in this database, where the pump can see their target.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[is_local] (@service nvarchar(256), @instance nvarchar(128)) RETURNS bit AS
+BEGIN
+    IF NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = @service) RETURN 0;
+    DECLARE @own nvarchar(128) = (SELECT CAST(service_broker_guid AS nvarchar(36)) FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());
+    IF @instance IS NOT NULL RETURN CASE WHEN UPPER(@instance) IN (N'CURRENT DATABASE', @own) THEN 1 ELSE 0 END;
+    RETURN CASE WHEN EXISTS (SELECT 1 FROM sys.routes WITH (NOLOCK)
+        WHERE remote_service_name = @service AND (UPPER(address) <> N'LOCAL' OR UPPER(broker_instance) <> @own)) THEN 0 ELSE 1 END;
+END;
+GO
+CREATE OR ALTER FUNCTION [ssbroker_internal].[activation_procedure] (@service nvarchar(256)) RETURNS nvarchar(776) AS
+BEGIN
+    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
+    RETURN (SELECT activation_procedure FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue);
+END;
+GO
+-- The quoted name of a service's queue, or NULL.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[queue_of_service] (@service nvarchar(256)) RETURNS nvarchar(600) AS
+BEGIN
+    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
+    RETURN QUOTENAME(OBJECT_SCHEMA_NAME(@queue)) + N'.' + QUOTENAME(OBJECT_NAME(@queue));
+END;
+GO
+-- Upgrades of the rule for targets: which services stay shared when the rule becomes stricter. They read the old objects, and so
+-- run before 04-targets.sql replaces those.
+
 -- The upgrade to version 5 exempts a target with an activation procedure if it has consumed two messages of a dialog that is still
 -- open. This runs only before the rule has existed, and not when one of its two functions has been dropped.
 IF OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NOT NULL AND OBJECT_ID(N'ssbroker_internal.target_rule', N'FN') IS NULL
@@ -531,22 +557,6 @@ BEGIN
         IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = @service)
             PRINT CONCAT(N'The target ', @service, N' becomes separate, because it has an activation procedure. See ssbroker.set_target.');
     END;
-END;
-GO
--- Whether dialogs to this service stay in this database, where the pump can see their target.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[is_local] (@service nvarchar(256), @instance nvarchar(128)) RETURNS bit AS
-BEGIN
-    IF NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = @service) RETURN 0;
-    DECLARE @own nvarchar(128) = (SELECT CAST(service_broker_guid AS nvarchar(36)) FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());
-    IF @instance IS NOT NULL RETURN CASE WHEN UPPER(@instance) IN (N'CURRENT DATABASE', @own) THEN 1 ELSE 0 END;
-    RETURN CASE WHEN EXISTS (SELECT 1 FROM sys.routes WITH (NOLOCK)
-        WHERE remote_service_name = @service AND (UPPER(address) <> N'LOCAL' OR UPPER(broker_instance) <> @own)) THEN 0 ELSE 1 END;
-END;
-GO
-CREATE OR ALTER FUNCTION [ssbroker_internal].[activation_procedure] (@service nvarchar(256)) RETURNS nvarchar(776) AS
-BEGIN
-    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
-    RETURN (SELECT activation_procedure FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue);
 END;
 GO
 -- The upgrade to version 12 stops no sender that is running. Before it, keys shared dialogs to every target, and so did all messages
@@ -626,13 +636,8 @@ BEGIN CATCH
     THROW;
 END CATCH;
 GO
--- The quoted name of a service's queue, or NULL.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[queue_of_service] (@service nvarchar(256)) RETURNS nvarchar(600) AS
-BEGIN
-    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
-    RETURN QUOTENAME(OBJECT_SCHEMA_NAME(@queue)) + N'.' + QUOTENAME(OBJECT_NAME(@queue));
-END;
-GO
+-- Targets: the rule that says whether the messages to a service share dialogs.
+
 -- Whether a target is shared, and why. Many hand-written targets end the conversation after each message, which deletes the rest of a
 -- shared dialog. So a target is shared only by a setting, or if a consumer of ssbroker has read its queue since other code last ended
 -- one of its dialogs. It takes no locks, because every sender calls it. @queue is the id of the service's queue, or NULL if this
