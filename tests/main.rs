@@ -25,7 +25,7 @@ mod client {
         pub(crate) mod fake_server;
         pub(crate) mod objects;
     }
-    #[path = "../../samples/soak/soaks/mod.rs"]
+    #[path = "../../tools/soak/soaks/mod.rs"]
     pub(crate) mod soaks;
 }
 #[cfg(test)]

@@ -24,7 +24,7 @@ fn everything_that_is_cited_is_in_the_repository() {
     let (mut seen, mut missing) = (0, BTreeSet::new());
     let pages: Vec<String> = NUMBERED.iter().map(|(_, _, page)| read(page)).collect();
     let sections = sections(&read("contributing/service-broker.md"));
-    let places = ["src", "emulator/src", "tests", "samples", "benches"];
+    let places = ["src", "emulator/src", "tests", "samples", "benches", "tools"];
     // The files in `tests/released` are kept as they were written for the release.
     let files = places.iter().flat_map(|place| rust_files(&root().join(place)));
     for path in files.filter(|path| !relative(path).starts_with("tests/released")) {

@@ -13,6 +13,6 @@ mod service;
 mod shared_dialogs;
 mod workers;
 
-/// The soak tests of `samples/soak`, which run here with small budgets.
-#[path = "../../samples/soak/soaks/mod.rs"]
+/// The soak tests of `tools/soak`, which run here with small budgets.
+#[path = "../../tools/soak/soaks/mod.rs"]
 pub(crate) mod soaks;
