@@ -1,11 +1,12 @@
 //! Progress bars for long work. They appear only on a terminal, so pipes and logs stay clean.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
 /// A spinner with a count, for work of unknown size.
-pub(super) fn counter(what: &'static str) -> ProgressBar {
+pub(super) fn counter(what: impl Into<Cow<'static, str>>) -> ProgressBar {
     let style = ProgressStyle::with_template("{spinner} {human_pos} {msg}, {per_sec}, {elapsed}");
     let bar = ProgressBar::new_spinner().with_style(style.expect("the template is checked by a test"));
     bar.enable_steady_tick(Duration::from_millis(100));

@@ -8,7 +8,7 @@ use super::{progress, terminal};
 use crate::activator::config::parse_duration;
 use crate::admin::jobs::JOB_BATCH;
 use crate::admin::{Place, Selector};
-use crate::client::{Broker, QueueName};
+use crate::client::{Broker, QueueName, counted};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Purge {
@@ -39,13 +39,13 @@ impl Purge {
         Selector { ids: given_ids(&self.ids), older_than: self.older_than, ..selector }
     }
 
-    /// Deletes the selected rows, or counts them in a dry run. `what` is their name in the plural.
+    /// Deletes the selected rows, or counts them in a dry run. `noun` is the name of one row.
     pub(super) async fn run(
         &self,
         broker: &Broker,
         place: &Place,
         selector: &Selector,
-        what: &'static str,
+        noun: &str,
     ) -> Result<ExitStatus, CliError> {
         let ids = broker.admin().selected_ids(place, selector).await?;
         // A misspelt queue must not pass for an erasure. Routine cleaning by age may outlive its queue.
@@ -54,11 +54,11 @@ impl Purge {
             && let Some(queue) = &selector.queue
             && broker.admin().queue_access(&QueueName::new(queue)?).await?.is_missing()
         {
-            return Err(CliError::failed(format!("no {what} are selected; check the name in --queue")));
+            return Err(CliError::failed(format!("no {noun}s are selected; check the name in --queue")));
         }
 
         if self.yes {
-            remove(broker, place, selector, &ids, what).await?;
+            remove(broker, place, selector, &ids, noun).await?;
         } else {
             let listed = if ids.len() > LISTED as usize {
                 format!(", of which {LISTED} are listed")
@@ -73,7 +73,7 @@ impl Purge {
         if missing.is_empty() {
             return Ok(ExitStatus::Done);
         }
-        Err(CliError::failed(format!("not among the selected {what}: {}", missing.join(", "))))
+        Err(CliError::failed(format!("not among the selected {noun}s: {}", missing.join(", "))))
     }
 }
 
@@ -82,20 +82,20 @@ async fn remove(
     place: &Place,
     selector: &Selector,
     ids: &[i64],
-    what: &'static str,
+    noun: &str,
 ) -> Result<(), CliError> {
-    let bar = progress::counter(what);
+    let bar = progress::counter(format!("{noun}s"));
     let mut removed = 0;
     for batch in ids.chunks(JOB_BATCH as usize) {
         removed += broker.admin().purge(place, selector, batch).await.map_err(|error| {
             CliError::from(error)
-                .after(format_args!("stopped after at least {removed} of {} {what}", ids.len()))
+                .after(format_args!("stopped after at least {removed} of {}", counted(ids.len(), noun)))
         })?;
         bar.inc(batch.len() as u64);
     }
     bar.finish_and_clear();
 
-    terminal::remark(format_args!("{removed} {what} removed"));
+    terminal::remark(format_args!("{} removed", counted(removed, noun)));
     if let moved @ 1.. = (ids.len() as u64).saturating_sub(removed) {
         terminal::remark(format_args!(
             "another session has meanwhile requeued, sent or removed {moved} more"

@@ -193,7 +193,7 @@ async fn cancelled_jobs_raise_no_warning_and_are_requeued_only_by_their_cause() 
     server.batch("UPDATE ssbroker.dead_letters SET cause = N'attempts' WHERE id = 1200;").await;
     assert!(server.run(&["doctor"]).await.out.contains("1 failed message"));
     server.batch("DELETE FROM ssbroker.dead_letters WHERE id < 1198;").await;
-    assert!(server.run(&["dlq", "requeue", "--all", "--yes"]).await.err.contains("1 dead letters requeued"));
+    assert!(server.run(&["dlq", "requeue", "--all", "--yes"]).await.err.contains("1 dead letter requeued"));
     assert_eq!(number(&server, CANCELLED).await, 2);
     assert_eq!(server.run(&["dlq", "requeue", "--all", "--cause", "cancelled", "--yes"]).await.code, Some(0));
     assert_eq!(number(&server, CANCELLED).await, 0);

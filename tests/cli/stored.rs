@@ -113,7 +113,7 @@ async fn dead_letters_are_listed_by_filter_shown_given_back_and_removed() {
     let retries = server.run(&["retries", "--json"]).await;
     assert_eq!(serde_json::from_str::<Value>(retries.out.trim()).unwrap()["type"], "//shop/new");
     let purged = server.run(&["dlq", "purge", "--older-than=0s", "--yes"]).await;
-    assert_eq!(purged.err.trim(), "1 dead letters removed");
+    assert_eq!(purged.err.trim(), "1 dead letter removed");
 }
 
 /// Resends three messages before and after their target accepts their contract. Returns the bodies as they have arrived.

@@ -31,5 +31,5 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
             broker.admin().list_jobs(JobTable::Finished, &selector, None, LISTED, BodyPart::Start).await?;
         list::print(&jobs, false, "no finished job matches")?;
     }
-    arguments.purge.run(&broker, &Place::History, &selector, "finished jobs").await
+    arguments.purge.run(&broker, &Place::History, &selector, "finished job").await
 }

@@ -4,7 +4,7 @@ use super::unsent::Resender;
 use crate::admin::repairs::RowChange;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::{progress, terminal};
-use crate::client::{Broker, Error};
+use crate::client::{Broker, Error, counted};
 
 /// A change to stored messages. Each message has a transaction of its own, so it is either changed or untouched.
 #[derive(Clone, Copy)]
@@ -35,11 +35,12 @@ impl Change<'_> {
 ///
 /// It takes all ids in advance, because a message that fails again returns to the table with a new number.
 pub(super) async fn change_many(
-    what: &'static str,
+    noun: &str,
+    verb: &str,
     mut ids: &[i64],
     change: Change<'_>,
 ) -> Result<ExitStatus, CliError> {
-    let bar = progress::counter(what);
+    let bar = progress::counter(format!("{noun}s {verb}"));
     let mut done = 0;
     let mut failed = 0;
     while !ids.is_empty() {
@@ -61,6 +62,6 @@ pub(super) async fn change_many(
     }
 
     bar.finish_and_clear();
-    terminal::remark(format_args!("{done} {what}"));
+    terminal::remark(format_args!("{} {verb}", counted(done, noun)));
     Ok(if failed == 0 { ExitStatus::Done } else { ExitStatus::NotWell })
 }

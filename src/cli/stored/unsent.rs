@@ -94,7 +94,7 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
     if !arguments.purge.yes {
         print(&broker.admin().list_unsent(&selector, Start::After(0), LISTED).await?, false)?;
     }
-    arguments.purge.run(&broker, &Place::Unsent, &selector, "unsent messages").await
+    arguments.purge.run(&broker, &Place::Unsent, &selector, "unsent message").await
 }
 
 async fn resend(arguments: &ResendArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
@@ -105,7 +105,7 @@ async fn resend(arguments: &ResendArguments, environment: &Environment) -> Resul
     }
     let resender = Resender::new(&broker)?;
     let sent = if arguments.all {
-        change_many("messages sent", &all().await?, Change::Resend(&resender)).await
+        change_many("message", "sent", &all().await?, Change::Resend(&resender)).await
     } else {
         resend_each(&resender, &arguments.ids).await
     };

@@ -119,7 +119,7 @@ async fn deleting_a_dead_event_makes_the_watch_stale_unless_a_reload_has_replace
         reject(&stage, QUEUE, 1).await;
         assert!(command(&stage, purge).await.1.contains("events of the watch Orders"));
         let (_, said) = command(&stage, &format!("{purge} --yes")).await;
-        assert!(said.contains("1 dead letters removed"), "{said}");
+        assert!(said.contains("1 dead letter removed"), "{said}");
         assert_eq!(stage.state().await, STALE);
         follow(&stage, &said).await;
         assert_eq!(stage.in_order(QUEUE, 3).await[0], "t");
