@@ -249,3 +249,28 @@ async fn run_delayed_needs_one_more_grant_than_a_sender_has() {
     stage.sql("GRANT SELECT, DELETE ON ssbroker.delayed_messages TO app;").await;
     assert_eq!(keyed.pool().send_due().await.unwrap().sent, 1);
 }
+
+/// The emulator takes no schema lock on a function, so this function waits for a row instead.
+#[tokio::test(start_paused = true)]
+async fn a_lock_timeout_after_the_receive_of_a_check_deletes_no_message() {
+    let stage = with_pump().await;
+    let waiting_function = "ALTER FUNCTION ssbroker_internal.error_rank (@error nvarchar(max)) RETURNS int AS
+        BEGIN RETURN (SELECT MAX(n) FROM dbo.Busy); END;";
+    let failed_dialog = "DECLARE @h uniqueidentifier;
+        BEGIN DIALOG @h FROM SERVICE web TO SERVICE N'orders' ON CONTRACT Classic WITH ENCRYPTION = OFF;
+        SEND ON CONVERSATION @h MESSAGE TYPE Work (N'<m/>');
+        END CONVERSATION @h WITH ERROR = 1 DESCRIPTION = N'withdrawn';";
+    let check = "DECLARE @is_received bit, @conversation uniqueidentifier = (
+            SELECT conversation_id FROM sys.conversation_endpoints WHERE far_service = N'web');
+        BEGIN TRANSACTION;
+        EXEC ssbroker_internal.check_received NULL, @conversation, @is_received OUTPUT;
+        COMMIT;";
+    stage.sql("CREATE TABLE dbo.Busy (n int); INSERT INTO dbo.Busy VALUES (0);").await;
+    stage.sql(waiting_function).await;
+    stage.sql(failed_dialog).await;
+
+    let open = stage.hold("UPDATE dbo.Busy SET n = 1").await;
+    stage.sql(check).await;
+    open.finish(&stage, false).await;
+    assert_eq!(stage.count(QUEUED).await, 1);
+}
