@@ -234,3 +234,16 @@ async fn a_key_fails_if_its_login_cannot_use_the_pump_for_it() {
     orders(&broker).send_all(messages(2)).await.unwrap();
     assert_eq!((stage.count(SEPARATE).await, stage.count(QUEUED).await), (2, 2));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_slot_that_cannot_be_checked_stops_no_other_target() {
+    let stage = with_pump().await;
+    stage.sql("DENY RECEIVE ON dbo.Orders TO ssbroker_pump;").await;
+    orders(&stage.broker).key("k").send_all(messages(1)).await.unwrap();
+    sweep().await;
+
+    stage.sql("CREATE QUEUE dbo.Mail; CREATE SERVICE mail ON QUEUE dbo.Mail ([DEFAULT]);").await;
+    stage.sql("EXEC ssbroker.send N'web', N'mail', N'hello', @key = N'k';").await;
+    stage.has(1, "dbo.Mail WITH (NOLOCK)").await;
+    assert_eq!(stage.count("ssbroker_internal.caught_errors WHERE step = N'return_slots'").await, 1);
+}
