@@ -247,3 +247,16 @@ async fn a_slot_that_cannot_be_checked_stops_no_other_target() {
     stage.has(1, "dbo.Mail WITH (NOLOCK)").await;
     assert_eq!(stage.count("ssbroker_internal.caught_errors WHERE step = N'return_slots'").await, 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_serializable_transaction_holds_up_no_other_slot() {
+    let stage = with_pump().await;
+    let [first, second] = [1, 2]
+        .map(|slot| hand_over(&uuid::Uuid::from_u128(slot).to_string(), "web", "orders", "Classic", "Work"));
+    let serializable = format!("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; {first}");
+    let open = stage.hold(serializable.trim_end_matches(';')).await;
+
+    stage.sql(&format!("SET LOCK_TIMEOUT 1000; {second}")).await;
+    stage.has(1, QUEUED).await;
+    open.finish(&stage, false).await;
+}
