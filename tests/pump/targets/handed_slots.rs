@@ -260,3 +260,17 @@ async fn a_serializable_transaction_holds_up_no_other_slot() {
     stage.has(1, QUEUED).await;
     open.finish(&stage, false).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn close_does_not_wait_for_the_open_transaction_of_another_sender() {
+    let stage = with_pump().await;
+    let keyed = orders(&stage.broker).key("k");
+    keyed.send_all(messages(1)).await.unwrap();
+    assert_eq!(stage.receive("dbo.Orders", 1).await, texts(1));
+    stage.has(0, HANDED).await;
+
+    let other = hand_over(&uuid::Uuid::nil().to_string(), "web", "orders", "Classic", "Work");
+    let open = stage.hold(other.trim_end_matches(';')).await;
+    keyed.close().await.unwrap();
+    open.finish(&stage, false).await;
+}
