@@ -1222,10 +1222,17 @@ BEGIN
             FROM @unread WHERE type = @system + N''Error'' AND body <> CAST(@error AS varbinary(max))
         ) AS others (notice);';
     SAVE TRANSACTION before_check;
-    EXEC sp_executesql @sql,
-        N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT,
-            @notices nvarchar(max) OUTPUT',
-        @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @notices OUTPUT;
+    BEGIN TRY
+        EXEC sp_executesql @sql,
+            N'@handle uniqueidentifier, @system nvarchar(60), @has_unread bit OUTPUT, @error nvarchar(max) OUTPUT, @has_timer bit OUTPUT,
+                @notices nvarchar(max) OUTPUT',
+            @handle, N'http://schemas.microsoft.com/SQL/ServiceBroker/', @has_unread OUTPUT, @error OUTPUT, @has_timer OUTPUT, @notices OUTPUT;
+    END TRY
+    BEGIN CATCH
+        -- Callers commit after a lock timeout. That can follow the RECEIVE, as while an upgrade replaces a function.
+        IF XACT_STATE() = 1 ROLLBACK TRANSACTION before_check;
+        THROW;
+    END CATCH;
     BEGIN TRY
         ROLLBACK TRANSACTION before_check;
     END TRY
@@ -2319,8 +2326,11 @@ BEGIN
     BEGIN
         DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[target_problem](@to, @instance, @has_key), N'%', N'%%');
         IF @problem IS NOT NULL THROW 51002, @problem, 1;
-        -- The pump cannot see a RECEIVE elsewhere. A key gets this far only if its target is separate for now.
-        SET @plan = CASE WHEN @has_key = 0 THEN 'separate' WHEN [ssbroker_internal].[is_local](@to, @instance) = 1 THEN 'one' ELSE 'shared' END;
+        -- The pump cannot see a RECEIVE elsewhere. A key gets this far if a deployment has dropped its service, or has moved it.
+        IF @has_key = 1
+            IF [ssbroker_internal].[is_local](@to, @instance) = 0
+                THROW 51002, N'the target service is no longer in this database, so its keys wait. If it has moved, call ssbroker.set_target', 1;
+        SET @plan = IIF(@has_key = 1, 'one', 'separate');
     END;
     IF @has_key = 0 RETURN;
     DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
@@ -2438,16 +2448,23 @@ BEGIN
         FETCH NEXT FROM slots INTO @slot, @route, @lane;
         IF @@FETCH_STATUS <> 0 BREAK;
 
-        BEGIN TRANSACTION;
-        SELECT @is_free = COUNT(*)
-        FROM [ssbroker_internal].[handed_slots] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
-        WHERE slot = @slot AND route = @route;
-        IF @is_free = 1 EXEC [ssbroker_internal].[check_slot] @slot, @route, @lane, @is_free OUTPUT;
-        IF @is_free = 1
-            DELETE h
-            FROM [ssbroker_internal].[handed_slots] AS h WITH (ROWLOCK, FORCESEEK)
+        BEGIN TRY
+            BEGIN TRANSACTION;
+            SELECT @is_free = COUNT(*)
+            FROM [ssbroker_internal].[handed_slots] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
             WHERE slot = @slot AND route = @route;
-        COMMIT;
+            IF @is_free = 1 EXEC [ssbroker_internal].[check_slot] @slot, @route, @lane, @is_free OUTPUT;
+            IF @is_free = 1
+                DELETE h
+                FROM [ssbroker_internal].[handed_slots] AS h WITH (ROWLOCK, FORCESEEK)
+                WHERE slot = @slot AND route = @route;
+            COMMIT;
+        END TRY
+        BEGIN CATCH
+            -- A slot that cannot be checked stays with the pump, and must not keep it from sending.
+            IF XACT_STATE() <> 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'return_slots';
+        END CATCH;
     END;
 END;
 GO

@@ -193,17 +193,21 @@ async fn the_ends_of_own_commands_on_separate_dialogs_teach_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn keys_wait_for_an_absent_service_whose_reader_ends_conversations() {
-    let stage = with_record().await;
-    stage.sql(&burst(1, "")).await;
-    stage.sql("EXEC dbo.target_ends;").await;
-    sweep().await;
+    // An upgrade leaves the second setting.
+    for setting in ["recorded", "keys"] {
+        let stage = with_record().await;
+        stage.sql(&burst(1, "")).await;
+        stage.sql("EXEC dbo.target_ends;").await;
+        sweep().await;
+        stage.sql(&format!("UPDATE ssbroker_internal.targets SET setting = '{setting}';")).await;
 
-    stage.sql("DELETE FROM dbo.Handled; DROP SERVICE orders;").await;
-    orders(&stage.broker).key("k").send_all(messages(3)).await.unwrap();
-    stage.sql(&burst(3, KEY)).await;
-    sweep().await;
+        stage.sql("DELETE FROM dbo.Handled; DROP SERVICE orders;").await;
+        orders(&stage.broker).key("k").send_all(messages(3)).await.unwrap();
+        stage.sql(&burst(3, KEY)).await;
+        sweep().await;
 
-    stage.sql("CREATE SERVICE orders ON QUEUE dbo.Orders (Classic);").await;
-    stage.attach("Orders", "target_ends").await;
-    stage.has(6, HANDLED).await;
+        stage.sql("CREATE SERVICE orders ON QUEUE dbo.Orders (Classic);").await;
+        stage.attach("Orders", "target_ends").await;
+        stage.has(6, HANDLED).await;
+    }
 }
