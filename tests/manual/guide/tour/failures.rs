@@ -20,10 +20,6 @@ pub(super) async fn follow(desk: &Desk) {
     page.next_is_module(COPIES, "idempotent");
     page.next_is_module(COPIES, "outage");
 
-    // No message is failing, and the last line names a message of the reader's choice.
-    let commands = page.next("text");
-    desk.run(commands.lines().next().unwrap());
-
     desk.run_sql(&page.next("sql"));
 
     page.next_ends_file(include_str!("../../error_messages/example.rs"));
