@@ -56,7 +56,9 @@ class Reader:
         return terminal
 
     def set_up(self) -> None:
-        self.emulator = self.start("emulator", "listening on")
+        self.starts_emulator = self.next_commands("emulator").strip()
+        self.emulator = self.desk.start(self.starts_emulator)
+        self.emulator.expect("listening on")
         self.next_commands("install")
         (self.desk.folder / ".venv").symlink_to(TOOLS / "python")
         (self.desk.folder / "node_modules").symlink_to(TOOLS / "node_modules")
@@ -114,8 +116,10 @@ class Reader:
         self.edit(line, "")
 
     def restart_emulator(self) -> None:
+        """As docs/library/testing.md says."""
         self.emulator.stop()
-        self.emulator = self.start("--script", "listening on")
+        self.emulator = self.desk.start(f"{self.starts_emulator} --script setup.sql --script tables.sql")
+        self.emulator.expect("listening on")
         self.desk.run(self.sign_up)
         self.app.expect("Welcome, ann@example.com")
 
@@ -146,7 +150,8 @@ def test_every_block_works(desk: Desk, language: str) -> None:
     reader.app.expect("Customers: 1")
 
     reader.fail_and_retry()
-    reader.run("schedule add")
+    desk.run("""ssbroker schedule add nightly --queue mail '{"type": "report"}' --cron '0 2 * * *'""")
+    desk.run("ssbroker schedule run nightly")
     reader.app.expect("Customers: 2")
     desk.expect("ssbroker jobs list 2>&1", "nothing is running")
 
