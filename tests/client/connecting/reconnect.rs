@@ -84,6 +84,19 @@ async fn whether_a_receiver_has_its_connection_can_be_followed() {
     assert_eq!(tokio::time::timeout(limit, waiting).await.unwrap().unwrap(), "later");
 }
 
+/// On a busy machine, a program can drop its receiver and stop the server before the receiver's task runs again.
+#[tokio::test(start_paused = true)]
+async fn a_dropped_receiver_reports_no_lost_connection() {
+    let (_stage, link, broker) = behind_a_link().await;
+    let mut receiver = broker.receive(target_queue().unwrap()).open().await.unwrap();
+    assert!(receiver.next_within(Duration::from_millis(20)).await.unwrap().is_none());
+    let connectivity = receiver.connectivity();
+
+    link.cut();
+    receiver.close().await;
+    assert!(matches!(*connectivity.borrow(), Connectivity::Connected));
+}
+
 #[derive(Clone)]
 pub(in crate::client) struct Lines(pub(in crate::client) Arc<Mutex<Vec<u8>>>);
 
