@@ -310,6 +310,16 @@ fn a_worker_that_hangs_learns_the_limit_unless_it_is_too_old_to_understand_it() 
 }
 
 #[test]
+fn a_pause_reaches_a_worker_that_is_just_starting() {
+    let mut bench = Bench::new(&[""]);
+    let launch = orders(&bench.notify("q0"))[0].launch;
+    bench.handle(Event::Paused { app: "app0".to_owned() });
+
+    let actions = bench.handle(Event::Launched { launch, pid: 100 });
+    assert!(actions.contains(&Action::Order { launch, order: Some(Order::Finish) }), "{actions:?}");
+}
+
+#[test]
 fn a_pause_orders_even_an_adopted_worker_to_finish_and_its_exit_is_no_failure() {
     let mut bench = Bench::new(&["kind = 'resident'"]);
     let launch = id(9);
