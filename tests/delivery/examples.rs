@@ -91,7 +91,7 @@ mod documented {
     }
 
     pub(super) async fn work() -> Result<()> {
-        let broker = Broker::connect("Server=db1;Database=Shop;User ID=shop;Password=secret").await?;        // A key needs a reader that keeps dialogs open. The worker records that too, but may start after the first send.
+        let broker = Broker::connect("Server=db1;Database=Shop;User ID=shop;Password=secret").await?;        // Keys are fastest if the reader keeps dialogs open. The worker records that too, but may start after the first send.
         broker.share_dialogs("//shop/orders");
 
         let worker = broker.worker("dbo.OrderQueue", |delivery: Delivery| async move {
@@ -112,7 +112,7 @@ mod documented {
 
     pub(super) async fn tour() -> Result<()> {
         let broker = Broker::connect("Server=127.0.0.1,14330;Database=Shop;User ID=sa;Password=Try-it-2024;TrustServerCertificate=true").await?;
-        // A key needs a reader that keeps dialogs open. The worker records that too, but may start after the first send.
+        // Keys are fastest if the reader keeps dialogs open. The worker records that too, but may start after the first send.
         broker.share_dialogs("//shop/orders");
 
         let worker = broker.worker("dbo.OrderQueue", |delivery: Delivery| async move {

@@ -21,7 +21,7 @@
 //! 10. No handler is called during a pause, or before the end of a delay that it has asked for.
 //! 11. A dead letter that the server rejects holds up only its dialog, and is warned.
 //!
-//! The tests with a fixed plan check the figures of "A launched worker" in `docs/reference/outages.md`.
+//! The tests with a fixed plan check the rules of "A launched worker" in `docs/reference/outages.md`.
 
 mod activators;
 mod checks;
