@@ -197,6 +197,11 @@ impl Admin<'_> {
         self.session().await?.execute(&statement).await.map(drop)
     }
 
+    /// Records that a consumer reads these queues, although it starts only when a message is waiting.
+    pub(crate) async fn record_readers(self, database: &str, queues: &[QueueName]) -> Result<()> {
+        self.rows(&texts::record_readers(database, queues)).await.map(drop)
+    }
+
     /// Counts the jobs of a database.
     pub(crate) async fn jobs_in(self, database: &str) -> Result<JobsByQueue> {
         let statement = crate::client::statements::Statement::look(

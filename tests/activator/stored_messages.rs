@@ -8,7 +8,7 @@ use crate::activator::endpoint::ReservedPort;
 use crate::conformance::session::Session;
 use crate::conformance::sql::Sql;
 use crate::pump::stage::Stage;
-use crate::support::{Embedded, InDatabase, run_script};
+use crate::support::{Embedded, InDatabase, eventually, run_script};
 use ssbroker::activator::Record;
 use ssbroker::activator::control::Request;
 use ssbroker::client::Broker;
@@ -107,6 +107,23 @@ async fn a_requeued_dead_letter_launches_a_feed_without_the_retry_table() {
     assert!(pids(&daemon.records()).is_empty());
     site.run("UPDATE ssbroker.dead_letters SET cause = N'requeued';").await;
     daemon.launched(1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_feed_is_recorded_as_the_reader_of_its_queue_before_its_first_launch() {
+    let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders", "Launched"]).await);
+    site.owner.install().await.unwrap().into_result().unwrap();
+    let daemon = site.daemon(state.path(), &(shell("Launched", "exit 0", "") + &feed("Orders")));
+    let has_consumer = async |queue: &str| {
+        let ask = format!(
+            "DECLARE @has bit; EXEC ssbroker_internal.has_consumer N'{queue}', @has OUTPUT; SELECT @has;"
+        );
+        site.run(&ask).await.first_row().unwrap().get::<bool>(0).unwrap()
+    };
+
+    eventually(|| async { has_consumer("dbo.Orders").await.then_some(()).ok_or("no record") }).await;
+    assert!(!has_consumer("dbo.Launched").await);
+    assert!(pids(&daemon.records()).is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]

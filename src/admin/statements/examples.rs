@@ -58,6 +58,7 @@ fn activator_texts() -> Vec<String> {
         queues::depths("other ] database", false).text().to_owned(),
         queues::depths("other ] database", true).text().to_owned(),
         stored_messages::summary("other ] database", &stored_messages::SummaryPart::ALL).text().to_owned(),
+        stored_messages::record_readers("other ] database", std::slice::from_ref(&queue)).text().to_owned(),
         activator_checks::census(&QueueLocation::from(&queue), Some(1), None, 10).text().to_owned(),
         notification_queue::survey(&queue, &["a".to_owned(), "b".to_owned()]).text().to_owned(),
         notification_queue::wait_for_message(&queue, Duration::from_secs(1)),

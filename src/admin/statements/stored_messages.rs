@@ -2,7 +2,7 @@
 
 use crate::client::statements::snapshot::count_dead_letters;
 use crate::client::statements::{Statement, jobs, quoted_text, watches};
-use crate::client::values::quote;
+use crate::client::values::{QueueName, quote};
 
 /// A part of the summary that can fail by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -45,6 +45,15 @@ pub(crate) fn summary(database: &str, parts: &[SummaryPart]) -> Statement<'stati
         SummaryPart::Pump => watches::resume(Some(database)),
     };
     Statement::look(parts.iter().map(text).collect::<Vec<_>>().join(" "))
+}
+
+/// Makes the record that a consumer makes at its start, for each of these queues. It does nothing without the pump, or if
+/// this login may not.
+pub(crate) fn record_readers(database: &str, queues: &[QueueName]) -> Statement<'static> {
+    let procedure = format!("{}.[ssbroker_internal].[record_reader]", quote(database));
+    let call = |queue: &QueueName| format!("EXEC {procedure} {};", quoted_text(&queue.quoted()));
+    let calls = queues.iter().map(call).collect::<Vec<_>>().join(" ");
+    Statement::look(format!("IF {} BEGIN {calls} END;", may("EXECUTE", &procedure)))
 }
 
 /// The table shows a member of `ssbroker_consumer` only the queues from which it may receive, so such a login prefers the

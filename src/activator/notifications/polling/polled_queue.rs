@@ -64,6 +64,8 @@ pub(super) struct PolledQueue {
     pub(super) warned: Vec<WarningId>,
     /// Whether it is a watch's queue that only another activator serves.
     pub(super) is_taken: bool,
+    /// Whether the database has been told that feeds read it.
+    pub(super) is_recorded: bool,
     /// Whether the login has ever seen the queue's definition.
     was_visible: bool,
     can_select: bool,
@@ -111,6 +113,7 @@ impl PolledQueue {
             held: Held::default(),
             warned: Vec::new(),
             is_taken: false,
+            is_recorded: false,
             was_visible: false,
             can_select: false,
             can_receive: false,
