@@ -17,7 +17,6 @@ async fn store(delivery: Delivery) -> HandlerResult {
 async fn the_written_tables_are_complete() {
     let tables = [
         Table::DeadLetters,
-        Table::SharedPool,
         Table::Sending,
         Table::DelayedMessages,
         Table::Waiters,
