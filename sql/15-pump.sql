@@ -205,6 +205,20 @@ IF OBJECT_ID(N'ssbroker_internal.handed_slots', N'U') IS NULL
         CONSTRAINT [pk_handed_slots] PRIMARY KEY (slot, route)
     );
 GO
+-- The dialogs of the library's slots to local targets, until they are ended and their targets have received everything. After END
+-- CONVERSATION WITH CLEANUP, nothing else shows which backlog belongs to a slot.
+IF OBJECT_ID(N'ssbroker_internal.slot_dialogs', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[slot_dialogs] (
+        route binary(32) NOT NULL,
+        lane int NOT NULL,
+        conversation_handle uniqueidentifier NOT NULL,
+        conversation_id uniqueidentifier NOT NULL,
+        CONSTRAINT [pk_slot_dialogs] PRIMARY KEY (route, lane, conversation_handle)
+    );
+    ALTER TABLE [ssbroker_internal].[slot_dialogs] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
 -- The initiators of dialogs whose end says nothing new about their target.
 IF OBJECT_ID(N'ssbroker_internal.explained_ends', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[explained_ends] (
@@ -1622,6 +1636,73 @@ BEGIN
     EXEC [ssbroker_internal].[explain_end] @handle;
 END;
 GO
+-- Ended slots: the backlog that stays in the target's queue when the sender's side of a slot's dialog is ended. A new dialog would
+-- overtake it, so the pump carries the slot's messages until the target has received that backlog.
+
+-- With TOP, the server is assumed to seek each endpoint instead of joining all of them.
+CREATE OR ALTER VIEW [ssbroker_internal].[ended_slot_dialogs] AS
+SELECT s.route, s.lane, s.conversation_handle, s.conversation_id
+FROM [ssbroker_internal].[slot_dialogs] AS s WITH (NOLOCK)
+WHERE ISNULL((
+    SELECT TOP (1) e.state
+    FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+    WHERE e.conversation_handle = s.conversation_handle), 'CD') IN ('CD', 'DO');
+GO
+-- Whether an ended dialog of this lane has a backlog. It forgets the others. In a sender's transaction, the target's sides of those
+-- dialogs stay locked until the commit.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_ended_slots] @route binary(32), @lane int, @has_backlog bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    -- Under XACT_ABORT ON, even a caught lock timeout dooms the transaction. READPAST is an error under SERIALIZABLE. The caller's
+    -- settings return when the procedure ends.
+    SET XACT_ABORT OFF;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    SET @has_backlog = 0;
+    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[ended_slot_dialogs] WHERE route = @route AND lane = @lane) RETURN;
+
+    DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
+    DECLARE ended CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[ended_slot_dialogs] WHERE route = @route AND lane = @lane;
+    OPEN ended;
+    WHILE @has_backlog = 0
+    BEGIN
+        FETCH NEXT FROM ended INTO @handle, @conversation;
+        IF @@FETCH_STATUS <> 0 BREAK;
+
+        BEGIN TRANSACTION;
+        EXEC [ssbroker_internal].[check_received] @handle, @conversation, @is_received OUTPUT;
+        IF @is_received = 1
+            DELETE s
+            FROM [ssbroker_internal].[slot_dialogs] AS s WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+            WHERE route = @route AND lane = @lane AND conversation_handle = @handle;
+        COMMIT;
+        SET @has_backlog = 1 - @is_received;
+    END;
+END;
+GO
+-- Forgets the ended dialogs of the slots that no sender uses any more.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_ended_slots] AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @route binary(32), @lane int, @has_backlog bit;
+    DECLARE lanes CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT DISTINCT TOP (200) route, lane FROM [ssbroker_internal].[ended_slot_dialogs];
+    OPEN lanes;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM lanes INTO @route, @lane;
+        IF @@FETCH_STATUS <> 0 BREAK;
+
+        BEGIN TRY
+            EXEC [ssbroker_internal].[check_ended_slots] @route, @lane, @has_backlog OUTPUT;
+        END TRY
+        BEGIN CATCH
+            IF XACT_STATE() <> 0 ROLLBACK;
+            EXEC [ssbroker_internal].[store_error] N'sweep_ended_slots';
+        END CATCH;
+    END;
+END;
+GO
 -- Sweeping: finding the dialogs that are over or idle, and closing them.
 
 -- Takes a dialog out of use without deleting a message. A working dialog is ended by its target first, and by us in a later call.
@@ -2333,7 +2414,10 @@ BEGIN
         SET @plan = IIF(@has_key = 1, 'one', 'separate');
     END;
     IF @has_key = 0 RETURN;
-    DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
+
+    DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit, @has_backlog bit;
+    EXEC [ssbroker_internal].[check_ended_slots] @route, @lane, @has_backlog OUTPUT;
+    IF @has_backlog = 1 SET @plan = 'wait';
     DECLARE predecessors CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         WHERE is_awaited = 1 AND route = @route AND lane = @lane
@@ -2385,7 +2469,11 @@ BEGIN
         UNION ALL
         SELECT 1
         FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        WHERE is_awaited = 1 AND route = @route AND lane BETWEEN @first_lane AND @last_lane)
+        WHERE is_awaited = 1 AND route = @route AND lane BETWEEN @first_lane AND @last_lane
+        UNION ALL
+        SELECT 1
+        FROM [ssbroker_internal].[ended_slot_dialogs]
+        WHERE route = @route AND lane BETWEEN @first_lane AND @last_lane)
         RETURN;
 
     SET @plan = IIF(@rule LIKE 'shared%', 'shared', 'separate');
@@ -3166,6 +3254,7 @@ BEGIN
                 IF @now >= @no_sweep_before
                 BEGIN
                     EXEC [ssbroker_internal].[sweep_dialogs];
+                    EXEC [ssbroker_internal].[sweep_ended_slots];
                     EXEC [ssbroker_internal].[return_slots];
                     SET @no_sweep_before
                         = DATEADD(millisecond, 10 * DATEDIFF(millisecond, @now, SYSUTCDATETIME()), @now);

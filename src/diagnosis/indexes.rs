@@ -78,6 +78,7 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker_internal.separate_dialogs", "ix_separate_dialogs_awaited", Plain, "(is_awaited, route, lane)"),
     ("ssbroker_internal.foreign_ends", "pk_foreign_ends", PrimaryKey, "(to_service_name, id)"),
     ("ssbroker_internal.handed_slots", "pk_handed_slots", PrimaryKey, "(slot, route)"),
+    ("ssbroker_internal.slot_dialogs", "pk_slot_dialogs", PrimaryKey, "(route, lane, conversation_handle)"),
     ("ssbroker_internal.explained_ends", "pk_explained_ends", PrimaryKey, "(conversation_handle)"),
     ("ssbroker_internal.rejections", "pk_rejections", PrimaryKey, "(noted, conversation_handle)"),
     ("ssbroker_internal.rejections", "ix_rejections_conversation", Plain, "(conversation_handle)"),

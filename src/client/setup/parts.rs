@@ -86,6 +86,7 @@ pub(super) const ADDED_TABLES: &[(&str, i32)] = &[
     ("table ssbroker_internal.delivered_dialogs", 9),
     ("table ssbroker_internal.caught_errors", 11),
     ("table ssbroker_internal.handed_slots", 13),
+    ("table ssbroker_internal.slot_dialogs", 13),
 ];
 
 /// The objects that their script creates only where all of these exist. Users may replace the policies with their own.

@@ -53,6 +53,8 @@ const VARIABLES: &str = "SET XACT_ABORT ON; DECLARE @h uniqueidentifier, @type s
 enum Incident {
     /// An operator ends the target's side of all dialogs, with these options.
     CleanUp(&'static str),
+    /// An operator ends the sender's side of all dialogs beside a backlog, with these options.
+    SenderCleanUp(&'static str),
     /// A deployment drops and creates the target's queue and service.
     NewQueue,
     /// A reader that ends each conversation replaces the worker for a while.
@@ -66,9 +68,9 @@ enum Incident {
 impl Incident {
     /// The first seed is the shortest run that needs each part of the recovery.
     fn draw(seed: u64, random: &mut Rng) -> Vec<Self> {
-        use Incident::{CleanUp, Cuts, NewQueue, Restart, Takeover};
+        use Incident::{CleanUp, Cuts, NewQueue, Restart, SenderCleanUp, Takeover};
         if seed == 0 {
-            return vec![Restart(true), CleanUp("WITH CLEANUP")];
+            return vec![Restart(true), SenderCleanUp("WITH CLEANUP"), CleanUp("WITH CLEANUP")];
         }
 
         let rejection = CleanUp("WITH ERROR = 1 DESCRIPTION = N'by hand'");
@@ -76,6 +78,8 @@ impl Incident {
             CleanUp(""),
             CleanUp("WITH CLEANUP"),
             rejection,
+            SenderCleanUp(""),
+            SenderCleanUp("WITH CLEANUP"),
             NewQueue,
             Takeover,
             Restart(false),
@@ -278,6 +282,15 @@ impl World {
         }
     }
 
+    async fn end_senders_sides(&self, options: &str) {
+        let open = "SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE far_service = N'orders' AND state = 'CO';";
+        for row in self.admin.batch(open).await.unwrap().into_rows() {
+            let handle: Uuid = row.get(0).unwrap();
+            self.admin.batch(&format!("END CONVERSATION '{handle}' {options};")).await.unwrap();
+        }
+    }
+
     async fn clean_up(&self, options: &str) {
         let ending = async {
             sleep(Duration::from_millis(100)).await;
@@ -303,6 +316,14 @@ impl World {
     async fn cause(&mut self, incident: Incident) {
         match incident {
             Incident::CleanUp(options) => self.clean_up(options).await,
+            Incident::SenderCleanUp(options) => {
+                self.stop_worker().await;
+                self.traffic(5, 10).await;
+                self.end_senders_sides(options).await;
+                self.traffic(3, 10).await;
+                self.start_worker().await;
+                self.traffic(3, 30).await;
+            }
             Incident::NewQueue => {
                 self.stop_worker().await;
                 self.traffic(2, 10).await;

@@ -211,3 +211,31 @@ async fn keys_wait_for_an_absent_service_whose_reader_ends_conversations() {
         stage.has(6, HANDLED).await;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_key_waits_for_the_backlog_of_a_dialog_whose_sending_side_was_ended() {
+    let recorded = "ssbroker_internal.slot_dialogs WITH (NOLOCK)";
+    for (options, is_restarted) in [("", false), ("WITH CLEANUP", false), ("WITH CLEANUP", true)] {
+        let stage = with_record().await;
+        let broker = restricted(&stage).await;
+        let mut keyed = orders(&broker).key("k");
+        keyed.send("Work", text(0)).await.unwrap();
+        let end = format!(
+            "DECLARE @h uniqueidentifier = (SELECT conversation_handle FROM {INITIATORS}); END CONVERSATION @h {options};"
+        );
+        stage.sql(&end).await;
+
+        if is_restarted {
+            keyed = orders(&stage.broker).key("k");
+        }
+        keyed.send("Work", text(1)).await.unwrap();
+        keyed.flush().await.unwrap();
+        sweep().await;
+        assert_eq!(stage.count(QUEUED).await, 1, "{options}");
+
+        stage.attach("Orders", "target_keeps").await;
+        stage.has(2, HANDLED).await;
+        stage.has(0, recorded).await;
+        assert_eq!(stage.rule().await, "shared by record");
+    }
+}
