@@ -90,20 +90,27 @@ BEGIN TRY
         SET @scans -= 1;
     END;
     SET @handle = @found;
+    DECLARE @may_track int = HAS_PERMS_BY_NAME(N'ssbroker_internal.track_slot', N'OBJECT', N'EXECUTE');
     IF @found IS NULL
     BEGIN
-        DECLARE @needs_pump bit, @is_recorded bit;
+        DECLARE @needs_pump bit, @is_recorded bit, @has_backlog bit;
         IF HAS_PERMS_BY_NAME(N'ssbroker_internal.needs_pump', N'OBJECT', N'EXECUTE') = 1
             EXEC [ssbroker_internal].[needs_pump]
             @first_group, @from, @to, @contract, @slot_instance, @is_declared, @needs_pump OUTPUT, @is_recorded OUTPUT;
+        IF @needs_pump = 0 AND @may_track = 1
+            EXEC [ssbroker_internal].[track_slot] @first_group, @from, @to, @contract, @slot_instance, NULL, @has_backlog OUTPUT;
         IF @needs_pump = 1
             SET @refused = IIF(@is_recorded = 1, 51003, 51004);
+        ELSE IF @has_backlog = 1
+            SET @refused = 51003;
         ELSE
         BEGIN
             BEGIN DIALOG CONVERSATION @handle FROM SERVICE [//shop/web] TO SERVICE @to WITH RELATED_CONVERSATION_GROUP = @slot, ENCRYPTION = OFF;
             SET @origin = CASE WHEN @own_service IS NULL THEN 1 ELSE 0 END;
         END;
     END;
+    IF @refused IS NULL AND @may_track = 1
+        EXEC [ssbroker_internal].[track_slot] @first_group, @from, @to, @contract, @slot_instance, @handle;
     IF @refused IS NULL
         SELECT @origin AS origin;
 END TRY
