@@ -73,11 +73,12 @@ impl Incident {
             return vec![Restart(true), SenderCleanUp("WITH CLEANUP"), CleanUp("WITH CLEANUP")];
         }
 
-        let rejection = CleanUp("WITH ERROR = 1 DESCRIPTION = N'by hand'");
+        let with_error = "WITH ERROR = 1 DESCRIPTION = N'by hand'";
         let mut all = [
             CleanUp(""),
             CleanUp("WITH CLEANUP"),
-            rejection,
+            CleanUp(with_error),
+            SenderCleanUp(with_error),
             SenderCleanUp(""),
             SenderCleanUp("WITH CLEANUP"),
             NewQueue,

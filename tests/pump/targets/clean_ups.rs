@@ -232,10 +232,10 @@ async fn a_key_waits_for_the_backlog_of_a_dialog_whose_sending_side_was_ended() 
         keyed.flush().await.unwrap();
         sweep().await;
         assert_eq!(stage.count(QUEUED).await, 1, "{options}");
+        assert_eq!(stage.rule().await, "shared by record");
 
         stage.attach("Orders", "target_keeps").await;
         stage.has(2, HANDLED).await;
         stage.has(0, recorded).await;
-        assert_eq!(stage.rule().await, "shared by record");
     }
 }
