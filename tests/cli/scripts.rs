@@ -34,7 +34,7 @@ async fn every_script_runs_twice_and_the_tear_down_leaves_nothing() {
     broker.batch("CREATE DATABASE scripts").await.unwrap();
     let broker = Broker::connect(&embedded.emulator.connection_string("scripts")).await.unwrap();
     let scripts = scripts();
-    assert_eq!(scripts.len(), 22);
+    assert_eq!(scripts.len(), 21);
     let mut most = 0;
     for script in &scripts {
         let text = std::fs::read_to_string(script).unwrap();

@@ -64,7 +64,7 @@ pub(super) struct PolledQueue {
     pub(super) warned: Vec<WarningId>,
     /// Whether it is a watch's queue that only another activator serves.
     pub(super) is_taken: bool,
-    /// Whether the database has been told that feeds read it.
+    /// Whether the database has a record that feeds read it.
     pub(super) is_recorded: bool,
     /// Whether the login has ever seen the queue's definition.
     was_visible: bool,
