@@ -26,7 +26,7 @@ def create_queue(desk):
 
 def start_rust_handler(desk, options="--kind worker"):
     create_queue(desk)
-    script, commands = blocks_under("activator/launching", "A login of its own")
+    script, commands = blocks_under("activator/launching", "Replace the reader by a Rust worker")
     # The sample is built already.
     commands = commands.split("cargo build\n")[1].replace("../target/debug/invoice-handler", str(SAMPLE))
 
