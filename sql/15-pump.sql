@@ -1660,7 +1660,7 @@ BEGIN
     SET @has_backlog = 0;
     IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[ended_slot_dialogs] WHERE route = @route AND lane = @lane) RETURN;
 
-    DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_done bit;
+    DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
     DECLARE ended CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[ended_slot_dialogs] WHERE route = @route AND lane = @lane;
     OPEN ended;
@@ -1669,20 +1669,14 @@ BEGIN
         FETCH NEXT FROM ended INTO @handle, @conversation;
         IF @@FETCH_STATUS <> 0 BREAK;
 
-        -- A dialog that Service Broker has failed is not awaited, because its repair may have begun the successor already.
-        SELECT @is_done = COUNT(*)
-        FROM sys.conversation_endpoints WITH (NOLOCK)
-        WHERE conversation_id = @conversation AND is_initiator = 0 AND state = 'ER' AND NOT EXISTS (
-            SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'DO');
-
         BEGIN TRANSACTION;
-        IF @is_done = 0 EXEC [ssbroker_internal].[check_received] @handle, @conversation, @is_done OUTPUT;
-        IF @is_done = 1
+        EXEC [ssbroker_internal].[check_received] @handle, @conversation, @is_received OUTPUT;
+        IF @is_received = 1
             DELETE s
             FROM [ssbroker_internal].[slot_dialogs] AS s WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
             WHERE route = @route AND lane = @lane AND conversation_handle = @handle;
         COMMIT;
-        SET @has_backlog = 1 - @is_done;
+        SET @has_backlog = 1 - @is_received;
     END;
 END;
 GO
