@@ -239,3 +239,23 @@ async fn a_key_waits_for_the_backlog_of_a_dialog_whose_sending_side_was_ended() 
         stage.has(0, recorded).await;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_sender_records_the_dialog_that_an_earlier_version_has_begun() {
+    let stage = with_record().await;
+    orders(&stage.broker).key("k").send("Work", text(0)).await.unwrap();
+    stage.sql("DELETE FROM ssbroker_internal.slot_dialogs;").await;
+
+    let keyed = orders(&restricted(&stage).await).key("k");
+    keyed.send("Work", text(1)).await.unwrap();
+    let end = format!(
+        "DECLARE @h uniqueidentifier = (SELECT conversation_handle FROM {INITIATORS}); END CONVERSATION @h WITH CLEANUP;"
+    );
+    stage.sql(&end).await;
+
+    keyed.send("Work", text(2)).await.unwrap();
+    sweep().await;
+    assert_eq!(stage.count(QUEUED).await, 2);
+    stage.attach("Orders", "target_keeps").await;
+    stage.has(3, HANDLED).await;
+}

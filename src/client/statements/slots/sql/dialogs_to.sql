@@ -1,6 +1,6 @@
 -- Lists the dialogs to a destination that this side has not ended, from one scan of the endpoints.
 --
--- @to: the target service.
+-- @to: the target service. @from, @contract, @slot_instance: the rest of the destination.
 -- @slots, @overflow: group ids that start like those of the destination's slots.
 -- @group: a group id that starts like those of the dialogs that a pool of an earlier version owned.
 -- $(destination_length), $(owner_length): 24 and 32, the characters of a group id up to the end of those parts.
@@ -52,6 +52,22 @@ BEGIN
     $(begin_dialog)
     $(read_destination)
     ROLLBACK TRANSACTION;
+END;
+
+-- The caller uses these dialogs without find_or_begin.sql. An earlier version may have begun them, and recorded nothing.
+IF HAS_PERMS_BY_NAME(N'ssbroker_internal.track_slot', N'OBJECT', N'EXECUTE') = 1
+BEGIN
+    DECLARE @slot uniqueidentifier;
+    DECLARE open_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT conversation_handle, conversation_group_id FROM @dialogs WHERE state = 'CO' AND $(same_destination);
+    OPEN open_dialogs;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM open_dialogs INTO @handle, @slot;
+        IF @@FETCH_STATUS <> 0
+            BREAK;
+        EXEC [ssbroker_internal].[track_slot] @slot, @from, @to, @contract, @slot_instance, @handle;
+    END;
 END;
 
 SELECT conversation_handle, conversation_group_id, state,
