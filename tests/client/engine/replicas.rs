@@ -9,7 +9,7 @@ use ssbroker::{Broker, Delivery};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::{DEAD_LETTERS, virtual_shop};
+use super::{DEAD_LETTERS, shop, virtual_shop};
 use crate::client::fixtures::objects::Objects;
 use crate::support::until;
 
@@ -47,11 +47,10 @@ async fn a_message_that_rolls_back_is_dead_lettered_before_idle_replicas_disable
     }
 }
 
-/// It needs virtual time. In real time, the replica that made the second attempt can add a call that counts no attempt.
 #[tokio::test(start_paused = true)]
 async fn replicas_share_three_attempts_under_every_policy() {
     for action in [PoisonAction::Park, PoisonAction::EndConversation] {
-        let (shop, policy) = (virtual_shop(DEAD_LETTERS).await, PoisonPolicy::new(3, action));
+        let (shop, policy) = (shop(DEAD_LETTERS).await, PoisonPolicy::new(3, action));
         assert_eq!(attempts_of(shop, 4, "RAISERROR (N'x', 16, 1)", policy).await, 3, "{action:?}");
     }
 }

@@ -52,12 +52,8 @@ pub(super) fn good_dead_letters(plan: &Plan, outcome: &Outcome) -> usize {
 
 /// The longest time from the arrival of a good message to its success, unless a rejected dead letter holds it up.
 pub(super) fn longest_wait(plan: &Plan, outcome: &Outcome) -> Duration {
-    longest_wait_since(Plan::arrival, plan, outcome)
-}
-
-fn longest_wait_since(start: fn(&Plan, usize) -> Duration, plan: &Plan, outcome: &Outcome) -> Duration {
     let successes = outcome.facts.successes.iter().filter(|(number, _)| !plan.is_behind_rejection(**number));
-    let waits = successes.map(|(number, at)| at.saturating_sub(start(plan, *number)));
+    let waits = successes.map(|(number, at)| at.saturating_sub(plan.arrival(*number)));
     waits.max().unwrap_or_default()
 }
 
@@ -121,7 +117,7 @@ fn processes_stay_within_max_and_do_not_fail(plan: &Plan, outcome: &Outcome) -> 
 
 /// A hanging message holds up others for as long as the application's limits allow.
 fn good_messages_do_not_wait_long(plan: &Plan, outcome: &Outcome) -> Vec<String> {
-    let wait = longest_wait_since(Plan::start_of_wait, plan, outcome);
+    let wait = longest_wait(plan, outcome);
     let has_outage = plan.outage.is_some() || plan.resembles_outage();
     let is_excused = has_outage || plan.has_long_run_of_crashes() || plan.has_hangs();
     if is_excused || wait < LONGEST_WAIT {

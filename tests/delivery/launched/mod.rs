@@ -8,7 +8,6 @@
 //!    requeue then gets it stored. A message that hangs becomes a dead letter through `timeout` or `hang.end`.
 //! 3. With at most five crashing messages in a row, no outage and no hang, no good message waits three minutes. After a
 //!    longer run of them, messages may be left at the end. Five bad messages that hold up every dialog count as an outage.
-//!    Behind a bad message, the three minutes begin when that message is old.
 //! 4. An outage of 16 busy dialogs is warned within two minutes. From the fourth crash of a broken release, a warning
 //!    lasts while messages wait, on any number of dialogs.
 //! 5. Two minutes after all is well, no warning that blocks work remains, unless the worker is resident. After a job

@@ -205,17 +205,6 @@ impl Plan {
         self.gap * (number + 1).saturating_sub(self.backlog) as u32
     }
 
-    /// When a message has arrived, and no worker is patient any more with a bad one before it on its dialog.
-    pub(super) fn start_of_wait(&self, number: usize) -> Duration {
-        let earlier = (number % self.dialogs..number).step_by(self.dialogs);
-        let bad = earlier.filter(|each| self.jobs.is_none() && self.trouble_of(*each) == Some(Trouble::Bad));
-        bad.map(|each| self.end_of_patience(each)).fold(self.arrival(number), Duration::max)
-    }
-
-    fn end_of_patience(&self, number: usize) -> Duration {
-        if number < self.backlog { OLD.saturating_sub(self.age) } else { self.arrival(number) + OLD }
-    }
-
     /// When the last message has arrived, and the outage, the pause and the rejection of dead letters are over.
     pub(super) fn end(&self) -> Duration {
         let last_arrival = self.arrival(self.messages() - 1);
