@@ -26,10 +26,11 @@ pub(crate) struct LastAttempts {
     runs: HashMap<ConversationHandle, Run>,
 }
 
-/// The start of a wait.
+/// The wait of one message.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wait {
     successes_before: u64,
+    pub(crate) until: Instant,
 }
 
 /// Consecutive failed messages of one conversation, of which the first has failed despite its wait.
@@ -47,8 +48,8 @@ impl LastAttempts {
         if self.skips_waits(now) { Duration::ZERO } else { LAST_ATTEMPT_AFTER.saturating_sub(failing_for) }
     }
 
-    pub(crate) fn begin_wait(&self) -> Wait {
-        Wait { successes_before: self.successes }
+    pub(crate) fn begin_wait(&self, until: Instant) -> Wait {
+        Wait { successes_before: self.successes, until }
     }
 
     pub(crate) fn succeeded(&mut self, messages: usize) {

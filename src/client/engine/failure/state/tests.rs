@@ -38,13 +38,16 @@ struct Process {
     now: Instant,
     /// The age of every message.
     age: Duration,
+    /// What a failure reads from `ssbroker.attempts`.
+    in_table: Counted,
 }
 
 impl Process {
     fn new(outage_waits: Option<(Duration, Duration)>, age: Duration) -> Self {
         let defaults = EngineSettings::new(QueueName::in_schema("dbo", "Orders").unwrap());
         let retries = RetryRule { outage_waits, delays_last_attempt: true, ..defaults.retries.clone() };
-        Self { failures: FailureState::new(EngineSettings { retries, ..defaults }), now: Instant::now(), age }
+        let failures = FailureState::new(EngineSettings { retries, ..defaults });
+        Self { failures, now: Instant::now(), age, in_table: Counted::default() }
     }
 
     fn ordinary() -> Self {
@@ -68,7 +71,7 @@ impl Process {
             attempt_id: self.failures.begin_attempt(),
             rollback,
             ends_with_transient: false,
-            counts: Counts { has_tables: true, ..Counts::default() },
+            counts: Counts { has_tables: true, in_table: self.in_table, ..Counts::default() },
         };
         self.failures.failed(&report, self.now, [1.0; 2])
     }
@@ -200,4 +203,26 @@ fn a_message_that_keeps_crashing_waits_before_its_last_attempt_and_then_gets_non
         (failure.kind, Some(&*failure.reason)),
         (FailureKind::Exhausted(DeadLetterCause::Interrupted), reason)
     );
+}
+
+#[test]
+fn the_last_attempt_counts_although_another_replica_has_made_the_first() {
+    let mut process = Process::ordinary();
+    process.in_table = Counted { attempts: 1, elapsed: SECOND };
+    assert_eq!(process.fail(1).delay, 5 * SECOND);
+
+    process.now += 5 * SECOND;
+    process.in_table = Counted { attempts: 2, elapsed: 5 * SECOND };
+    assert_eq!(process.fail(1).decision, Decision::GiveUp(DeadLetterCause::Attempts));
+}
+
+#[test]
+fn the_last_attempt_counts_after_its_wait_although_the_servers_clock_is_behind() {
+    let mut process = Process::ordinary();
+    let counted = Counted { attempts: 2, elapsed: SECOND };
+    assert!(process.failures.defer_last_attempt(&message(1), counted, process.now));
+
+    process.now += 5 * SECOND;
+    process.in_table = Counted { attempts: 2, elapsed: Duration::from_millis(5_999) };
+    assert_eq!(process.fail(1).decision, Decision::GiveUp(DeadLetterCause::Attempts));
 }
