@@ -2,6 +2,7 @@
 
 use super::facts::Facts;
 use super::finding::Subject;
+use super::nearest::nearest_queue;
 use crate::client::inspect::Snapshot;
 
 /// Limits a diagnosis to some services or a queue. The default includes everything.
@@ -35,9 +36,7 @@ impl Focus {
             let known: Vec<String> = known.collect();
             let is_known = known.iter().any(|full| is_queue(full, name));
             return (!is_known).then(|| {
-                let last = name.rsplit('.').next().unwrap_or(name);
-                let near =
-                    known.iter().find(|full| plain(full).ends_with(last) || plain(full).contains(last));
+                let near = nearest_queue(name, &known);
                 let near = near.map(|near| format!("; there is {near}")).unwrap_or_default();
                 format!("this login sees no queue {name} in database {database}{near}")
             });

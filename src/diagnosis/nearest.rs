@@ -1,32 +1,29 @@
-//! Finds the known name that is closest to a mistyped one.
+//! Finds the queue or the service that a wrong name stands for.
 //!
 //! Pure.
 
 use crate::client::JobNames;
+pub(crate) use crate::client::values::nearest;
 
-/// The candidate with the smallest edit distance to `wanted`, compared without case.
-///
-/// `None` when nothing is near: a suggestion that shares less than half of the name misleads more than it
-/// helps.
-pub(crate) fn nearest<'a>(wanted: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let wanted = wanted.to_lowercase();
-    let length = wanted.chars().count();
-    candidates
-        .into_iter()
-        // A name of more than twice the length is never near, and comparing a huge one would be slow.
-        .filter(|candidate| length <= 2 * candidate.len())
-        .map(|candidate| (strsim::levenshtein(&wanted, &candidate.to_lowercase()), candidate))
-        .filter(|(distance, candidate)| 2 * distance <= length.max(candidate.chars().count()))
-        .min_by_key(|(distance, _)| *distance)
-        .map(|(_, candidate)| candidate)
+/// Like [`nearest`], for queues that are named `schema.queue`. The schema of `typed` may be wrong or missing.
+pub(crate) fn nearest_queue<'a>(typed: &str, queues: &'a [String]) -> Option<&'a str> {
+    let queues = || queues.iter().map(String::as_str);
+    nearest(typed, queues()).or_else(|| {
+        let name = nearest(without_schema(typed), queues().map(without_schema))?;
+        queues().find(|queue| without_schema(queue) == name)
+    })
+}
+
+fn without_schema(queue: &str) -> &str {
+    queue.rsplit('.').next().unwrap_or(queue).trim_matches(['[', ']'])
 }
 
 /// The service that a sender probably meant: one on the queue that it has named, that of the job queue with this name, or
 /// else the one with the nearest name. Each service comes with the name of its queue.
 pub(crate) fn meant_service<'a>(typed: &str, services: &[(&'a str, Option<&str>)]) -> Option<&'a str> {
-    let without_schema = typed.rsplit('.').next().unwrap_or(typed).trim_matches(['[', ']']);
+    let as_queue = without_schema(typed);
     let on_queue =
-        services.iter().find(|(_, queue)| queue.is_some_and(|it| it.eq_ignore_ascii_case(without_schema)));
+        services.iter().find(|(_, queue)| queue.is_some_and(|it| it.eq_ignore_ascii_case(as_queue)));
     let in_other_case = services.iter().find(|(name, _)| name.eq_ignore_ascii_case(typed));
     let of_jobs = JobNames::of(typed).service;
     in_other_case
@@ -38,18 +35,16 @@ pub(crate) fn meant_service<'a>(typed: &str, services: &[(&'a str, Option<&str>)
 
 #[cfg(test)]
 mod tests {
-    use super::nearest;
+    use super::nearest_queue;
 
     #[test]
-    fn the_closest_name_wins_whatever_its_case() {
-        let known = ["work_dir", "command", "args"];
-        assert_eq!(nearest("WorkDir", known), Some("work_dir"));
-        assert_eq!(nearest("comand", known), Some("command"));
-    }
-
-    #[test]
-    fn a_name_unlike_all_others_gets_no_suggestion() {
-        assert_eq!(nearest("xyzzy", ["command", "args"]), None);
-        assert_eq!(nearest("x", std::iter::empty()), None);
+    fn a_queue_is_found_by_its_name_and_never_by_its_schema() {
+        let queues = ["dbo.Orders", "dbo.OrderArchiveQueue"].map(str::to_owned);
+        for typed in ["dbo.Order", "sales.Orders", "ordres"] {
+            assert_eq!(nearest_queue(typed, &queues), Some("dbo.Orders"), "{typed}");
+        }
+        for typed in ["dbo.Others", "dbo.Queue", "dbo.o"] {
+            assert_eq!(nearest_queue(typed, &queues), None, "{typed}");
+        }
     }
 }

@@ -250,10 +250,7 @@ pub(super) fn lookup(written: &str) -> Option<Keyword> {
     KEYWORDS.iter().find(|(name, _)| *name == wanted).map(|(_, keyword)| *keyword)
 }
 
-/// The known keyword that was probably meant: one that differs in at most a third of the letters.
+/// The known keyword that was probably meant.
 pub(super) fn nearest(written: &str) -> Option<&'static str> {
-    let wanted = normalized(written);
-    let near = KEYWORDS.iter().filter(|(name, _)| name.len().abs_diff(wanted.len()) <= 3);
-    let (distance, name) = near.map(|(name, _)| (strsim::levenshtein(&wanted, name), *name)).min()?;
-    (distance <= (name.len() / 3).min(3)).then_some(name)
+    crate::client::values::nearest(&normalized(written), KEYWORDS.iter().map(|(name, _)| *name))
 }
