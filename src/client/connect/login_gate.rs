@@ -1,6 +1,7 @@
 //! Keeps an outage from causing a flood of logins. All brokers of a process that log in alike share a gate, at which one
 //! connection probes while the others wait for its result. `login_pace.rs` decides the times.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
@@ -32,6 +33,8 @@ pub(crate) struct LoginGate {
     pace: Mutex<LoginPace>,
     /// Wakes the waiting connections when the pace changes, with the error if a login has failed.
     changes: broadcast::Sender<Option<Error>>,
+    /// Whether a login has succeeded, which shows that the options are right.
+    has_logged_in: AtomicBool,
 }
 
 /// The login of one connection, through which it reports its loss.
@@ -55,7 +58,12 @@ impl LoginGate {
         }
 
         let changes = broadcast::Sender::new(1);
-        let gate = Arc::new(Self { options: options.clone(), pace: Mutex::default(), changes });
+        let gate = Arc::new(Self {
+            options: options.clone(),
+            pace: Mutex::default(),
+            changes,
+            has_logged_in: AtomicBool::new(false),
+        });
         gates.push(Arc::downgrade(&gate));
         gate
     }
@@ -77,7 +85,10 @@ impl LoginGate {
 
         let (session, is_read_only) = Box::pin(log_in(options, requests, purpose, turn))
             .await
+            .map_err(|error| self.explain(error))
             .inspect_err(|error| self.note_failure(turn, Failure::Login, Some(error.clone())))?;
+        self.has_logged_in.store(true, Ordering::Relaxed);
+
         let at = Instant::now();
         self.pace().logged_in(turn, is_read_only, at);
         // Sending fails only if no connection is waiting.
@@ -102,6 +113,10 @@ impl LoginGate {
                 return Err(error);
             }
         }
+    }
+
+    fn explain(&self, error: Error) -> Error {
+        if self.has_logged_in.load(Ordering::Relaxed) { error.after_successful_login() } else { error }
     }
 
     fn note_failure(&self, turn: LoginPermit, failure: Failure, error: Option<Error>) {

@@ -52,6 +52,8 @@ struct Inner {
     detail: Option<Detail>,
     /// The database of the connection, if an object is missing.
     database: Option<String>,
+    /// A wrong setting that could explain a failed login, unless the same settings have worked before.
+    suspected_setting: Option<String>,
 }
 
 /// What the library has to know about an error beyond its public kind.
@@ -112,6 +114,7 @@ impl Error {
             cause: None,
             detail: None,
             database: None,
+            suspected_setting: None,
         };
         Self { inner: Box::new(inner) }
     }
@@ -170,6 +173,20 @@ impl Error {
     /// The same error with its own text changed.
     pub(crate) fn reworded(mut self, change: impl FnOnce(&str) -> String) -> Self {
         self.inner.text = change(&self.inner.text);
+        self
+    }
+
+    /// The same error of a login, with the setting that is to blame unless the server is restarting.
+    pub(crate) fn suspecting(mut self, setting: String) -> Self {
+        self.inner.suspected_setting = Some(setting);
+        self
+    }
+
+    /// The same error of a login whose settings have worked before, so that it blames none of them.
+    pub(crate) fn after_successful_login(mut self) -> Self {
+        if self.inner.suspected_setting.take().is_some() {
+            self.inner.text += "; the server is unreachable, as during a failover or a restart";
+        }
         self
     }
 
@@ -315,6 +332,9 @@ impl fmt::Display for Error {
 impl Error {
     fn write_problem(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = one_line(&self.inner.text);
+        if let Some(setting) = &self.inner.suspected_setting {
+            return write!(f, "{text}; unless the server is restarting, {setting}");
+        }
         let Some(server) = self.server() else { return f.write_str(&text) };
         if self.inner.detail == Some(Detail::OwnAdvice) {
             return write!(f, "{text} (server error {})", server.number);

@@ -64,6 +64,26 @@ async fn log_lines() {
     }
 }
 
+/// A proxy or a listener accepts each connection during a failover, and closes it.
+#[tokio::test]
+async fn after_a_successful_login_a_closed_connection_blames_no_setting() {
+    let stage = Stage::set_on(Embedded::start().await).await.unwrap();
+    let link = Link::to(&stage.server.emulator).await;
+    let connection = link.route(&stage.server.emulator.connection_string("msdb"));
+    let _first = Broker::connect(&connection).await.unwrap();
+
+    link.cut();
+    let error = Broker::connect(&connection).await.unwrap_err();
+    let text = error.to_string();
+    assert!(
+        error.is_retryable() && text.contains("the server is unreachable") && !text.contains("strict"),
+        "{text}"
+    );
+
+    let untried = Broker::connect(&format!("{connection};Application Name=other")).await.unwrap_err();
+    assert!(untried.to_string().contains("Encrypt=strict"), "{untried}");
+}
+
 /// A caller can distinguish a wait on a lost connection from a wait on an empty queue.
 #[tokio::test(start_paused = true)]
 async fn whether_a_receiver_has_its_connection_can_be_followed() {

@@ -191,9 +191,8 @@ fn unanswered(error: io::Error, wanted: Encryption) -> Error {
     if wanted == Encryption::Strict || !is_closed {
         return broken(error);
     }
-    let text = "the connection broke during the login; unless the server is restarting, it may force strict \
-                encryption (SQL Server 2022 and later), which needs 'Encrypt=strict'";
-    Error::new(ErrorKind::Connect, text).with_cause(error)
+    let setting = "it may force strict encryption (SQL Server 2022 and later), which needs 'Encrypt=strict'";
+    broken(error).suspecting(setting.to_owned())
 }
 
 /// The error of a socket during the login.

@@ -86,10 +86,8 @@ fn failed_handshake(error: io::Error, is_strict: bool) -> Error {
             } else {
                 ""
             };
-            let text = format!(
-                "the connection was closed during the TLS handshake; unless the server is restarting, {not_strict}{NO_CIPHER}"
-            );
-            return Error::new(ErrorKind::Connect, text).with_cause(error);
+            let closed = Error::new(ErrorKind::Connect, "the connection was closed during the TLS handshake");
+            return closed.suspecting(format!("{not_strict}{NO_CIPHER}")).with_cause(error);
         }
     };
     Error::new(ErrorKind::Tls, text)
