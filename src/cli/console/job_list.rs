@@ -9,9 +9,10 @@ use super::observation::rows_in;
 use super::reasons;
 use super::visit::{Fields, Visit};
 use super::waiting::Source;
-use crate::admin::jobs::{BodyPart, JOB_BATCH, Job, JobChange, JobState, JobTable};
+use crate::admin::jobs::{BodyPart, JOB_BATCH, Job, JobState, JobTable};
 use crate::admin::{Selector, parse_searched};
 use crate::cli::exit::CliError;
+use crate::client::statements::failures::is_failure;
 use crate::client::{Broker, Error, ErrorKind, QueueName};
 
 /// How many different errors of one table are grouped.
@@ -51,11 +52,9 @@ impl Only {
 
     fn includes(self, table: JobTable, error: Option<&str>) -> bool {
         let is_job = Source::of(table) == Source::Jobs;
-        // A cancelled job that is requeued keeps this reason, but has not failed.
-        let (_, cancelled) = JobChange::Cancel.cause_and_reason();
         match self {
             Self::Jobs => is_job,
-            Self::Retries => error.map_or(!is_job, |error| !error.starts_with(cancelled)),
+            Self::Retries => error.map_or(!is_job, is_failure),
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::super::CHANGE_LOCK_TIMEOUT;
 use super::is_user_message;
 use crate::client::statements::Statement;
+use crate::client::statements::failures::CANCELLED;
 use crate::client::statements::jobs::{FORGET_JOB_IDS, KEEP_JOB_ID, last_types, waits_for_conversation};
 use crate::client::statements::template::template;
 
@@ -21,7 +22,7 @@ impl JobChange {
     /// The cause of the dead letter, and the start of its reason.
     pub(crate) fn cause_and_reason(self) -> (&'static str, &'static str) {
         match self {
-            Self::Cancel => ("cancelled", "an operator has cancelled it"),
+            Self::Cancel => ("cancelled", CANCELLED),
             Self::Run | Self::DeadLetter => ("refused", "an operator has moved it to the dead letters"),
         }
     }
