@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::list;
 use super::previous::{self, Place, PreviousRun, Subject};
 use crate::admin;
 use crate::admin::search::FoundMessage;
@@ -111,6 +112,14 @@ pub(in crate::cli) async fn apply(
         ),
     };
 
+    // This only adds to the outcome, and a login that may resume a schedule need not be able to list it.
+    let is_sent_now = match (target, action) {
+        (Target::Named { from, name }, Action::Resume) => {
+            list::is_held_back(broker, from, name).await.unwrap_or(false)
+        }
+        _ => false,
+    };
+
     let rows = broker.execute(sql, &values).await.map_err(explain_schedule_error)?.into_rows();
     let row = rows
         .first()
@@ -144,6 +153,9 @@ pub(in crate::cli) async fn apply(
         },
         (_, Action::Run) => format!("Made {target} due now."),
         (_, Action::Pause) => format!("Paused {target}."),
+        (_, Action::Resume) if is_sent_now => {
+            format!("Resumed {target}. Its time has passed, so it is sent now.")
+        }
         (_, Action::Resume) => format!("Resumed {target}."),
         (_, Action::Remove) => format!("Removed {target}."),
     })

@@ -19,6 +19,9 @@ use crate::client::{
 const MATCHING: &str = "FROM [ssbroker].[schedules] WITH (NOLOCK) \
     WHERE (@P1 IS NULL OR from_service_name = @P1 COLLATE Latin1_General_BIN2) AND (@P4 = N'' OR CHARINDEX(@P4, name) > 0)";
 
+/// A one-time schedule keeps its time during a pause, whereas a recurring one continues from the end of the pause.
+const IS_HELD_BACK: &str = "is_paused = 1 AND cron IS NULL AND due <= SYSUTCDATETIME()";
+
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
     /// List only the messages of this sending service
@@ -56,6 +59,9 @@ pub(in crate::cli) struct Entry {
     /// It has been due for a minute, by the server's clock.
     #[serde(skip)]
     is_overdue: bool,
+    /// Only its pause keeps it from being sent.
+    #[serde(skip)]
+    is_held_back: bool,
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     pub(in crate::cli) message_type: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -117,7 +123,8 @@ pub(in crate::cli) async fn schedules(
     let sql = format!(
         "SELECT COUNT_BIG(*) AS total {MATCHING}; \
          SELECT name, from_service_name, to_service_name, cron, time_zone, due, is_paused, last_sent, skipped, last_error, \
-         CAST(IIF(is_paused = 0 AND due < DATEADD(minute, -1, SYSUTCDATETIME()), 1, 0) AS bit) AS is_overdue \
+         CAST(IIF(is_paused = 0 AND due < DATEADD(minute, -1, SYSUTCDATETIME()), 1, 0) AS bit) AS is_overdue, \
+         CAST(IIF({IS_HELD_BACK}, 1, 0) AS bit) AS is_held_back \
          {MATCHING} ORDER BY IIF(cron IS NULL, 1, 0), due, name, from_service_name OFFSET @P2 ROWS FETCH NEXT @P3 ROWS ONLY;"
     );
 
@@ -132,6 +139,7 @@ pub(in crate::cli) async fn schedules(
             skipped: row.get("skipped")?,
             last_error: row.get("last_error")?,
             is_overdue: row.get("is_overdue")?,
+            is_held_back: row.get("is_held_back")?,
             ..Entry::read(row)?
         })
     })?;
@@ -167,6 +175,18 @@ pub(super) async fn senders_of(broker: &Broker, name: &str) -> Result<Vec<String
     let sql = "SELECT from_service_name FROM [ssbroker].[schedules] WITH (NOLOCK) \
         WHERE CAST(name AS varbinary(400)) = CAST(@P1 AS varbinary(8000)) ORDER BY from_service_name;";
     query(broker, sql, &[name.into()]).await?.into_rows().iter().map(|row| row.get(0)).collect()
+}
+
+/// Whether only its pause keeps this schedule from being sent.
+pub(super) async fn is_held_back(broker: &Broker, from: &str, name: &str) -> Result<bool, Error> {
+    let sql = format!(
+        "SELECT name \
+         FROM [ssbroker].[schedules] WITH (NOLOCK) \
+         WHERE from_service_name = @P1 COLLATE Latin1_General_BIN2 \
+         AND CAST(name AS varbinary(400)) = CAST(@P2 AS varbinary(8000)) \
+         AND {IS_HELD_BACK};"
+    );
+    Ok(query(broker, &sql, &[from.into(), name.into()]).await?.first_row().is_some())
 }
 
 async fn query(broker: &Broker, sql: &str, values: &[SqlValue]) -> Result<Results, Error> {
@@ -212,11 +232,19 @@ impl Entry {
         }
     }
 
+    /// Whether `due` is the time of its next run, also if it is resumed.
+    pub(in crate::cli) fn keeps_due_time(&self) -> bool {
+        !self.is_paused || self.cron.is_none()
+    }
+
     /// Sentences about the state of a schedule, apart from `last_error`.
     pub(in crate::cli) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if self.is_overdue {
             notes.push("The run is overdue; see `ssbroker doctor`.".to_owned());
+        }
+        if self.is_held_back {
+            notes.push("Its time has passed, so it is sent as soon as you resume it.".to_owned());
         }
         match &self.description.previous_run {
             Some(run) if run.place == Place::Rejected && self.last_error.is_some() => {}
@@ -242,7 +270,11 @@ impl Entry {
             self.from.clone(),
             self.to.clone(),
             self.repeats(),
-            if self.is_paused { "paused".to_owned() } else { self.due.clone() },
+            match (self.is_paused, self.keeps_due_time()) {
+                (false, _) => self.due.clone(),
+                (true, true) => format!("paused, due {}", self.due),
+                (true, false) => "paused".to_owned(),
+            },
             self.last_sent.clone().unwrap_or_default(),
             self.skipped.to_string(),
             notes.join(" "),

@@ -105,7 +105,8 @@ fn named_list(visit: &Visit, entries: &Entries) -> Markup {
                 @if let Some(link) = previous_run_link(visit, entry) { div { (link) } }
             }
             td data-label="Next run" {
-                @if entry.is_paused { (badge(Health::Warning, "Paused")) } @else { (moment(&entry.due)) }
+                @if entry.is_paused { (badge(Health::Warning, "Paused")) " " }
+                @if entry.keeps_due_time() { (moment(&entry.due)) }
                 div.muted { (entry.repeats()) }
             }
             td data-label="Last sent" {
