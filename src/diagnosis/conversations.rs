@@ -235,7 +235,7 @@ pub(super) fn never_ended(facts: &Facts<'_>, found: &mut Sightings) {
     for it in &all {
         let subject = facts.subject_of(it);
         if it.is_initiator
-            && all.iter().any(|other| !other.is_initiator && facts.subject_of(other).label == subject.label)
+            && all.iter().any(|other| !other.is_initiator && facts.subject_of(other) == subject)
         {
             continue;
         }
@@ -324,7 +324,7 @@ pub(super) fn asked_over(facts: &Facts<'_>, found: &mut Sightings) {
         ),
         "DO" => (
             "this side has ended the conversation, and the peer has not confirmed that".to_owned(),
-            "Run ssbroker doctor in the peer's database.".into(),
+            fix::with_commands("Run `ssbroker doctor` in the peer's database.").into(),
         ),
         "CD" => (
             "both sides have ended the conversation".to_owned(),

@@ -422,7 +422,7 @@ impl<'a> Facts<'a> {
 
     pub(super) fn queue(&self, queue: &Queue) -> Subject {
         let label = format!("queue {}.{}", queue.schema, queue.name);
-        Subject { label, queues: vec![queue.id], services: Vec::new() }
+        Subject { queues: vec![queue.id], ..Subject::of_all(label) }
     }
 
     /// The queue with this quoted name.
@@ -432,8 +432,12 @@ impl<'a> Facts<'a> {
 
     /// Like `queue`, for a quoted name whose queue may be hidden or gone.
     pub(super) fn queue_by_name(&self, name: &str) -> Subject {
-        self.queue_named(name)
-            .map_or_else(|| Subject::of_all(format!("queue {name}")), |queue| self.queue(queue))
+        match self.queue_named(name) {
+            Some(queue) => self.queue(queue),
+            None => {
+                Subject { unseen_queue: Some(name.to_owned()), ..Subject::of_all(format!("queue {name}")) }
+            }
+        }
     }
 
     /// Whether the login receives from some queues but not from the one with this quoted name, and is no monitor.
@@ -463,7 +467,7 @@ pub(super) fn typed_name(quoted: &str) -> String {
 
 pub(super) fn of_route(route: &Route) -> Subject {
     let label = format!("route {}", route.name);
-    Subject { label, queues: Vec::new(), services: route.service.iter().cloned().collect() }
+    Subject { services: route.service.iter().cloned().collect(), ..Subject::of_all(label) }
 }
 
 /// How long something took or is old, in the largest unit that fits.

@@ -94,11 +94,13 @@ impl Diagnosis {
 }
 
 /// The subject of a finding, with the services and queues that it affects. If both are empty, it affects all.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Subject {
     pub(super) label: String,
     pub(super) queues: Vec<i32>,
     pub(super) services: Vec<String>,
+    /// The quoted name of its queue, if that is hidden or gone and so has no id.
+    pub(super) unseen_queue: Option<String>,
 }
 
 impl Subject {
@@ -108,12 +110,12 @@ impl Subject {
     }
 
     pub(super) fn service(name: &str) -> Self {
-        Self { label: format!("service {name}"), queues: Vec::new(), services: vec![name.to_owned()] }
+        Self { label: format!("service {name}"), services: vec![name.to_owned()], ..Self::default() }
     }
 
     pub(super) fn pair(from: &str, to: &str) -> Self {
         let services = vec![from.to_owned(), to.to_owned()];
-        Self { label: format!("{from} to {to}"), queues: Vec::new(), services }
+        Self { label: format!("{from} to {to}"), services, ..Self::default() }
     }
 }
 

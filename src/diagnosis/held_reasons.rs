@@ -1,7 +1,6 @@
 //! The reasons for which a message stays in the transmission queue, recognised by its `transmission_status`.
 
 use super::finding::with_safe_order;
-use super::servers::RENEW_ENDPOINT;
 
 /// One reason.
 #[derive(Clone, Copy, Debug)]
@@ -14,7 +13,7 @@ pub(super) struct Reason {
     phrases: &'static [&'static str],
     /// What it means.
     pub(super) means: &'static str,
-    /// General advice, for when the snapshot does not show the objects involved.
+    /// General advice, for when the snapshot does not show the objects involved. Its commands are in backticks.
     pub(super) cure: &'static str,
 }
 
@@ -27,6 +26,10 @@ const fn because(
 ) -> Reason {
     Reason { id, numbers, phrases, means, cure }
 }
+
+pub(super) const RENEW_ENDPOINT: &str = "Renew the endpoint's certificate: run the script of \
+    `ssbroker setup print transport-security` with a later --expires, then that of \
+    `ssbroker setup print transport-trust` on each other server, and then the first one again with --switch.";
 
 /// Errors that the server quotes by number, which reads the same in every language.
 const QUOTED_ERRORS: &[(&str, &str)] = &[
@@ -49,7 +52,7 @@ const REASONS: &[Reason] = &[
             "database owner SID",
         ],
         "the server cannot resolve the database owner, as after a move or a restore",
-        "Give the database an owner that exists on this server: ALTER AUTHORIZATION ON DATABASE::<name> TO sa;",
+        "Give the database an owner that exists on this server: `ALTER AUTHORIZATION ON DATABASE::<name> TO sa;`",
     ),
     because(
         "held-endpoint-certificate",
@@ -67,16 +70,16 @@ const REASONS: &[Reason] = &[
         "28035, 28045",
         &["certificate used by the peer"],
         "one of the two servers does not accept the certificate of the other one's endpoint",
-        "On each server, import the current certificate of the other one's endpoint. ssbroker setup print \
-         transport-trust writes the script.",
+        "On each server, import the current certificate of the other one's endpoint. \
+         `ssbroker setup print transport-trust` writes the script.",
     ),
     because(
         "held-endpoint-login",
         "28034, 9751, 9752",
         &["CONNECT permission on the endpoint", "Authentication failed", "not permitted to log in"],
         "one of the two servers has no login that may connect to its endpoint for the other one",
-        "On each server, grant the other one's login CONNECT on the endpoint. ssbroker setup print transport-trust \
-         writes the script.",
+        "On each server, grant the other one's login CONNECT on the endpoint. \
+         `ssbroker setup print transport-trust` writes the script.",
     ),
     because(
         "held-handshake",
@@ -92,14 +95,14 @@ const REASONS: &[Reason] = &[
         &["'10061"],
         "the other server refuses connections on the port of the route",
         "Give the route the port of the other server's Service Broker endpoint, and start that endpoint. If there is \
-         none, run the script of ssbroker setup print transport-security there.",
+         none, run the script of `ssbroker setup print transport-security` there.",
     ),
     because(
         "held-unknown-host",
         "DNS error 11001",
         &["DNS lookup failed"],
         "the server cannot resolve the host name of the route",
-        "Correct the host in the route's ADDRESS, or add it to DNS. ssbroker routes explain FROM TO shows the route.",
+        "Correct the host in the route's ADDRESS, or add it to DNS. `ssbroker routes explain FROM TO` shows the route.",
     ),
     because(
         "held-broker-off",
@@ -113,15 +116,15 @@ const REASONS: &[Reason] = &[
         "9750",
         &["No route matches"],
         "no route leads to the service",
-        "Create a route to the service. ssbroker routes explain FROM TO shows which routes apply.",
+        "Create a route to the service. `ssbroker routes explain FROM TO` shows which routes apply.",
     ),
     because(
         "held-no-service",
         "9793, 9796",
         &["target service name could not be found", "service name matched a LOCAL route"],
         "no service of that name is in a database with Service Broker enabled",
-        "Correct the name, which is case-sensitive, create the service, or create a route to its server (ssbroker \
-         setup print routes).",
+        "Correct the name, which is case-sensitive, create the service, or create a route to its server \
+         (`ssbroker setup print routes`).",
     ),
     because(
         "held-no-instance",
@@ -151,16 +154,17 @@ const REASONS: &[Reason] = &[
         "9727",
         &["no remote service binding"],
         "the dialog uses encryption (the default), and the target service has no remote service binding",
-        "Begin the dialog WITH ENCRYPTION = OFF, or run CREATE REMOTE SERVICE BINDING for the target service. ssbroker \
-         setup print dialog-security writes the script for both sides; two servers then need dialog-trust.",
+        "Begin the dialog WITH ENCRYPTION = OFF, or run CREATE REMOTE SERVICE BINDING for the target service. \
+         `ssbroker setup print dialog-security` writes the script for both sides; two servers then need \
+         `ssbroker setup print dialog-trust`.",
     ),
     because(
         "held-no-certificate",
         "9731",
         &["no security certificate bound"],
         "a user has no certificate to secure the dialog with",
-        "Create a certificate that this user owns, and install its public key in the peer's database. ssbroker setup \
-         print dialog-security and dialog-trust write the scripts.",
+        "Create a certificate that this user owns, and install its public key in the peer's database. \
+         `ssbroker setup print dialog-security` and `ssbroker setup print dialog-trust` write the scripts.",
     ),
     because(
         "held-no-private-key",
@@ -182,7 +186,7 @@ const REASONS: &[Reason] = &[
         &["not yet valid", "has expired"],
         "a certificate has expired or is not valid yet",
         "Create a new certificate for the same user, and install its public key in the peer's database: run \
-         ssbroker setup print dialog-security with a later --expires, and then dialog-trust.",
+         `ssbroker setup print dialog-security` with a later --expires, and then `ssbroker setup print dialog-trust`.",
     ),
     because(
         "held-certificate-unknown",
@@ -227,14 +231,14 @@ const REASONS: &[Reason] = &[
         "9728 to 9735, 9762 to 9768",
         &["certificate", "security", "principal"],
         "dialog security is not set up completely",
-        "Each database needs the other's certificate. ssbroker setup print dialog-security writes the script.",
+        "Each database needs the other's certificate. `ssbroker setup print dialog-security` writes the script.",
     ),
     because(
         "held-emulator",
         "none",
         &["emulator has no transport"],
         "the route leads to another server, and the emulator has no transport",
-        "Run both servers in one emulator, with ssbroker emulator --server NAME for each, and use those names as the \
+        "Run both servers in one emulator, with `ssbroker emulator --server NAME` for each, and use those names as the \
          hosts of the routes.",
     ),
     because(
@@ -242,7 +246,7 @@ const REASONS: &[Reason] = &[
         "9666, 9748",
         &["transport is disabled or not configured", "transport is not available"],
         "the route leads to another server, and this server has no Service Broker endpoint",
-        "Correct the route, or create the endpoint. ssbroker setup print transport-security writes the script.",
+        "Correct the route, or create the endpoint. `ssbroker setup print transport-security` writes the script.",
     ),
     because(
         "held-unreachable",
@@ -264,7 +268,7 @@ const REASONS: &[Reason] = &[
         &["received an error message on this conversation"],
         "the conversation has failed, so the server does not send its remaining messages",
         with_safe_order!(
-            "Read the Error in the sender's queue with ssbroker peek QUEUE and fix its cause. Send the pending messages on \
+            "Read the Error in the sender's queue with `ssbroker peek QUEUE` and fix its cause. Send the pending messages on \
              a new dialog, then end this one"
         ),
     ),

@@ -4,7 +4,7 @@
 
 use super::facts::{Facts, age, typed_name};
 use super::finding::Sightings;
-use super::fix::Fix;
+use super::fix::{Fix, Prose, commands, prose, with_commands};
 use super::sessions::is_stalled;
 use super::{fix, summary};
 use crate::client::inspect::snapshot::{Failures, Jobs, Queue, Snapshot};
@@ -113,7 +113,7 @@ fn short_name(seen: &Snapshot, quoted: &str) -> String {
     if is_meant && !name.starts_with('-') { shell_word(name) } else { full }
 }
 
-fn list(facts: &Facts<'_>, jobs: &Jobs, options: &str, then: &str) -> Fix {
+fn list(facts: &Facts<'_>, jobs: &Jobs, options: &str, then: impl Into<Prose>) -> Fix {
     fix::command(
         &format!("ssbroker jobs list --queue {}{options}", short_name(facts.seen, &jobs.queue)),
         then,
@@ -181,7 +181,7 @@ pub(super) fn running_long(facts: &Facts<'_>, found: &mut Sightings) {
             format!("ssbroker.work_items.started, {} under a lease", counted(it.running, "job")),
             list(facts, it,
                 " --state running",
-                "This shows where it runs. If it hangs, stop it with ssbroker jobs cancel ID, and set a time limit.",
+                with_commands("This shows where it runs. If it hangs, stop it with `ssbroker jobs cancel ID`, and set a time limit."),
             ),
         );
     }
@@ -221,8 +221,12 @@ pub(super) fn slowed(facts: &Facts<'_>, found: &mut Sightings) {
             format!("ssbroker.job_queues.consumer_seen is {} old", age(it.consumer_seconds.unwrap_or(0))),
             list(facts, it,
                 "",
-                "This shows their errors. A consumer slows down while all its jobs fail, and recovers when one succeeds. \
-                 If none has failed, see the consumer's log or ssbroker activator status.",
+                prose![
+                    "This shows their errors. A consumer slows down while all its jobs fail, and recovers when one \
+                     succeeds. If none has failed, see the consumer's log or ",
+                    commands::status(),
+                    ".",
+                ],
             ),
         );
     }

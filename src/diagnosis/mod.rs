@@ -98,16 +98,16 @@ pub(crate) fn findings_of_watch(
     service: &str,
 ) -> Vec<Finding> {
     let facts = Facts::new(snapshot, None);
-    let database = facts.database().label;
+    let database = facts.database();
     let own = table_changes::subject(watch);
     let pump = snapshot.pump_queue().map(|queue| queue.id);
     let is_relevant = |check: &Check, subject: &finding::Subject| {
         subject.services.iter().any(|each| each == service)
             || queue.is_some_and(|queue| subject.queues.contains(&queue))
-            || check.id.starts_with("watch-") && subject.label == own.label
+            || check.id.starts_with("watch-") && *subject == own
             || check.id == "objects-outdated"
             || check.severity == Severity::Error
-                && (subject.label == database || subject.queues.iter().any(|queue| Some(*queue) == pump))
+                && (*subject == database || subject.queues.iter().any(|queue| Some(*queue) == pump))
     };
     findings(&facts, is_relevant)
 }
@@ -151,6 +151,8 @@ pub(crate) struct LocatedFinding {
     pub(crate) finding: Finding,
     pub(crate) queues: Vec<i32>,
     pub(crate) services: Vec<String>,
+    /// The quoted name of its queue, if that is hidden or gone.
+    pub(crate) unseen_queue: Option<String>,
 }
 
 /// The findings of [`judge`] without a focus.
@@ -171,11 +173,10 @@ fn located_findings(
     let mut findings: Vec<LocatedFinding> = Vec::new();
     for check in CHECKS {
         for sighting in check.run(facts).0.into_iter().filter(|it| is_wanted(check, &it.subject)) {
-            let queues = sighting.subject.queues.clone();
-            let services = sighting.subject.services.clone();
+            let finding::Subject { queues, services, unseen_queue, .. } = sighting.subject.clone();
             let finding = check.finding(sighting);
             if findings.iter().all(|known| known.finding != finding) {
-                findings.push(LocatedFinding { finding, queues, services });
+                findings.push(LocatedFinding { finding, queues, services, unseen_queue });
             }
         }
     }

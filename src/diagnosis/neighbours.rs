@@ -3,14 +3,15 @@
 use super::database::NO_BROKER;
 use super::facts::{Facts, Pair};
 use super::finding::{Sightings, Subject, with_safe_order};
-use super::fix;
+use super::fix::{self, Prose, with_commands};
 use super::routing::RouteEnd;
 use crate::client::inspect::snapshot::Database;
 use crate::client::quote;
 
 /// The safer alternative to TRUSTWORTHY.
-pub(super) const USE_CERTIFICATES: &str =
-    "secure the dialog with certificates (ssbroker setup print dialog-security)";
+pub(super) fn use_certificates() -> Prose {
+    with_commands("secure the dialog with certificates (`ssbroker setup print dialog-security`)")
+}
 
 /// The other databases in which new dialogs arrive.
 fn neighbours<'a>(facts: &Facts<'a>) -> Vec<(Pair<'a>, &'a Database)> {
@@ -38,7 +39,7 @@ pub(super) fn not_trusted(facts: &Facts<'_>, found: &mut Sightings) {
                 pair.to, database.name, facts.here.name
             ),
             "sys.databases.is_trustworthy_on = 0, no remote service binding",
-            fix::trust(facts, USE_CERTIFICATES),
+            fix::trust(facts, use_certificates()),
         );
     }
 }

@@ -277,7 +277,7 @@ pub(super) fn dropped(facts: &Facts<'_>, found: &mut Sightings) {
 pub(super) fn held(facts: &Facts<'_>, found: &mut Sightings) {
     let database = &facts.here.name;
     let trust = || {
-        fix::trust(facts, &format!("create a notification service in {} and listen on it", quote(database)))
+        fix::trust(facts, format!("create a notification service in {} and listen on it", quote(database)))
     };
 
     let leaves_database = |it: &Notification| {

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::facts::{EVENT_CONTRACT, Facts, age};
 use super::finding::{Sightings, Subject};
-use super::fix::Fix;
+use super::fix::{Fix, Prose, code, prose, with_commands};
 use super::held_reasons::{Reason, by_id, reason};
-use super::neighbours::USE_CERTIFICATES;
+use super::neighbours::use_certificates;
 use super::routing::RouteEnd;
 use super::{fix, queues, wrong_targets};
 use crate::client::counted;
@@ -54,7 +54,7 @@ pub(super) fn explain(facts: &Facts<'_>, it: Undelivered<'_>) -> Explanation {
         return Explanation { reason: None, cause, cure: LOOK_IT_UP.into() };
     };
     let user = user_in(it.status).map(|user| format!(" ({})", facts.user(user))).unwrap_or_default();
-    let cure = exact_fix(facts, reason, it, target).unwrap_or_else(|| reason.cure.into());
+    let cure = exact_fix(facts, reason, it, target).unwrap_or_else(|| with_commands(reason.cure).into());
     let leaves =
         || facts.way_to(it.to, it.broker).choices.iter().any(|choice| choice.end == RouteEnd::Leaves);
     let means = match reason.id {
@@ -94,10 +94,7 @@ fn exact_fix(
             if target.is_none()
                 && it.broker.is_some_and(|broker| facts.has_pooled_dialogs(it.to, broker)) =>
         {
-            Some(
-                format!("Create a route to the server that has the broker instance. {}", if_moved(it.to))
-                    .into(),
-            )
+            Some(prose!["Create a route to the server that has the broker instance.", if_moved(it.to)].into())
         }
         "held-no-route" => target.map(|_| fix::local_route(facts)),
         "held-queue-off" => {
@@ -115,7 +112,7 @@ fn exact_fix(
         }
         "held-no-access" => {
             let is_bound = facts.seen.bindings.iter().any(|binding| binding.service == it.to);
-            (!here.is_trustworthy && !is_bound).then(|| fix::trust(facts, USE_CERTIFICATES))
+            (!here.is_trustworthy && !is_bound).then(|| fix::trust(facts, use_certificates()))
         }
         "held-certificate-inactive" => {
             let user = user_in(it.status)?;
@@ -129,12 +126,13 @@ fn exact_fix(
     }
 }
 
-fn if_moved(service: &str) -> String {
-    format!(
-        "If the service has moved to another database or got NEW_BROKER, its dialogs belong to the old broker \
-         instance, and this resends the messages of pooled dialogs: {}",
-        fix::reroute(service)
-    )
+/// Follows another sentence.
+fn if_moved(service: &str) -> Prose {
+    prose![
+        " If the service has moved to another database or got NEW_BROKER, its dialogs belong to the old broker \
+         instance, and this resends the messages of pooled dialogs: ",
+        code(fix::reroute(service)),
+    ]
 }
 
 /// Gives a new owner to each database of the dialog that lacks one, or that the status points to by its name or
@@ -216,17 +214,17 @@ pub(super) fn unexplained(facts: &Facts<'_>, found: &mut Sightings) {
 pub(super) fn unacknowledged(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.held.iter().filter(|it| it.status.trim().is_empty() && it.seconds >= UNACKNOWLEDGED)
     {
-        let moved =
-            it.to_broker.as_ref().map(|_| format!(" {}", if_moved(&it.to_service))).unwrap_or_default();
+        let moved = it.to_broker.as_ref().map(|_| if_moved(&it.to_service)).unwrap_or_default();
         found.add(
             Subject::pair(&it.from_service, &it.to_service),
             format!("{}: the peer has not acknowledged them", waiting(it)),
             "rows of sys.transmission_queue with an empty transmission_status",
-            format!(
-                "Run ssbroker doctor on the other server. It may lack a return route (ssbroker setup print routes) or \
-                 this side's current certificate (dialog-trust --side to), or its queue may be disabled. In those \
-                 cases, do not send the messages again.{moved}"
-            ),
+            with_commands(
+                "Run `ssbroker doctor` on the other server. It may lack a return route (`ssbroker setup print routes`) \
+                 or this side's current certificate (`ssbroker setup print dialog-trust --side to`), or its queue may \
+                 be disabled. In those cases, do not send the messages again.",
+            )
+            .and(moved),
         );
     }
 }

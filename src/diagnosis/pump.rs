@@ -127,8 +127,10 @@ pub(super) fn unseen(facts: &Facts<'_>, found: &mut Sightings) {
             facts.database(),
             format!("cannot check {what}: {}", unread.reason),
             procedure,
-            "After a lock timeout, commit or roll back the transaction that has locked ssbroker's tables. For a missing \
-             object, run `ssbroker setup print tables | ssbroker setup run -`.",
+            fix::with_commands(
+                "After a lock timeout, commit or roll back the transaction that has locked ssbroker's tables. For a \
+                 missing object, run `ssbroker setup print tables | ssbroker setup run -`.",
+            ),
         );
     }
 }

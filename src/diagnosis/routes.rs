@@ -324,7 +324,9 @@ pub(super) fn no_transport(facts: &Facts<'_>, found: &mut Sightings) {
                 route.name
             ),
             "sys.service_broker_endpoints is empty",
-            "Create the endpoint. ssbroker setup print transport-security writes the script.",
+            fix::with_commands(
+                "Create the endpoint. `ssbroker setup print transport-security` writes the script.",
+            ),
         );
     }
 }

@@ -2,7 +2,7 @@
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
-use super::fix;
+use super::fix::{self, prose, with_commands};
 use super::jobs::{self, Progress};
 use super::pump::{FIX_OTHERS_FIRST, LATE_SECONDS};
 use crate::client::inspect::snapshot::{Queue, TroubledSchedule};
@@ -25,7 +25,10 @@ pub(super) fn failing(facts: &Facts<'_>, found: &mut Sightings) {
             "ssbroker.schedules.last_error",
             fix::command(
                 &run,
-                "Fix the cause first; `ssbroker schedule list` shows the whole error. The pump also retries a due run by itself, within 30 seconds.",
+                with_commands(
+                "Fix the cause first; `ssbroker schedule list` shows the whole error. The pump also retries a due run by \
+                 itself, within 30 seconds.",
+            ),
             ),
         );
     }
@@ -54,11 +57,13 @@ pub(super) fn skipped(facts: &Facts<'_>, found: &mut Sightings) {
             subject(schedule),
             format!("its last {} runs were skipped, because an earlier run has not finished", schedule.skipped),
             "ssbroker.schedules.skipped",
-            paused.map(|queue| jobs::resume(facts.seen, &queue)).unwrap_or_else(|| format!(
-                "Check that a consumer handles the messages to {}, and look for the earlier run with `ssbroker \
-                 schedule list`. If a run needs this long, schedule it less often.",
-                schedule.service
-            ).into()),
+            paused.map(|queue| jobs::resume(facts.seen, &queue)).unwrap_or_else(|| prose![
+                format!("Check that a consumer handles the messages to {}", schedule.service),
+                with_commands(
+                    ", and look for the earlier run with `ssbroker schedule list`. If a run needs this long, schedule \
+                     it less often.",
+                ),
+            ].into()),
         );
     }
 }

@@ -2,7 +2,7 @@
 
 use super::facts::{DBO, Facts};
 use super::finding::{Sightings, Subject};
-use super::fix;
+use super::fix::{self, Prose, prose, with_commands};
 use super::routing::RouteEnd;
 use crate::client::inspect::snapshot::{Binding, Certificate};
 use crate::client::quote;
@@ -16,16 +16,19 @@ fn of(certificate: &Certificate) -> Subject {
 
 fn of_binding(binding: &Binding) -> Subject {
     let label = format!("remote service binding {}", binding.name);
-    Subject { label, queues: Vec::new(), services: vec![binding.service.clone()] }
+    Subject { label, ..Subject::service(&binding.service) }
 }
 
-fn renew(it: &Certificate) -> String {
-    format!(
+fn renew(it: &Certificate) -> Prose {
+    prose![
         "Create a new certificate for the same user, install its public key in the peer's database, and then drop \
-         certificate {}. ssbroker setup print dialog-security with a later --expires, and then dialog-trust, write the \
-         scripts.",
-        quote(&it.name)
-    )
+         certificate ",
+        quote(&it.name),
+        with_commands(
+            ". `ssbroker setup print dialog-security` with a later --expires, and then \
+             `ssbroker setup print dialog-trust`, write the scripts.",
+        ),
+    ]
 }
 
 /// The certificates whose dates matter. The server uses the one of a user that expires last, so a renewed certificate

@@ -5,18 +5,14 @@ use std::ops::Range;
 
 use super::facts::Facts;
 use super::finding::{Sightings, Subject};
-use super::fix;
-use super::held_reasons::reason;
+use super::fix::{self, with_commands};
+use super::held_reasons::{RENEW_ENDPOINT, reason};
 use super::routing::{RouteEnd, is_local};
 use super::services::SERVICE;
 use crate::client::inspect::snapshot::{Certificate, Service};
 use crate::client::{counted, quote};
 
 const DAY: i64 = 24 * 60 * 60;
-
-pub(super) const RENEW_ENDPOINT: &str = "Renew the endpoint's certificate: run the script of ssbroker setup print \
-    transport-security with a later --expires, then transport-trust on each other server, and then transport-security \
-    again with --switch.";
 
 pub(super) fn certificate_expired(facts: &Facts<'_>, found: &mut Sightings) {
     certificates_within(i64::MIN..1, facts, found, |days| {
@@ -44,7 +40,7 @@ fn certificates_within(
             Subject::of_all(format!("endpoint {}", it.endpoint)),
             format!("the endpoint's certificate {name} {}", state(it.seconds_left / DAY)),
             "master.sys.certificates.expiry_date",
-            RENEW_ENDPOINT,
+            with_commands(RENEW_ENDPOINT),
         );
     }
 }
@@ -70,8 +66,8 @@ pub(super) fn no_return_route(facts: &Facts<'_>, found: &mut Sightings) {
                 facts.subject_of(it),
                 format!("no route leads back to {} on another server, so it gets no acknowledgements or replies", it.far_service),
                 format!("no row of sys.routes leads to far_broker_instance {broker}"),
-                "Create the return route. ssbroker setup print routes --side to --from-address TCP://HOST:PORT writes \
-                 the script.",
+                with_commands("Create the return route. `ssbroker setup print routes --side to --from-address TCP://HOST:PORT` \
+                     writes the script."),
             );
         }
     }
@@ -86,8 +82,9 @@ pub(super) fn broken_return_route(facts: &Facts<'_>, found: &mut Sightings) {
         if facts.seen.held.iter().any(|held| held.to_service == it.far_service && held.status == it.status) {
             continue;
         }
-        let (means, cure) =
-            reason(&it.status).map_or(("the transmission fails", ""), |it| (it.means, it.cure));
+        let known = reason(&it.status);
+        let means = known.map_or("the transmission fails", |it| it.means);
+        let cure = known.map(|it| with_commands(it.cure).and(" ")).unwrap_or_default();
         found.add(
             Subject::pair(&it.far_service, facts.service_name(it.service).unwrap_or("(hidden)")),
             format!(
@@ -97,8 +94,7 @@ pub(super) fn broken_return_route(facts: &Facts<'_>, found: &mut Sightings) {
                 choice.addresses.join(", ")
             ),
             format!("GET_TRANSMISSION_STATUS: {}", it.status),
-            format!("{cure} ssbroker setup print routes --side to --from-address TCP://HOST:PORT writes the return route.")
-                .trim_start(),
+            cure.and(with_commands("`ssbroker setup print routes --side to --from-address TCP://HOST:PORT` writes the return route.")),
         );
     }
 }
@@ -190,8 +186,12 @@ pub(super) fn target_without_certificate(facts: &Facts<'_>, found: &mut Sighting
                     facts.user(certificate.owner)
                 ),
             ),
-            None => "Run the scripts of ssbroker setup print dialog-trust --side to and dialog-security --side to again, in \
-                     this order. If that creates a certificate, run dialog-trust --side from on the sender's server.".into(),
+            None => with_commands(
+                "Run the scripts of `ssbroker setup print dialog-trust --side to` and \
+                 `ssbroker setup print dialog-security --side to` again, in this order. If that creates a certificate, \
+                 run that of `ssbroker setup print dialog-trust --side from` on the sender's server.",
+            )
+            .into(),
         };
 
         found.add(
@@ -223,7 +223,7 @@ pub(super) fn no_trusted_sender(facts: &Facts<'_>, found: &mut Sightings) {
                 "the service has a certificate, but this database has none of a sender, so secured dialogs from other \
                  servers are dropped",
                 "no row of sys.certificates without a private key, and no SEND for public",
-                "Import the sender's certificate. ssbroker setup print dialog-trust --side to writes the script.",
+                with_commands("Import the sender's certificate. `ssbroker setup print dialog-trust --side to` writes the script."),
             );
         }
     }

@@ -118,9 +118,13 @@ pub(super) fn secure_scheme(facts: &Facts<'_>, found: &mut Sightings) {
 /// The names of all message types, contracts and services in the snapshot, each with its kind.
 fn names<'a>(facts: &Facts<'a>) -> impl Iterator<Item = (&'static str, &'a str)> {
     let types = facts.seen.message_types.iter().map(|it| ("message type", it.name.as_str()));
+    types.chain(contracts_and_services(facts))
+}
+
+fn contracts_and_services<'a>(facts: &Facts<'a>) -> impl Iterator<Item = (&'static str, &'a str)> {
     let contracts = facts.seen.contracts.iter().map(|it| ("contract", it.name.as_str()));
     let services = facts.seen.services.iter().map(|it| ("service", it.name.as_str()));
-    types.chain(contracts).chain(services)
+    contracts.chain(services)
 }
 
 pub(super) fn alike(facts: &Facts<'_>, found: &mut Sightings) {
@@ -142,9 +146,7 @@ pub(super) fn alike(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn named_any(facts: &Facts<'_>, found: &mut Sightings) {
-    for (what, name) in
-        names(facts).filter(|(what, name)| *what != "message type" && name.eq_ignore_ascii_case("ANY"))
-    {
+    for (what, name) in contracts_and_services(facts).filter(|(_, name)| name.eq_ignore_ascii_case("ANY")) {
         found.add(
             Subject::of_all(format!("{what} {name}")),
             "CREATE BROKER PRIORITY treats this name as a wildcard",

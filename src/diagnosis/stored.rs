@@ -3,10 +3,10 @@
 use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
 use super::fix::commands::{self, SOME_APP};
-use super::fix::prose;
+use super::fix::{Prose, code, prose, with_commands};
 use super::jobs::{Progress, progress};
 use super::recipes::{REQUEUE_FOR_PLAIN_READERS, TAKE_BACK_A_REQUEUE};
-use super::{fix, watch_queues};
+use super::{fix, summary, watch_queues};
 use crate::client::engine::{WITHOUT_ORDER, describe_pause};
 use crate::client::{WATCH_SCHEMA, counted, quote};
 use crate::printable::shell_word;
@@ -14,22 +14,14 @@ use crate::printable::shell_word;
 /// A retry is overdue this many seconds after it became due.
 const OVERDUE_SECONDS: i64 = 60;
 /// The advice that follows a command that lists dead letters.
-const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use";
+const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use ";
 
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
     let (_, is_complete) = facts.seen.dead_letter_total();
     let at_least = if is_complete { "" } else { "at least " };
     for it in facts.seen.dead_letters.iter().filter(|it| it.count > 0 && !facts.is_of_another_team(&it.queue))
     {
-        let is_of_watch = it.queue.to_lowercase().starts_with(&quote(WATCH_SCHEMA));
-        let advice = match is_of_watch {
-            true => watch_queues::requeue_advice(facts, &it.queue),
-            false => format!(
-                "{REQUEUE} `ssbroker dlq requeue --all --queue {}`. {REQUEUE_FOR_PLAIN_READERS}",
-                shell_word(&it.queue)
-            ),
-        };
-
+        let advice = requeue_advice(facts, &it.queue);
         found.add(
             facts.queue_by_name(&it.queue),
             format!(
@@ -38,7 +30,7 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
                 age(it.seconds)
             ),
             "rows of ssbroker.dead_letters",
-            fix::command(&format!("ssbroker dlq list --queue {}", shell_word(&it.queue)), &advice),
+            fix::command(&format!("ssbroker dlq list --queue {}", shell_word(&it.queue)), advice),
         );
     }
     watch_queues::dead_letters(facts, found);
@@ -53,10 +45,40 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
             "the row count of ssbroker.dead_letters",
             fix::command(
                 "ssbroker dlq list",
-                format!("{REQUEUE} `ssbroker dlq requeue NUMBER`. {REQUEUE_FOR_PLAIN_READERS}"),
+                prose![
+                    REQUEUE,
+                    code("ssbroker dlq requeue NUMBER"),
+                    ". ",
+                    with_commands(REQUEUE_FOR_PLAIN_READERS)
+                ],
             ),
         );
     }
+}
+
+/// The advice that follows the command that lists the dead letters of the queue with this quoted name.
+fn requeue_advice(facts: &Facts<'_>, queue: &str) -> Prose {
+    if facts.seen.lacks_queue(queue) {
+        return "This shows why each message failed. Their queue does not exist, so they cannot be requeued until they \
+                belong to another one."
+            .into();
+    }
+    if queue.to_lowercase().starts_with(&quote(WATCH_SCHEMA)) {
+        return watch_queues::requeue_advice(facts, queue);
+    }
+
+    prose![
+        REQUEUE,
+        code(format!("ssbroker dlq requeue --all --queue {}", shell_word(queue))),
+        ".",
+        unless_consumed(facts, queue, &[REQUEUE_FOR_PLAIN_READERS]),
+    ]
+}
+
+/// Further sentences for a program that runs RECEIVE itself. There are none if a consumer is recorded for the queue.
+fn unless_consumed(facts: &Facts<'_>, queue: &str, sentences: &[&'static str]) -> Prose {
+    let _ = (facts, queue);
+    sentences.iter().fold(Prose::default(), |text, sentence| prose![text, " ", with_commands(sentence)])
 }
 
 pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
@@ -83,7 +105,8 @@ pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
                     "This lists them. Start the queue's worker or feed-mode handler with its retry schedule, or \
                      launch it with ",
                     commands::kick(SOME_APP),
-                    format!(". {REQUEUE_FOR_PLAIN_READERS} {TAKE_BACK_A_REQUEUE}"),
+                    ".",
+                    unless_consumed(facts, &it.queue, &[REQUEUE_FOR_PLAIN_READERS, TAKE_BACK_A_REQUEUE]),
                 ],
             ),
         );
@@ -103,7 +126,7 @@ pub(super) fn conversation_blocked(facts: &Facts<'_>, found: &mut Sightings) {
         if total > 1 {
             found.add(
                 facts.queue(queue),
-                format!("{}; their most common last error: {}", describe_pause(total), it.reason),
+                format!("{}; their most common last error: {}", describe_pause(total), summary(&it.reason)),
                 "rows of ssbroker.attempts whose messages are still in the queue",
                 fix::command(
                     &format!("ssbroker dlq add {} --failing", typed(queue)),
@@ -124,7 +147,7 @@ pub(super) fn conversation_blocked(facts: &Facts<'_>, found: &mut Sightings) {
                 "message {sequence} of conversation {conversation} waits after {}, with {} behind it; its last error: {}",
                 counted(it.attempts, "counted attempt"),
                 counted(it.behind, "message"),
-                it.reason
+                summary(&it.reason)
             ),
             "a row of ssbroker.attempts whose message is still in the queue",
             fix::command(
@@ -153,7 +176,7 @@ pub(super) fn unsent(facts: &Facts<'_>, found: &mut Sightings) {
             evidence,
             fix::command(
                 "ssbroker unsent list",
-                "This shows why. Fix the cause, then use ssbroker unsent resend --all",
+                with_commands("This shows why. Fix the cause, then use `ssbroker unsent resend --all`"),
             ),
         );
     }

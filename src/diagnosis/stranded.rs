@@ -96,8 +96,8 @@ impl Remains<'_> {
             )
         } else if self.has_waiting() {
             after_note(
-                "Their services are gone too. This lets a consumer of the old queue handle them. To discard them instead, \
-                 delete the rows with this queue_name.",
+                "Their services are gone too. The following lets a consumer of the old queue handle them. To discard them \
+                 instead, delete the rows with this queue_name.",
                 &facts.sql(&format!(
                     "CREATE QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF);",
                     self.queue
@@ -158,7 +158,7 @@ impl Remains<'_> {
 
         after_note(
             format!(
-                "This moves them to {}, where their services are now. Run it as a member of db_owner.",
+                "The following moves them to {}, where their services are now. Run it as a member of db_owner.",
                 queues.join(" and ")
             ),
             &facts.sql(&format!("SET XACT_ABORT ON; BEGIN TRANSACTION; {} COMMIT;", statements.join(" "))),
@@ -195,8 +195,11 @@ impl Remains<'_> {
         let statements: Vec<String> =
             letters.into_iter().chain(of_jobs).map(|table| self.delete(table)).collect();
         after_note(
-            "This deletes them. If another queue has replaced this one, set their queue_name instead, and repeat the \
-             settings with `ssbroker jobs set QUEUE` and `ssbroker jobs pause QUEUE`.",
+            fix::with_commands(
+                "If another queue has replaced this one, set the queue_name of these rows to that queue, and repeat \
+                 the settings with `ssbroker jobs set QUEUE` and `ssbroker jobs pause QUEUE`. If you no longer need \
+                 the rows, run the following, which deletes them for good.",
+            ),
             &facts.sql(&statements.join(" ")),
         )
     }

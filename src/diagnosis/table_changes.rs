@@ -2,7 +2,7 @@
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
-use super::fix::{self, Fix};
+use super::fix::{self, Fix, code, prose};
 use crate::client::inspect::snapshot::WatchState;
 use crate::client::quote;
 use crate::printable::shell_command;
@@ -15,7 +15,7 @@ const RELOADS: &str = "The watch then announces a reload and sends all rows.";
 
 pub(super) fn subject(watch: &WatchState) -> Subject {
     let label = format!("watch {}", watch.name);
-    Subject { label, queues: watch.queue.into_iter().collect(), services: vec![watch.service()] }
+    Subject { label, queues: watch.queue.into_iter().collect(), ..Subject::service(&watch.service()) }
 }
 
 fn refresh(watch: &WatchState, note: &str) -> Fix {
@@ -34,14 +34,14 @@ pub(super) fn object_missing(facts: &Facts<'_>, found: &mut Sightings) {
 
     for queue in facts.seen.watch_queues.iter().filter(|queue| queue.watch.is_none()) {
         found.add(
-            Subject { label: format!("watch {}", queue.name), queues: vec![queue.id], services: Vec::new() },
+            Subject { label: format!("watch {}", queue.name), queues: vec![queue.id], ..Subject::default() },
             "its queue exists but its definition was deleted, as when a test suite empties all tables",
             "ssbroker_internal.watches has no row for it",
-            format!(
-                "Run the command that added the watch or its subscriber again, which keeps the queue. \
-                 `{}` removes it instead.",
-                shell_command("watch remove", &[&queue.name], "")
-            ),
+            prose![
+                "Run the command that added the watch or its subscriber again, which keeps the queue. ",
+                code(shell_command("watch remove", &[&queue.name], "")),
+                " removes it instead.",
+            ],
         );
     }
 
@@ -104,10 +104,11 @@ pub(super) fn without_queue(facts: &Facts<'_>, found: &mut Sightings) {
             "ssbroker_internal.watch_queues has no row for it",
             fix::command(
                 &shell_command("watch subscribe", &[&watch.name, "SUBSCRIBER"], "--yes"),
-                format!(
-                    "Or replace --no-queue with --with-queue in the command that `{}` prints.",
-                    shell_command("watch show", &[&watch.name], "")
-                ),
+                prose![
+                    "Or replace --no-queue with --with-queue in the command that ",
+                    code(shell_command("watch show", &[&watch.name], "")),
+                    " prints.",
+                ],
             ),
         );
     }
@@ -165,14 +166,15 @@ pub(super) fn partitioned(facts: &Facts<'_>, found: &mut Sightings) {
         let (seen, advice) = match watch.capture.as_str() {
             "trigger" => (
                 "a SWITCH or the TRUNCATE of a partition sends no events",
-                format!("Run `{}` after each.", shell_command("watch reload", &[&watch.name], "--yes")),
+                prose!["Run ", code(shell_command("watch reload", &[&watch.name], "--yes")), " after each."],
             ),
             _ => (
                 "change tracking makes SQL Server reject a SWITCH",
-                format!(
-                    "Disable change tracking on the table for the SWITCH, and then run `{}`.",
-                    shell_command("watch refresh", &[&watch.name], "--yes")
-                ),
+                prose![
+                    "Disable change tracking on the table for the SWITCH, and then run ",
+                    code(shell_command("watch refresh", &[&watch.name], "--yes")),
+                    ".",
+                ],
             ),
         };
         found.add(subject(watch), format!("its table is partitioned, and {seen}"), "sys.partitions", advice);

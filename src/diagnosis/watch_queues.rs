@@ -6,7 +6,7 @@
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
-use super::fix;
+use super::fix::{self, Prose, code, prose};
 use super::jobs::explains_backlog;
 use super::sessions::is_stalled;
 use crate::client::inspect::snapshot::WatchQueue;
@@ -25,7 +25,7 @@ fn unreported<'a>(facts: &Facts<'a>, found: &Sightings) -> Vec<&'a WatchQueue> {
 
 fn subject(queue: &WatchQueue) -> Subject {
     let label = format!("queue {WATCH_SCHEMA}.{}", queue.name);
-    Subject { label, queues: vec![queue.id], services: Vec::new() }
+    Subject { label, queues: vec![queue.id], ..Subject::default() }
 }
 
 fn full_name(queue: &WatchQueue) -> String {
@@ -57,32 +57,34 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-pub(super) fn unread_advice(queue: &WatchQueue) -> String {
+pub(super) fn unread_advice(queue: &WatchQueue) -> Prose {
     let watch = queue.watch.as_deref().unwrap_or(&queue.name);
     match &queue.subscriber {
-        Some(subscriber) => format!(
-            "Start the subscriber's consumer. If it has none, `{}` deletes its events.",
-            shell_command("watch unsubscribe", &[watch, subscriber], "--yes")
-        ),
-        None => format!(
-            "Start the watch's consumer. If only subscribers need the events, add --no-queue to the command that `{}` \
-             prints. That deletes this queue.",
-            shell_command("watch show", &[watch], "")
-        ),
+        Some(subscriber) => prose![
+            "Start the subscriber's consumer. If it has none, ",
+            code(shell_command("watch unsubscribe", &[watch, subscriber], "--yes")),
+            " deletes its events.",
+        ],
+        None => prose![
+            "Start the watch's consumer. If only subscribers need the events, add --no-queue to the command that ",
+            code(shell_command("watch show", &[watch], "")),
+            " prints. That deletes this queue.",
+        ],
     }
 }
 
 /// The advice that follows a command that lists the dead letters of the watch's queue with this quoted name.
-pub(super) fn requeue_advice(facts: &Facts<'_>, queue: &str) -> String {
+pub(super) fn requeue_advice(facts: &Facts<'_>, queue: &str) -> Prose {
     let known = facts.seen.watch_queues.iter().find(|it| full_name(it).eq_ignore_ascii_case(queue));
     let watch = known.and_then(|it| it.watch.as_deref()).unwrap_or("WATCH");
-    format!(
-        "This shows why each event failed. Fix the handler, then use `ssbroker dlq requeue --all --queue {}`, and with \
-         --cause cancelled for cancelled jobs. The events then arrive late, so a copy must compare their seq. If it does \
-         not, or if you delete them, also run `{}`.",
-        shell_word(queue),
-        shell_command("watch reload", &[watch], "")
-    )
+    prose![
+        "This shows why each event failed. Fix the handler, then use ",
+        code(format!("ssbroker dlq requeue --all --queue {}", shell_word(queue))),
+        ", and with --cause cancelled for cancelled jobs. The events then arrive late, so a copy must compare their \
+         seq. If it does not, or if you delete them, also run ",
+        code(shell_command("watch reload", &[watch], "")),
+        ".",
+    ]
 }
 
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::facts::{DBO, Facts, Pair};
 use super::finding::{Sightings, Subject};
-use super::fix::Fix;
+use super::fix::{Fix, Prose, code, prose, with_commands};
 use super::nearest::meant_service;
 use super::routing::RouteEnd;
 use super::{fix, outbox};
@@ -80,15 +80,17 @@ fn unreported<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = &'a Pair<'a>> {
 }
 
 /// The advice if no message could still be delivered. Creating the misspelt service would only hide the mistake.
-fn fix_sender(facts: &Facts<'_>, target: &str) -> String {
+fn fix_sender(facts: &Facts<'_>, target: &str) -> Prose {
     let guess = intended(facts, target).map(|(it, _)| format!(", probably to {}", fix::literal(&it.name)));
-    format!(
-        "Correct the target in the sender{}, and send the messages again. If the target is correct, run CREATE SERVICE \
-         {} ON QUEUE .. ({}), or create a route to the server that has the service.",
-        guess.unwrap_or_default(),
-        quote(target),
-        contracts(facts, target)
-    )
+    prose![
+        format!(
+            "Correct the target in the sender{}, and send the messages again.",
+            guess.unwrap_or_default()
+        ),
+        " If the target is correct, run ",
+        code(format!("CREATE SERVICE {} ON QUEUE <queue> ({});", quote(target), contracts(facts, target))),
+        " or create a route to the server that has the service.",
+    ]
 }
 
 /// Says how to deliver or discard these messages. `None` if a new service in this database would not get them.
@@ -105,26 +107,40 @@ pub(super) fn fix_waiting(facts: &Facts<'_>, held: &Held) -> Option<Fix> {
     } else {
         ""
     };
-    let rest = format!(
-        "{sharing} If the service is on another server, create a route instead (ssbroker setup print routes). To \
-         discard the messages, run `ssbroker end {} {} --cleanup --yes`, which deletes them.",
+    let discard = format!(
+        "ssbroker end {} {} --cleanup --yes",
         shell_option("service", &held.from_service),
         shell_option("to", target)
     );
+    let rest = prose![
+        sharing,
+        with_commands(
+            " If the service is on another server, create a route instead (`ssbroker setup print routes`)."
+        ),
+        " To discard the messages, run ",
+        code(discard),
+        ", which deletes them.",
+    ];
+
     let Some((service, queue)) = intended(facts, target) else {
-        return Some(format!(
+        let advice = prose![
             "Correct the target in the sender if it is wrong. To deliver the waiting messages, create the service on \
-             the queue that they were meant for: {}{rest}",
-            create(facts, target, DBO, "<queue>")
-        ).into());
+             the queue that they were meant for: ",
+            code(create(facts, target, DBO, "<queue>")),
+            rest,
+        ];
+        return Some(advice.into());
     };
 
     let note = format!(
         "Correct the target in the sender, probably to {}. Run the following only if the waiting messages were meant \
-         for that service: it delivers them to its queue. Keep the new service until they are handled.{rest}",
+         for that service: it delivers them to its queue. Keep the new service until they are handled.",
         fix::literal(&service.name)
     );
-    Some(fix::after_note(&note, &facts.sql(&create(facts, target, service.owner, &queue.quoted()))))
+    Some(fix::after_note(
+        prose![note, rest],
+        &facts.sql(&create(facts, target, service.owner, &queue.quoted())),
+    ))
 }
 
 /// The service that the senders probably meant, and its queue.

@@ -292,6 +292,44 @@ fn no_warning_or_finding_has_a_command_for_the_activator_as_text() {
     }
 }
 
+/// Only a part of a fix can be copied, and only one from `code` keeps a backtick in a name.
+#[test]
+fn every_command_in_a_fix_is_a_part_of_it() {
+    // The constants of the first two pass `with_commands` where they are used. The others mention a command in a text that
+    // is no fix.
+    const TABLES: [&str; 2] = ["src/diagnosis/held_reasons.rs", "src/diagnosis/recipes.rs"];
+    const NO_FIXES: [&str; 2] = ["src/diagnosis/hidden.rs", "src/diagnosis/rejections.rs"];
+    let folders = [
+        "src/diagnosis",
+        "src/activator/monitoring/status",
+        "src/activator/notifications/polling",
+        "src/cli/console/problems",
+    ];
+
+    let program = program();
+    let mut problems = Vec::new();
+    for file in folders.into_iter().flat_map(|folder| super::rust_files(&super::root().join(folder))) {
+        let path = super::relative(&file).replace('\\', "/");
+        if super::is_test(&path) || NO_FIXES.contains(&path.as_str()) {
+            continue;
+        }
+
+        let source = Source::new(&fs::read_to_string(&file).unwrap().replace('\r', ""));
+        for string in &source.strings {
+            let text = source.printed(string);
+            let is_marked = TABLES.contains(&path.as_str())
+                || source.code[..string.start].trim_end().ends_with("with_commands(");
+            let is_part = |command: &String| match is_marked && text.contains('`') {
+                true => text.contains(&format!("`{command}")) || text.contains(&format!("{command}`")),
+                false => text.starts_with("ssbroker ") && text.split(" | ").any(|whole| whole == command),
+            };
+            let in_prose = commands_in(&text, &program).into_iter().filter(|command| !is_part(command));
+            problems.extend(in_prose.map(|command| format!("{path}: {command}")));
+        }
+    }
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
+}
+
 #[test]
 fn wrong_commands_are_found_however_they_are_written() {
     let program = program();

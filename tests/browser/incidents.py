@@ -104,7 +104,7 @@ def a_paused_application_is_resumed(page: Page, stage: Stage) -> None:
     stage.sql(dialogs(25))
     page.goto(stage.start_console())
     finding = names_cause(page, "checkout is paused because")
-    expect(finding.get_by_role("button", name="Copy")).to_have_count(0)
+    expect(finding.locator("pre")).to_have_count(0)
     expect(page.get_by_role("row", name="dbo.Orders")).to_contain_text("Stuck")
     stage.status_for = lambda _body: 204
     solve(page, "checkout", finding.get_by_role("button", name="Resume"))
@@ -333,6 +333,64 @@ def a_stall_of_the_server_is_shown_and_the_page_is_live_soon_after(page: Page, s
     save_picture(page, "depth-after-stall")
 
 
+def a_stall_of_the_activator_and_a_lost_server_are_not_called_a_slow_server(page: Page, stage: Stage) -> None:
+    activator = stage.start_activator()
+    page.goto(stage.start_console())
+    notices = page.get_by_role("status")
+
+    activator.send_signal(signal.SIGSTOP)
+    try:
+        # The notice shows only in the last second of each poll, so a page that updates by itself could miss it.
+        def has_notice() -> bool:
+            page.reload()
+            return "This page shows" in notices.inner_text()
+
+        until("the page is late", has_notice)
+        assert "The activator is slow" in notices.inner_text()
+        save_picture(page, "stalled-activator")
+    finally:
+        activator.send_signal(signal.SIGCONT)
+
+    expect(headline(page)).to_have_text(GREEN)
+    expect(notices).to_be_empty()
+    stage.emulator.kill()
+    expect(notices).to_contain_text("This page shows")
+    assert "The server cannot be reached" in notices.inner_text()
+    save_picture(page, "lost-server")
+
+
+def an_action_during_a_stall_is_shown_at_once(page: Page, stage: Stage) -> None:
+    stage.sql("EXEC ssbroker.schedule N'web', N'orders', N'report', @cron = N'0 2 29 2 *';")
+    page.goto(stage.start_console().replace("/?", "/schedules?"))
+    # Playwright cannot look at a page while it waits for the next one, so the page reports the notice itself.
+    signs: list[str] = []
+    page.on("console", lambda line: signs.append(line.text))
+    page.evaluate("""() => {
+        const notice = document.getElementById("submitted");
+        new MutationObserver(() => notice.hidden || console.log("shown")).observe(notice, { attributes: true });
+    }""")
+
+    with stalled(stage.emulator):
+        page.get_by_role("button", name="Pause").click()
+        expect(page.get_by_role("status")).to_contain_text("Working")
+        save_picture(page, "action-during-stall")
+
+    assert "shown" in signs
+    expect(page.get_by_role("status")).to_contain_text("Paused the schedule")
+    expect(page.get_by_role("button", name="Resume")).to_be_visible()
+
+
+def a_command_within_a_sentence_is_copied_with_its_name(page: Page, stage: Stage) -> None:
+    stage.sql("CREATE QUEUE dbo.[a`  b] WITH STATUS = OFF;")
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    page.goto(stage.start_console())
+
+    step = names_cause(page, "the queue is disabled").get_by_role("listitem").filter(has_text="Find the message")
+    step.get_by_role("button", name="Copy").click()
+    assert page.evaluate("navigator.clipboard.readText()") == "ssbroker peek '[dbo].[a`  b]'"
+    save_picture(page, "copied-command")
+
+
 def a_stall_of_the_console_is_shown_and_leaves_a_gap(page: Page, stage: Stage) -> None:
     console = stage.start("console")
     page.goto(stage.first_line(console).split()[-1])
@@ -421,6 +479,9 @@ TESTS = (
     a_double_click_runs_a_schedule_once_and_the_search_is_kept,
     a_paused_application_has_one_number_of_waiting_messages,
     a_stall_of_the_server_is_shown_and_the_page_is_live_soon_after,
+    a_stall_of_the_activator_and_a_lost_server_are_not_called_a_slow_server,
+    an_action_during_a_stall_is_shown_at_once,
+    a_command_within_a_sentence_is_copied_with_its_name,
     a_stall_of_the_console_is_shown_and_leaves_a_gap,
     another_database_is_named_and_its_queue_is_enabled,
     a_backlog_without_a_consumer_is_named_and_is_seen_to_drain,

@@ -191,6 +191,7 @@ async fn without_their_service_jobs_are_kept_and_other_rows_can_be_deleted() {
     add_dead_letter(&shop).await;
     let found = problems(&shop).await;
     assert_eq!(ids(&found), ["dead-letters", "rows-stranded"]);
+    assert!(!found[0].cure.contains("dlq requeue"), "{found:#?}");
     street.paste(&found[1]).await;
     assert_eq!(problems(&shop).await, []);
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ssbroker::client::Broker;
+use ssbroker::client::{Broker, Table};
 use tokio::time::sleep;
 
 use super::shop::{ids, problems};
@@ -58,6 +58,48 @@ async fn a_message_to_a_wrong_service_has_one_finding_whose_fix_delivers_it() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_service_that_only_shares_a_prefix_or_a_suffix_is_not_guessed() {
+    let stage = with_mail().await;
+    for wrong in ["//mail/nowhere", "//sms/service", "//mail/service2"] {
+        send_to_absent(&stage, wrong).await;
+    }
+
+    let found = problems(&stage.broker).await;
+    assert_eq!(ids(&found), ["held-no-service"; 3], "{found:#?}");
+    for finding in found {
+        assert!(!finding.cure.contains("probably") && !finding.cure.contains("mail_queue"), "{finding:#?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_advice_for_plain_readers_ends_once_a_consumer_is_recorded() {
+    let stage = with_mail().await;
+    stage.broker.ensure_tables(&[Table::DeadLetters]).await.unwrap().into_result().unwrap();
+    stage
+        .sql(
+            "INSERT ssbroker.dead_letters (parked, queue_name, service_name, service_contract_name, message_type_name,
+                 conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason)
+             VALUES (SYSUTCDATETIME(), N'[dbo].[mail_queue]', N'//mail/service', N'DEFAULT', N'DEFAULT',
+                 NEWID(), NEWID(), 0, 3, N'attempts', N'no');",
+        )
+        .await;
+    let monitor = stage.login("watcher").await;
+    stage.sql("ALTER ROLE ssbroker_monitor ADD MEMBER watcher;").await;
+    let monitor = Broker::connect(&monitor).await.unwrap();
+
+    for is_recorded in [false, true] {
+        if is_recorded {
+            stage.record("dbo.mail_queue").await;
+        }
+        for broker in [&stage.broker, &monitor] {
+            let found = problems(broker).await;
+            assert_eq!(ids(&found), ["dead-letters"], "{found:#?}");
+            assert_eq!(found[0].cure.contains("--from"), !is_recorded, "{found:#?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_command_in_that_finding_discards_only_those_messages() {
     let stage = with_mail().await;
     send(&stage, "//mail/client", "//mail/service").await;
@@ -65,7 +107,7 @@ async fn the_command_in_that_finding_discards_only_those_messages() {
     let fix = problems(&stage.broker).await.remove(0).cure;
     assert!(fix.contains("CREATE SERVICE [xyzzy] ON QUEUE <queue> ([DEFAULT]);"), "{fix}");
 
-    let command = fix.split('`').nth(1).unwrap();
+    let command = fix.split('`').find(|part| part.starts_with("ssbroker end ")).unwrap();
     stage.succeed(&Vec::from_iter(command.split(' ').skip(1))).await;
     assert_eq!(stage.receive("dbo.mail_queue", 1).await, ["a job"]);
     wait_for_pump().await;

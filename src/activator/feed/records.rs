@@ -3,7 +3,7 @@
 
 use super::FeedResources;
 use crate::activator::monitoring::status::FeedProgress;
-use crate::activator::text::lines::readable;
+use crate::activator::text::lines::{readable, readable_reason};
 use crate::client::engine::{DeliveryRef, FailedAttempt, FailureKind, LikelyCause, Outcome};
 use crate::client::{Message, MessageKind};
 use std::sync::PoisonError;
@@ -74,7 +74,7 @@ impl FeedResources {
         if outcome.dead_letters > 0 {
             let reason =
                 failed.map_or("the handler ended a conversation with an error", |failed| failed.reason);
-            progress.dead_lettered(outcome.dead_letters, &readable(reason.as_bytes()));
+            progress.dead_lettered(outcome.dead_letters, &readable_reason(reason));
         }
     }
 }

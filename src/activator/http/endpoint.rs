@@ -4,7 +4,7 @@ use super::request::Outgoing;
 use super::response::{DECISION, Response, Verdict, declares_html, is_html_document, is_web_page};
 use crate::activator::config::{HttpSettings, write_duration};
 use crate::activator::http_client::{self, RotatingClient};
-use crate::activator::monitoring::status::CANNOT_CONNECT;
+use crate::activator::monitoring::status::unreachable_endpoint;
 use crate::activator::tasks::clock;
 use crate::activator::text::errors::chain;
 use http_body_util::BodyExt;
@@ -88,7 +88,8 @@ impl Endpoint {
             biased;
             sent = timeout_at(deadline.into(), client.request(request)) => sent,
             () = not_connected(connection, connect_timeout) => {
-                return (None, down(format!("{CANNOT_CONNECT}: no connection within {connect_timeout:?}")));
+                let cause = format!("no connection within {connect_timeout:?}");
+                return (None, down(unreachable_endpoint(&cause)));
             }
         };
 
@@ -97,7 +98,7 @@ impl Endpoint {
             Ok(Err(error)) => {
                 let cause = http_client::explain(error.source().unwrap_or(&error), "http.ca");
                 match error.is_connect() {
-                    true => down(format!("{CANNOT_CONNECT}: {cause}")),
+                    true => down(unreachable_endpoint(&cause)),
                     false => Verdict::NoResponse(format!("the endpoint sent no response: {cause}")),
                 }
             }

@@ -2,7 +2,7 @@
 
 use super::media_type::MediaType;
 use crate::activator::config::{HttpSettings, parse_duration};
-use crate::activator::monitoring::status::ENDPOINT_ANSWERED;
+use crate::activator::monitoring::status::endpoint_answered;
 use crate::activator::text::lines::readable;
 use crate::client::{Body, Charset, SentAs, retry_after, split_stack_trace};
 use hyper::header::{CONTENT_TYPE, LOCATION};
@@ -122,7 +122,7 @@ impl Verdict {
         now: SystemTime,
     ) -> Self {
         let name = status.canonical_reason().map(|name| format!(" {name}")).unwrap_or_default();
-        let mut reason = format!("{ENDPOINT_ANSWERED} {}{name}", status.as_u16());
+        let mut reason = endpoint_answered(status.as_u16()) + &name;
         let decision = Decision::of(headers);
         reason += decision.map_or("", Decision::describe);
 
@@ -226,10 +226,11 @@ fn redirect_target(location: &[u8], settings: &HttpSettings) -> String {
     excerpt(&location, settings, "(path of http.url)")
 }
 
-/// The start of a text on one line, [without secrets](without_secrets).
+/// The start of a text, [without secrets](without_secrets).
 fn excerpt(text: &str, settings: &HttpSettings, for_path: &str) -> String {
     let start: String = without_secrets(text, settings, for_path).chars().take(QUOTED).collect();
-    readable(start.as_bytes())
+    let lines: Vec<String> = start.lines().map(|line| readable(line.as_bytes())).collect();
+    lines.join("\n")
 }
 
 /// Responses often repeat the request, so its URL and headers are hidden. `for_path` replaces the whole path of the URL.

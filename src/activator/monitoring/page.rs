@@ -79,7 +79,7 @@ fn warning(subject: &str, warning: &Warning) -> Markup {
     html! {
         article.finding.warning id=(warning.id) {
             header { h3 { (subject) ": " (warning.text) } span { "since " (moment(&warning.since)) } }
-            (fix_markup::parts(&warning.fix(), fix_markup::preformatted))
+            (fix_markup::parts(&warning.fix(), fix_markup::WITHOUT_BUTTONS))
         }
     }
 }

@@ -10,8 +10,9 @@ use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::admin::activator_checks::Ownership;
 use crate::client::inspect::snapshot::read::look_at;
-use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, QueueName, WATCH_SCHEMA, quoted_text};
-use crate::diagnosis::fix::{self, Fix, Purpose};
+use crate::client::{self, Broker, BrokerOptions, QueueName, WATCH_SCHEMA, quoted_text};
+use crate::diagnosis::fix::{self, Fix, Purpose, code, prose};
+use crate::diagnosis::recipes::create_tables;
 use crate::diagnosis::{Focus, judge};
 
 /// An object in the schema `ssbroker`, and the permissions that its user needs.
@@ -269,10 +270,12 @@ fn no_procedures(app: &Application, user: &str) -> NewWarning {
              without it a conversation that has failed stays open",
             app.on.database
         ),
-        cure: Fix::from(format!(
-            "create it with {CREATE_TABLES}, then ALTER ROLE ssbroker_consumer ADD MEMBER {};",
-            bracketed(user)
-        ))
+        cure: Fix::from(prose![
+            "create it with ",
+            create_tables(),
+            ", then ",
+            code(format!("ALTER ROLE ssbroker_consumer ADD MEMBER {};", bracketed(user))),
+        ])
         .with_purpose(Purpose::Grant),
     }
 }

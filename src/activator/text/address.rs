@@ -22,12 +22,6 @@ impl Address {
 
     /// The fix with commands that reach this activator.
     pub(crate) fn complete(&self, mut fix: Fix) -> Fix {
-        // An asterisk beside a slash would end the comment of a T-SQL batch, or begin a nested one.
-        let mut paths = self.config_file.iter().chain([&self.state_dir]);
-        if fix.begins_with_comment() && paths.any(|path| path.to_string_lossy().contains('*')) {
-            return fix;
-        }
-
         for command in fix.activator_commands() {
             self.add_option(command);
         }
@@ -63,14 +57,18 @@ mod tests {
     use super::*;
     use crate::diagnosis::fix::{self, commands, prose};
 
+    #[cfg(unix)]
     #[test]
     fn a_path_cannot_leave_the_comment_of_a_batch() {
         let note = prose!["Run ", commands::pause("a"), "."];
         let batch = fix::after_note(note, &fix::sql("ALTER QUEUE q WITH STATUS = ON;"));
         let completed = |state_dir: &str| Address::new(Path::new(state_dir), None).complete(batch.clone());
-        assert_eq!(completed("a*/b"), batch);
-        assert_eq!(completed("a/*b"), batch);
-        assert!(completed("a/b").to_string().contains(" --state "));
+        for state_dir in ["a*/b", "a/*b"] {
+            let text = completed(state_dir).to_string();
+            let (note, statement) = text.split_once('\n').unwrap();
+            assert!(note.starts_with("-- Run ") && note.contains(" --state "), "{text}");
+            assert_eq!(statement, "ALTER QUEUE q WITH STATUS = ON;");
+        }
     }
 
     #[test]

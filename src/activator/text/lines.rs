@@ -158,6 +158,12 @@ pub(crate) fn readable(line: &[u8]) -> String {
     readable
 }
 
+/// A handler's error as a part of a sentence: like [`readable`], with spaces between its lines.
+pub(crate) fn readable_reason(reason: &str) -> String {
+    let lines: Vec<&str> = reason.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    readable(lines.join(" ").as_bytes())
+}
+
 #[cfg(test)]
 mod tests {
     use super::{LONGEST, Lines, MOST_BYTES, MOST_LINES, Piece, WINDOW};

@@ -8,6 +8,7 @@ use axum::extract::FromRequestParts;
 use axum::http::Uri;
 use axum::http::request::Parts;
 use axum::response::Response;
+use tokio::time::Instant;
 
 use super::observation::Observation;
 use super::poll::{Poll, Polled};
@@ -19,6 +20,8 @@ use crate::client::Broker;
 
 /// The time limit for the reads of one part of a page.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
+/// The limit for all reads of a page that shows a running action, so that a stalled server does not hide that action.
+const READ_TIMEOUT_DURING_ACTION: Duration = Duration::from_secs(2);
 /// The header that the page's script sends when it refreshes the live parts.
 const REFRESH_HEADER: &str = "x-console-refresh";
 /// The parameter that names a database other than that of the connection. It is in every address and not in a
@@ -108,6 +111,7 @@ pub(super) struct Visit {
     pub(super) progress: Option<Progress>,
     pub(super) path: String,
     is_refresh: bool,
+    began: Instant,
     /// When the first part was read that does not update by itself.
     read_at: OnceLock<SystemTime>,
 }
@@ -130,6 +134,7 @@ impl FromRequestParts<Arc<Console>> for Visit {
             progress,
             path: parts.uri.path().to_owned(),
             is_refresh: parts.headers.contains_key(REFRESH_HEADER),
+            began: Instant::now(),
             read_at: OnceLock::new(),
         };
         match problem {
@@ -205,8 +210,16 @@ impl Visit {
         if self.polled.failure.as_ref().is_some_and(|failure| failure.is_unreachable) {
             return Err("The server cannot be reached. Reload this page when it is back.".to_owned());
         }
-        match tokio::time::timeout(READ_TIMEOUT, read).await {
+
+        // The script reloads the page when the action has ended.
+        let is_acting = matches!(self.progress, Some(Progress::Running { .. }));
+        let deadline =
+            if is_acting { self.began + READ_TIMEOUT_DURING_ACTION } else { Instant::now() + READ_TIMEOUT };
+        match tokio::time::timeout_at(deadline, read).await {
             Ok(outcome) => outcome.map_err(|error| terminal::chain(&CliError::from(error))),
+            Err(_elapsed) if is_acting => {
+                Err("This part is read again when the action has ended.".to_owned())
+            }
             Err(_elapsed) => {
                 Err(format!("The server did not answer within {} seconds.", READ_TIMEOUT.as_secs()))
             }

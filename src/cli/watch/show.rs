@@ -30,7 +30,10 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     if arguments.json {
         terminal::say(to_json(&read(&broker, &arguments.name).await?));
     } else {
-        terminal::say(table(&definition_lines(&broker, &arguments.name).await?).trim_end());
+        let DefinitionLines { settings, command } = definition_lines(&broker, &arguments.name).await?;
+        let lines = settings.into_iter().chain([("command", command)]);
+        let rows: Vec<[String; 2]> = lines.map(|(label, value)| [label.to_owned(), value]).collect();
+        terminal::say(table(&rows).trim_end());
     }
     Ok(ExitStatus::Done)
 }
@@ -59,11 +62,18 @@ fn to_json(stored: &Stored) -> serde_json::Value {
     })
 }
 
-/// The definition of a watch, as labels and values.
+/// The definition of a watch, as it is shown.
+pub(in crate::cli) struct DefinitionLines {
+    /// Labels and values.
+    pub(in crate::cli) settings: Vec<(&'static str, String)>,
+    /// The command that adds such a watch.
+    pub(in crate::cli) command: String,
+}
+
 pub(in crate::cli) async fn definition_lines(
     broker: &Broker,
     name: &str,
-) -> Result<Vec<[String; 2]>, CliError> {
+) -> Result<DefinitionLines, CliError> {
     let stored = read(broker, name).await?;
     let watch = &stored.watch;
     let all = if watch.columns.is_none() { " (all)" } else { "" };
@@ -87,9 +97,8 @@ pub(in crate::cli) async fn definition_lines(
         subscribers
             .map(|it| ("subscriber", format!("{} ({})", it.name, typed(WATCH_SCHEMA, &it.queue_name)))),
     );
-    lines.push(("command", command(watch)));
 
-    Ok(lines.into_iter().map(|(label, value)| [label.to_owned(), value]).collect())
+    Ok(DefinitionLines { settings: lines, command: command(watch) })
 }
 
 /// The command that would create the watch.

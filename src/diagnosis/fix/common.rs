@@ -1,6 +1,6 @@
 //! The fixes that several checks suggest.
 
-use super::{Fix, after_note, sql, with_note};
+use super::{Fix, Prose, after_note, prose, sql, with_commands, with_note};
 use crate::client::inspect::snapshot::Database;
 use crate::client::{quote, quoted_text, quoted_varchar};
 use crate::diagnosis::facts::Facts;
@@ -59,21 +59,25 @@ pub(in crate::diagnosis) fn usable_master_key(facts: &Facts<'_>, database: &str)
     );
 
     let (statements, note) = match facts.has_master_key(database) {
-        Some(true) => (open, "Replace <password> with the master key's password."),
+        Some(true) => (open, "Replace <password> with the master key's password.".into()),
         Some(false) if facts.has_remote_route() || !facts.seen.bindings.is_empty() => (
             CREATE.to_owned(),
-            "Replace <password> with a new password. The script of ssbroker setup print dialog-security also creates the key.",
+            with_commands(
+                "Replace <password> with a new password. The script of `ssbroker setup print dialog-security` also \
+                 creates the key.",
+            ),
         ),
         Some(false) => (
             CREATE.to_owned(),
-            "Replace <password> with a new password. Dialogs that begin WITH ENCRYPTION = OFF need no key.",
+            "Replace <password> with a new password. Dialogs that begin WITH ENCRYPTION = OFF need no key."
+                .into(),
         ),
         None => (
             format!(
                 "IF NOT EXISTS (SELECT 1 FROM sys.symmetric_keys WHERE name = N'##MS_DatabaseMasterKey##') {CREATE} \
                  ELSE BEGIN {open} END;"
             ),
-            "Replace <password> with the master key's password, or with a new one if there is no key.",
+            "Replace <password> with the master key's password, or with a new one if there is no key.".into(),
         ),
     };
     with_note(&in_database(database, &statements), note)
@@ -81,12 +85,13 @@ pub(in crate::diagnosis) fn usable_master_key(facts: &Facts<'_>, database: &str)
 
 /// Makes this database TRUSTWORTHY, so that its dialogs can reach other databases of the server. `safer` names the
 /// alternative.
-pub(in crate::diagnosis) fn trust(facts: &Facts<'_>, safer: &str) -> Fix {
+pub(in crate::diagnosis) fn trust(facts: &Facts<'_>, safer: impl Into<Prose>) -> Fix {
     after_note(
-        format!(
-            "Safer: {safer}. TRUSTWORTHY lets the db_owner members of this database act as its owner on the whole \
-             server."
-        ),
+        prose![
+            "Safer: ",
+            safer,
+            ". TRUSTWORTHY lets the db_owner members of this database act as its owner on the whole server.",
+        ],
         &sql(format!("ALTER DATABASE {} SET TRUSTWORTHY ON;", quote(&facts.here.name))),
     )
 }

@@ -18,7 +18,7 @@ pub(crate) use commands::ActivatorCommand;
 pub(super) use common::{
     enable_broker, in_database, literal, local_route, new_owner, reroute, trust, usable_master_key,
 };
-pub(crate) use prose::{Prose, Span, Steps, prose};
+pub(crate) use prose::{Prose, Span, Steps, code, prose, with_commands};
 
 /// A suggested fix. A text converts into one that is only prose.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,11 +125,6 @@ impl Fix {
         })
     }
 
-    /// Whether its text begins with a `/* .. */` comment.
-    pub(crate) fn begins_with_comment(&self) -> bool {
-        self.has_code() && !self.parts[0].is_code()
-    }
-
     /// The commands for an activator in all its parts.
     pub(crate) fn activator_commands(&mut self) -> Vec<&mut ActivatorCommand> {
         let mut commands = Vec::new();
@@ -190,10 +185,11 @@ impl fmt::Display for Fix {
                 continue;
             }
 
-            // A name in a note must not be able to end its comment.
+            // A name in a note must stay as it is, and must not be able to end its comment.
             let note = one_line(&text);
             match last_code {
-                None => write!(f, "/* {} */ ", note.replace("*/", "* /").replace("/*", "/ *"))?,
+                None if note.contains("*/") || note.contains("/*") => writeln!(f, "-- {note}")?,
+                None => write!(f, "/* {note} */ ")?,
                 Some(Part::Sql(_)) => write!(f, " -- {note}")?,
                 Some(_) => write!(f, "  # {note}")?,
             }
@@ -256,8 +252,8 @@ mod tests {
     }
 
     #[test]
-    fn a_name_in_a_note_cannot_leave_its_comment() {
-        assert_eq!(after_note("a */ b /* c /*/", &sql("X;")).to_string(), "/* a * / b / * c / * / */ X;");
+    fn a_name_in_a_note_is_intact_and_cannot_leave_its_comment() {
+        assert_eq!(after_note("a */ b /* c /*/", &sql("X;")).to_string(), "-- a */ b /* c /*/\nX;");
         assert_eq!(with_note(&sql("X;"), "a\r\nDROP").to_string(), "X; -- a  DROP");
         assert_eq!(command("x", "a\nrm").to_string(), "x  # a rm");
     }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ActivatorCommand;
 
-/// Joins texts and commands for an activator into [`Prose`].
+/// Joins texts and commands into [`Prose`].
 macro_rules! prose {
     ($($piece:expr),+ $(,)?) => {
         $crate::diagnosis::fix::Prose::default()$(.and($piece))+
@@ -21,8 +21,10 @@ pub(crate) struct Prose(Vec<Span>);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Span {
-    /// As in Markdown, backticks mark what is set as code.
+    /// As in Markdown, backticks mark the name of a setting or a function. It holds no command.
     Words(String),
+    /// A shell command or a statement, which is shown as it is and can be copied.
+    Code(String),
     Command(ActivatorCommand),
 }
 
@@ -34,6 +36,21 @@ pub(crate) struct Steps {
     pub(crate) items: Vec<Prose>,
     /// Follows the last step.
     pub(crate) remark: String,
+}
+
+/// A shell command or a statement within a sentence. Its names must be quoted.
+pub(crate) fn code(text: impl Into<String>) -> Prose {
+    Prose(vec![Span::Code(text.into())])
+}
+
+/// A fixed text, in which each pair of backticks holds a command. A command with a name in it needs [`code`], because
+/// the name may contain a backtick.
+pub(crate) fn with_commands(text: &'static str) -> Prose {
+    let span = |(index, piece): (usize, &str)| match index % 2 {
+        0 => Span::Words(piece.to_owned()),
+        _ => Span::Code(piece.to_owned()),
+    };
+    Prose(text.split('`').enumerate().map(span).collect())
 }
 
 impl Prose {
@@ -50,7 +67,7 @@ impl Prose {
     pub(crate) fn activator_commands(&mut self) -> impl Iterator<Item = &mut ActivatorCommand> {
         self.0.iter_mut().filter_map(|span| match span {
             Span::Command(command) => Some(command),
-            Span::Words(_) => None,
+            Span::Words(_) | Span::Code(_) => None,
         })
     }
 
@@ -71,6 +88,7 @@ impl fmt::Display for Prose {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|span| match span {
             Span::Words(words) => f.write_str(words),
+            Span::Code(code) => write!(f, "`{code}`"),
             Span::Command(command) => write!(f, "`{}`", command.line()),
         })
     }

@@ -178,3 +178,29 @@ async fn the_poison_recipe_is_a_list_with_the_name_of_the_application() {
         .shows("/", &["<li>Pause every activator with <code>ssbroker activator pause Orders --state"])
         .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_disabled_queue_has_one_card_although_the_activator_has_an_older_count() {
+    let (server, state) = (AtServer::start(OBJECTS).await, tempfile::tempdir().unwrap());
+    let send = "DECLARE @dialog uniqueidentifier;
+        BEGIN DIALOG @dialog FROM SERVICE [//notify] TO SERVICE 'orders' WITH ENCRYPTION = OFF;
+        SEND ON CONVERSATION @dialog;";
+    server.batch("CREATE SERVICE orders ON QUEUE dbo.Orders ([DEFAULT]); ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
+    server.batch(send).await;
+
+    let file = configure(&server, state.path(), &shell("Orders", "exit 0", ""));
+    let (daemon, _reload) = Daemon::of_file(&file);
+    until(state.path(), "Orders", |app| {
+        app.warnings.iter().any(|it| it.id == "held-queue-off").then_some(())
+    })
+    .await;
+    server.batch(send).await;
+
+    let console = Console::run(server.command(&["console", "--config", file.to_str().unwrap()]), "").await;
+    for path in ["/findings", "/applications", APPLICATION] {
+        let page = console.shows(path, &["queue-off", "holds 2 messages"]).await;
+        assert_eq!(page.matches("the transmission queue holds").count(), 1, "{page}");
+        assert_eq!(page.matches("Enable the queue<").count(), 1, "{page}");
+    }
+    daemon.stop().await;
+}

@@ -2,6 +2,7 @@
 
 #[cfg(unix)]
 mod activator;
+mod advice;
 mod bulk;
 mod headline;
 mod health;

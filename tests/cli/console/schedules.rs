@@ -71,3 +71,31 @@ async fn a_schedule_links_to_the_job_that_is_in_its_way() {
     };
     server.owner.worker("dbo.OrderQueue", fail).jobs(1).run_until(checks).await.unwrap();
 }
+
+#[tokio::test]
+async fn a_paused_one_time_schedule_shows_its_time_and_says_when_resuming_sends_it() {
+    let server = tables_on_any_server().await;
+    server.owner.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
+    let orders = server.owner.sender("//shop/web", "//shop/orders").contract("//shop/order");
+    let reminder = orders.schedule("a`b").after(std::time::Duration::from_secs(3_600));
+    reminder.save(&mut &server.owner, "//shop/new", "go").await.unwrap();
+
+    let console = Console::start(&server).await;
+    let target = field(&console.shows("/schedules", &["1 of 1"]).await, "target").replace("&amp;", "&");
+    let form = |action| [("target", &*target), ("action", action)];
+    console.submit(CHANGE, &form("pause"), "Paused the schedule &quot;a`b&quot;").await;
+    console.submit(CHANGE, &form("resume"), "of //shop/web.<small>").await;
+
+    console.submit(CHANGE, &form("pause"), ">Resume<").await;
+    server
+        .batch("UPDATE ssbroker_internal.schedules SET due = '2020-02-03', attempt_at = '2020-02-03';")
+        .await;
+    console
+        .shows("/schedules", &["Paused", "2020-02-03 00:00:00", "it is sent as soon as you resume it"])
+        .await;
+    let listed = server.run(&["schedule", "list"]).await;
+    assert!(listed.out.contains("paused, due 2020-02-03"), "{listed:?}");
+
+    console.submit(CHANGE, &form("resume"), "Its time has passed, so it is sent now.").await;
+    console.shows(super::ORDER_QUEUE, &[">go<"]).await;
+}

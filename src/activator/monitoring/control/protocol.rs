@@ -91,8 +91,9 @@ pub(super) struct Reply {
     /// For the last known status, the details of its applications, in their order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) details: Vec<AppDetails>,
-    /// For a status, the parts of the fix of each warning, in their order.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    /// For a status, the parts of the fix of each warning, in their order. The name on the wire changes with each new
+    /// kind of part, so that a client which cannot read them ignores them and shows the text.
+    #[serde(default, rename = "fixes_2", skip_serializing_if = "Vec::is_empty")]
     pub(super) fixes: Vec<Fix>,
 }
 

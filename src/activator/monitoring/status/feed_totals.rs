@@ -3,19 +3,21 @@
 //! The feeds write through their [`FeedProgress`](super::FeedProgress); status and metrics read. The totals outlive
 //! handler processes and reloads of the configuration.
 
+use super::endpoint_reasons::is_unreachable;
 use super::failure_run::FailureRun;
-use super::quotes::{Audience, CANNOT_CONNECT};
+use super::quotes::Audience;
 use super::view::BlockingMessage;
 use super::warning_table::WarningId;
 use super::warnings::NewWarning;
 use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
 use crate::activator::tasks::clock;
-use crate::activator::text::lines::readable;
+use crate::activator::text::lines::readable_reason;
 use crate::activator::text::moments::rfc3339;
-use crate::client::engine::{Blocker, Engine, describe_pause, ways_out};
-use crate::client::{CREATE_TABLES, MessageKey, QueueName, counted};
-use crate::diagnosis::fix::{Fix, Purpose, commands, prose};
+use crate::client::engine::{Blocker, Engine, WITHOUT_ORDER, describe_pause};
+use crate::client::{MessageKey, QueueName, counted};
+use crate::diagnosis::fix::{Fix, Purpose, code, commands, prose};
+use crate::diagnosis::recipes::create_tables;
 use crate::printable::shell_word;
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::BTreeMap;
@@ -128,7 +130,8 @@ impl FeedTotals {
     }
 
     pub(super) fn add_failure(&mut self, message: MessageKey, reason: &str, now: Instant) {
-        self.failures = Some(FailureRun::extended(self.failures.take(), message, printable(reason), now));
+        self.failures =
+            Some(FailureRun::extended(self.failures.take(), message, readable_reason(reason), now));
     }
 
     pub(super) fn add_request(&mut self, status: Option<u16>) {
@@ -154,7 +157,7 @@ impl FeedTotals {
             conversation: conversation.to_string(),
             sequence,
             attempts,
-            error: printable(&audience.reason(&reason, is_http)),
+            error: readable_reason(&audience.reason(&reason, is_http)),
         };
         self.engines()
             .flat_map(|engine| engine.blockers(MAX_BLOCKING))
@@ -175,14 +178,14 @@ impl FeedTotals {
     pub(super) fn add_dead_letters(&mut self, count: u64, reason: &str, now: Instant) {
         if count > 0 {
             self.dead_lettered += count;
-            self.last_dead_letter = Some((now, printable(reason)));
+            self.last_dead_letter = Some((now, readable_reason(reason)));
         }
     }
 
     pub(super) fn set_paused(&mut self, launch: LaunchId, reason: Option<&str>) {
         self.ended_paused = None;
         match reason {
-            Some(reason) => self.paused.insert(launch, printable(reason)),
+            Some(reason) => self.paused.insert(launch, readable_reason(reason)),
             None => self.paused.remove(&launch),
         };
     }
@@ -217,10 +220,12 @@ impl FeedTotals {
                  {reason}",
                 self.dead_lettered
             ),
-            cure: format!(
-                "see the log; to keep and requeue such messages, create the dead-letter table with {CREATE_TABLES} \
-                 or sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer"
-            ).into(),
+            cure: prose![
+                "see the log; to keep and requeue such messages, create the dead-letter table with ",
+                create_tables(),
+                " or sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer",
+            ]
+            .into(),
         })
     }
 
@@ -230,7 +235,7 @@ impl FeedTotals {
         let on = &application.on;
         let is_http = application.kind.http().is_some();
         let blocked: usize = self.engines().map(|engine| engine.blocked_conversations()).sum();
-        let is_down = is_http && reason.starts_with(CANNOT_CONNECT);
+        let is_down = is_http && is_unreachable(reason);
 
         if application.kind.runs_jobs() {
             let state = if is_down {
@@ -265,11 +270,14 @@ impl FeedTotals {
         NewWarning {
             id: WarningId::ConsumerPaused,
             text: format!("{state}; {}; the last error: {reason}", describe_pause(blocked)),
-            cure: Fix::from(format!(
-                "check the {handler} and the systems it depends on; the activator probes and resumes when a message \
-                 succeeds; {}",
-                ways_out(&queue)
-            )).with_purpose(Purpose::FreeQueue),
+            cure: Fix::from(prose![
+                format!("check the {handler} and the systems it depends on; "),
+                "the activator probes and resumes when a message succeeds; if the messages are bad, ",
+                code(format!("ssbroker dlq add {queue} --failing --yes")),
+                " moves them to the dead letters; ",
+                WITHOUT_ORDER,
+            ])
+            .with_purpose(Purpose::FreeQueue),
         }
     }
 
@@ -331,7 +339,9 @@ impl FeedTotals {
 
         // The engine of an endpoint runs all the time, whereas that of a feed can be left without a handler.
         let outage = match is_http {
-            true => self.engines().find_map(|engine| engine.pause_reason()).map(|reason| printable(&reason)),
+            true => {
+                self.engines().find_map(|engine| engine.pause_reason()).map(|reason| readable_reason(&reason))
+            }
             false => self.paused.values().next().or(self.ended_paused.as_ref()).cloned(),
         };
         let outage = outage.as_ref().map(shown);
@@ -360,15 +370,18 @@ impl FeedTotals {
                 .into(),
         });
 
-        let kept = self.engines().find_map(|engine| engine.kept_error()).map(|it| printable(&it.to_string()));
+        let kept =
+            self.engines().find_map(|engine| engine.kept_error()).map(|it| readable_reason(&it.to_string()));
         let blocked = kept.as_ref().map(shown).map(|reason| NewWarning {
             id: WarningId::ConsumerBlocked,
             text: format!("{app} cannot dead-letter a message, so its conversation waits: {reason}"),
-            cure: format!(
-                "create the dead-letter table in the queue's database with {CREATE_TABLES} or \
-                 sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer; the message \
-                 stays in the queue until then"
-            ).into(),
+            cure: prose![
+                "create the dead-letter table in the queue's database with ",
+                create_tables(),
+                " or sql/05-dead-letters.sql, and add the activator's user to the role ssbroker_consumer; the message \
+                 stays in the queue until then",
+            ]
+            .into(),
         });
 
         let stalled = held.or(paused).or_else(|| self.failure_warning(application, audience));
@@ -376,9 +389,4 @@ impl FeedTotals {
         let repeated = self.lost_transaction_warning(app);
         [stalled, blocked, gone, repeated, unreadable, denied_end].into_iter().flatten().collect()
     }
-}
-
-/// A reason can contain a handler's own words, which must not control a terminal.
-fn printable(reason: &str) -> String {
-    readable(reason.as_bytes())
 }

@@ -5,6 +5,7 @@
 //! [`view`] defines the format that scripts rely on.
 
 pub(crate) mod board;
+mod endpoint_reasons;
 mod exits;
 mod failure_run;
 mod feed_totals;
@@ -16,8 +17,8 @@ mod warning_table;
 pub(crate) mod warnings;
 
 pub(crate) use board::{Activity, Attempt, Board, Handlers, Silence, Work};
+pub(crate) use endpoint_reasons::{endpoint_answered, unreachable_endpoint};
 pub(crate) use progress::FeedProgress;
-pub(crate) use quotes::{CANNOT_CONNECT, ENDPOINT_ANSWERED};
 pub(crate) use refresh::{FullPollRequest, FullPolls};
 pub use view::{
     AppStatus, BlockingMessage, ChildStatus, LastExit, ListenerState, ListenerStatus, PairRole, PairStatus,

@@ -3,16 +3,12 @@
 //! A rejection, a handler's output, the error of a statement and even the name of a schedule can repeat a message. So
 //! these pages show the text of a warning only if the table marks it as public, and replace every other one by a fixed text.
 
+use super::endpoint_reasons::{CANNOT_CONNECT, is_unreachable, status_of_response};
 use super::view::Warning;
 use super::warning_table::{Property, WarningId};
 use crate::activator::text::address::Address;
 use crate::diagnosis::CHECKS;
 use crate::diagnosis::fix::{Fix, Prose, commands, prose};
-
-/// Begins the description of a response, and is followed by its status.
-pub(crate) const ENDPOINT_ANSWERED: &str = "the endpoint answered";
-/// Begins the reason for a request that found no endpoint.
-pub(crate) const CANNOT_CONNECT: &str = "cannot connect to the endpoint";
 
 /// Who reads a warning.
 #[derive(Debug, Clone, Copy)]
@@ -29,7 +25,7 @@ impl Audience<'_> {
     pub(super) fn reason(self, reason: &str, is_http: bool) -> String {
         match self {
             Self::Operator => reason.to_owned(),
-            Self::Public(_) if is_http && reason.starts_with(CANNOT_CONNECT) => CANNOT_CONNECT.to_owned(),
+            Self::Public(_) if is_http && is_unreachable(reason) => CANNOT_CONNECT.to_owned(),
             Self::Public(address) => match status_of_response(reason).filter(|_| is_http) {
                 Some(status) => status.to_owned(),
                 None => format!("`{}` shows the reason", address.line(commands::status())),
@@ -57,12 +53,4 @@ pub(super) fn public_substitute(id: &str) -> Option<Prose> {
     let summary = CHECKS.iter().find(|check| check.id == id).map(|check| check.summary);
     let summary = summary.unwrap_or("A warning is active");
     Some(prose![format!("{summary} ({id}); "), commands::status(), " shows the details and the fix"])
-}
-
-/// Finds a phrase such as "the endpoint answered 404".
-fn status_of_response(reason: &str) -> Option<&str> {
-    let start = reason.find(ENDPOINT_ANSWERED)?;
-    let phrase = reason.get(start..start + ENDPOINT_ANSWERED.len() + " 404".len())?;
-    let status = phrase.strip_prefix(ENDPOINT_ANSWERED)?.strip_prefix(' ')?;
-    status.bytes().all(|digit| digit.is_ascii_digit()).then_some(phrase)
 }

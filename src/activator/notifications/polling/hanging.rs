@@ -11,7 +11,7 @@ use crate::activator::config::{Hang, QueueAddress, write_duration};
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{Silence, WarningId, Work};
 use crate::client::{MonitorState, QueueState};
-use crate::diagnosis::fix::{commands, prose};
+use crate::diagnosis::fix::{Prose, code, commands, prose, with_commands};
 use std::time::{Duration, Instant};
 
 /// Ages are in whole seconds, so the same message may seem this much younger at another poll.
@@ -141,11 +141,14 @@ pub(super) fn found(
             "; a `timeout` does this automatically"
         ]
         .into(),
-        false if pids.len() > 1 => format!("{}; {LIMIT_HANDLERS}", stop_the_holder(on, first)).into(),
-        false => format!(
-            "find out what it is waiting for, then stop it (`kill {first}`) so that a new one starts; \
-             {LIMIT_HANDLERS}, and `hang = {{ end = true }}` stops any program automatically"
-        )
+        false if pids.len() > 1 => prose![stop_the_holder(on, first), "; ", LIMIT_HANDLERS].into(),
+        false => prose![
+            "find out what it is waiting for, then stop it (",
+            code(format!("kill {first}")),
+            ") so that a new one starts; ",
+            LIMIT_HANDLERS,
+            ", and `hang = { end = true }` stops any program automatically",
+        ]
         .into(),
     };
 
@@ -169,9 +172,9 @@ pub(super) fn found_beside_readers(
     let pids: Vec<String> = silent.iter().map(|(process, _)| process.pid.to_string()).collect();
     let first = pids.first()?;
     let subject = if pids.len() == 1 { "process" } else { "one of the processes" };
-    let mut cure = format!("{}; {LIMIT_HANDLERS}", stop_the_holder(on, first));
+    let mut cure = prose![stop_the_holder(on, first), "; ", LIMIT_HANDLERS];
     if settings.end {
-        cure.push_str("; `hang.end` stops nothing while a reader waits, because it could stop that reader");
+        cure = cure.and("; `hang.end` stops nothing while a reader waits, because it could stop that reader");
     }
 
     Some(NewWarning {
@@ -187,12 +190,13 @@ pub(super) fn found_beside_readers(
 }
 
 /// The advice if it is open which process holds the messages. `pid` is that of the oldest one.
-fn stop_the_holder(on: &QueueAddress, pid: &str) -> String {
-    format!(
-        "find the session that holds the messages with `ssbroker doctor` in database {}, and KILL it; also stop \
-         the process that hangs, as in `kill {pid}`",
-        on.database
-    )
+fn stop_the_holder(on: &QueueAddress, pid: &str) -> Prose {
+    prose![
+        with_commands("find the session that holds the messages with `ssbroker doctor` in database "),
+        &on.database,
+        ", and KILL it; also stop the process that hangs, as in ",
+        code(format!("kill {pid}")),
+    ]
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use crate::activator::tasks::clock;
 use crate::admin::Admin;
 use crate::client::counted;
 use crate::client::{self, Broker, QueueLocation, QueueState};
-use crate::diagnosis::fix::Fix;
+use crate::diagnosis::fix::{Fix, Prose, prose, with_commands};
 use std::time::{Duration, Instant};
 
 /// The locked messages of one queue, from poll to poll.
@@ -160,11 +160,7 @@ impl Held {
             ),
             cure: match state.monitor.missing() {
                 Some(_) => ask_doctor(app),
-                None => format!(
-                    "find the session with `ssbroker doctor` in database {} and KILL it; that returns the messages \
-                     to the queue",
-                    app.on.database
-                ).into(),
+                None => find_session(app).and(" and KILL it; that returns the messages to the queue").into(),
             },
         })
     }
@@ -172,12 +168,13 @@ impl Held {
 
 /// The advice for a login that cannot see sessions, to which busy readers can look like one that hangs.
 fn ask_doctor(app: &Application) -> Fix {
-    format!(
-        "find the session with `ssbroker doctor` in database {}, under a login with VIEW SERVER STATE; the \
-         activator's login cannot tell a reader that hangs from busy ones",
-        app.on.database
-    )
-    .into()
+    let login = ", under a login with VIEW SERVER STATE; the activator's login cannot tell a reader that hangs from \
+                 busy ones";
+    find_session(app).and(login).into()
+}
+
+fn find_session(app: &Application) -> Prose {
+    prose![with_commands("find the session with `ssbroker doctor` in database "), &app.on.database]
 }
 
 /// Whether no handler runs, or all of them wait in RECEIVE. Only the queue monitor shows the latter.

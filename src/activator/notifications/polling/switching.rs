@@ -19,7 +19,7 @@ use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
 use crate::admin::disabled_queues::{EventRow, EventStage};
 use crate::client::{self, Broker, Error, QueueState, Visible};
-use crate::diagnosis::fix::{Fix, Steps, commands};
+use crate::diagnosis::fix::{Fix, Steps, code, commands, prose};
 use crate::diagnosis::recipes;
 use crate::printable::shell_word;
 use std::time::{Duration, Instant, SystemTime};
@@ -339,15 +339,20 @@ fn untold(target: &Target) -> NewWarning {
 }
 
 fn failed(target: &Target, error: &Error) -> NewWarning {
+    let statements = format!(
+        "USE {}; ALTER QUEUE {}.{} WITH STATUS = ON;",
+        bracketed(&target.database),
+        bracketed(&target.schema),
+        bracketed(&target.queue)
+    );
     NewWarning {
         id: WarningId::ReenableFailed,
         text: format!("cannot re-enable queue {target}: {}", errors::chain(error)),
-        cure: format!(
+        cure: prose![
             "the activator retries every few seconds; a lock timeout means that a transaction still uses the queue; \
-             or run: USE {}; ALTER QUEUE {}.{} WITH STATUS = ON;",
-            bracketed(&target.database),
-            bracketed(&target.schema),
-            bracketed(&target.queue)
-        ).into(),
+             or run: ",
+            code(statements),
+        ]
+        .into(),
     }
 }

@@ -9,7 +9,7 @@ use crate::activator::monitoring::status::WarningId;
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::client::inspect::Snapshot;
 use crate::client::{EventNotification, QueueState, Visible};
-use crate::diagnosis::fix::{Fix, Purpose};
+use crate::diagnosis::fix::{Fix, Purpose, code, prose};
 use crate::printable::{shell_command, shell_option};
 use std::collections::BTreeSet;
 
@@ -48,15 +48,16 @@ impl<'a> TakenWatch<'a> {
                 "the queue {on} of a watch notifies only another activator ({}), so {name} waits",
                 Vec::from_iter(services).join(", ")
             ),
-            cure: format!(
-                "remove {name} from the configuration; for a queue of its own, run `{}`, and then init again with \
-                 `--force {}`. To replace the other activator instead, keep the application, and run this and then its \
-                 script again: USE {}; {}",
-                shell_command("watch subscribe", &[watch, name], "--yes"),
-                shell_option("watch", format!("{watch}_{name}")),
-                bracketed(&on.database),
-                Vec::from_iter(drops).join(" ")
-            ).into(),
+            cure: prose![
+                format!("remove {name} from the configuration; for a queue of its own, run "),
+                code(shell_command("watch subscribe", &[watch, name], "--yes")),
+                ", and then init again with ",
+                code(format!("--force {}", shell_option("watch", format!("{watch}_{name}")))),
+                ". To replace the other activator instead, keep the application, and run this and then its script \
+                 again: ",
+                code(format!("USE {}; {}", bracketed(&on.database), Vec::from_iter(drops).join(" "))),
+            ]
+            .into(),
         }
     }
 }

@@ -1,5 +1,5 @@
-// Keeps the parts of a page that are marked `data-live` up to date, runs the copy buttons, ignores a double click, and
-// warns before an edit is lost. Every page and form also works without it.
+// Keeps the parts of a page that are marked `data-live` up to date, runs the copy buttons, shows that an action has
+// begun, ignores a double click, and warns before an edit is lost. Every page and form also works without it.
 "use strict";
 
 const REFRESH_MS = 2000;
@@ -9,7 +9,9 @@ const REFRESH_TIMEOUT_MS = 10000;
 // A whole page also reads from the server.
 const PAGE_TIMEOUT_MS = 30000;
 // An action leads to its next page within this time.
-const ACTION_MS = 3000;
+const ACTION_MS = 10000;
+// A quicker action needs no sign that it has begun.
+const NOTICEABLE_MS = 400;
 
 // Changes a node only where it differs, so that focus, selected text, scroll positions and open details stay.
 function patch(node, wanted) {
@@ -95,10 +97,11 @@ async function refresh() {
 document.addEventListener("click", async (event) => {
   const button = event.target.closest("button.copy");
   if (!button) return;
-  const code = button.parentElement.querySelector("pre");
+  const code = button.parentElement.querySelector("pre, code");
   try {
     await navigator.clipboard.writeText(code.textContent);
-    button.textContent = "Copied";
+    if (button.hasAttribute("aria-label")) button.setAttribute("aria-label", "Copied");
+    else button.textContent = "Copied";
   } catch {
     // The clipboard needs HTTPS or localhost.
     getSelection().selectAllChildren(code);
@@ -107,17 +110,33 @@ document.addEventListener("click", async (event) => {
 
 // A repeated action would find its work done, and its notice would replace that of the first. The second click of a
 // double click can also land on the next page.
-const submitted = new WeakSet();
+const submitted = new Set();
+let actionTimers = [];
+
+function showSubmitted(isShown) {
+  document.getElementById("submitted").hidden = !isShown;
+}
+
+function forgetActions() {
+  actionTimers.forEach((timer) => clearTimeout(timer));
+  submitted.clear();
+  showSubmitted(false);
+}
+
 document.addEventListener("click", (event) => {
   if (event.detail > 1 && event.target.closest("button")?.form?.method === "post") event.preventDefault();
 });
 document.addEventListener("submit", (event) => {
   const form = event.target;
   if (form.method !== "post") return;
-  if (submitted.has(form)) event.preventDefault();
+  if (submitted.has(form)) return event.preventDefault();
+
   submitted.add(form);
-  setTimeout(() => submitted.delete(form), ACTION_MS);
+  actionTimers.forEach((timer) => clearTimeout(timer));
+  actionTimers = [setTimeout(showSubmitted, NOTICEABLE_MS, true), setTimeout(forgetActions, ACTION_MS)];
 });
+// The Back button may restore the page as it was left.
+addEventListener("pagehide", forgetActions);
 
 const editor = document.getElementById("editor");
 editor?.addEventListener("input", () => editor.toggleAttribute("data-unsaved", true));

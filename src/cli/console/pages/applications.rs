@@ -34,7 +34,7 @@ pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
     let content = html! {
         header.page { h1 { "Applications" } p { "The activator runs each application's handler when its queue has messages." } }
         div #applications data-live {
-            (cards(&visit, |it| matches!(it.page, Some(Page::Applications | Page::Application(_)))))
+            (cards(&visit, |it| !it.applications.is_empty() || matches!(it.page, Some(Page::Applications | Page::Application(_)))))
             @match &visit.polled.activator {
                 Some(Ok(status)) => (applications(&visit, status)),
                 Some(Err(_)) => (last_known(&visit)),
@@ -179,7 +179,7 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
                 p { "A handler of kind " code { (app.kind) } " for " (queue_link(&visit, app)) "." }
             }
             (summary(&visit, app))
-            (cards(&visit, |it| it.page.as_ref() == Some(&own) || queue.is_some_and(|queue| it.concerns(queue))))
+            (cards(&visit, |it| it.page.as_ref() == Some(&own) || it.applications.contains(&app.name) || queue.is_some_and(|queue| it.concerns(queue))))
             (scaling::chart(&visit, &app.name))
             (processes::running(&visit, app))
             h2 { "Since the activator started" }

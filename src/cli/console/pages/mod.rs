@@ -70,6 +70,7 @@ fn frame(visit: &Visit, section: &str, title: &str, content: &Markup) -> Respons
                         span #offline-age aria-live="off" {}
                         " ago. If the console was restarted, open its new address."
                     }
+                    p #submitted .notice aria-live="polite" hidden { "The action was sent. Waiting for its outcome…" }
                     div #notices data-live role="status" { (notices(visit)) }
                     (content)
                     @if let Some(at) = visit.read_at() {

@@ -8,6 +8,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
+use crate::activator::fix_markup::{CodeStyle, with_code};
 use crate::activator::rfc3339;
 use crate::cli::console::body;
 use crate::cli::console::observation::Total;
@@ -117,7 +118,7 @@ pub(super) fn empty(title: &str, hint: &Markup) -> Markup {
 pub(super) fn loaded<T>(outcome: &Loaded<T>, show: impl FnOnce(&T) -> Markup) -> Markup {
     match outcome {
         Ok(value) => show(value),
-        Err(reason) => html! { p.notice.warning { strong { "Not available. " } (reason) } },
+        Err(reason) => html! { p.notice.warning { strong { "Not available. " } (with_code(reason)) } },
     }
 }
 
@@ -290,6 +291,14 @@ pub(super) fn properties<'a>(properties: impl IntoIterator<Item = (&'a str, Mark
 pub(super) fn copyable(text: &str) -> Markup {
     html! { div.code { pre { (printable::lines(text)) } button.copy type="button" { "Copy" } } }
 }
+
+/// The same within a sentence. The button has an icon, so that it does not interrupt the text.
+fn copyable_in_sentence(text: &str) -> Markup {
+    html! { span.command { code { (printable::lines(text)) } button.copy type="button" aria-label="Copy" title="Copy" {} } }
+}
+
+pub(super) const WITH_COPY_BUTTONS: CodeStyle =
+    CodeStyle { alone: copyable, in_sentence: copyable_in_sentence };
 
 /// A body with its envelope's headers, cut after `limit` characters.
 pub(super) fn message_body(content: &Body, limit: usize, download: &str) -> Markup {

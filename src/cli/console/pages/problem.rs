@@ -2,13 +2,14 @@
 
 use maud::{Markup, html};
 
-use super::parts::{class, copyable, post_button};
+use super::parts::{WITH_COPY_BUTTONS, class, post_button};
 use super::stored_list;
-use crate::activator::fix_markup::{self, with_code};
+use crate::activator::fix_markup;
 use crate::activator::text::address::Address;
 use crate::cli::console::problems::{Health, Page, Problem, Remedy};
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
+use crate::diagnosis::fix::with_commands;
 use crate::printable;
 
 pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
@@ -29,8 +30,8 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
     html! {
         article class={ "finding " (tone) } {
             header { span class={ "badge " (tone) } { (word) } h2 { (problem.subject) } code { (problem.id) } }
-            @for line in &problem.seen { p { (printable::line(line)) } }
-            (fix_markup::parts(&fix, copyable))
+            @for line in &problem.seen { p { (printable::lines(line)) } }
+            (fix_markup::parts(&fix, WITH_COPY_BUTTONS))
             footer {
                 @if let Some(remedy) = remedy { (remedy) }
                 @if let Some((label, address)) = link { a.button href=(address) { (label) } }
@@ -42,8 +43,8 @@ pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
     }
 }
 
-pub(super) fn sentence(text: Option<&str>) -> Markup {
-    html! { @if let Some(text) = text { p.advice { (with_code(text)) } } }
+pub(super) fn sentence(text: Option<&'static str>) -> Markup {
+    html! { @if let Some(text) = text { (fix_markup::parts(&with_commands(text).into(), WITH_COPY_BUTTONS)) } }
 }
 
 fn remedy(visit: &Visit, remedy: &Remedy) -> Markup {

@@ -62,12 +62,9 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
             (table(&["Queue", "State", "#Unread", "#Waiting", "#Lag"], std::iter::once(own).chain(subscribers)))
         }
         h2 { "Definition" }
-        (loaded(&definition, |lines| html! {
-            div.card {
-                (properties(lines.iter().map(|[label, value]| {
-                    (label.as_str(), if label == "command" { copyable(value) } else { html! { (value) } })
-                })))
-            }
+        (loaded(&definition, |lines| {
+            let settings = lines.settings.iter().map(|(label, value)| (*label, html! { (value) }));
+            html! { div.card { (properties(settings.chain([("command", copyable(&lines.command))]))) } }
         }))
     };
     frame(&visit, "/watches", &watch.name, &content)
@@ -76,23 +73,17 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
 /// The findings of the watch, and the other problems of its queues, worst first.
 fn problems(visit: &Visit, watch: &ShownWatch) -> Vec<Problem> {
     let seen = visit.seen();
-    let mut problems: Vec<Problem> = watch.findings.iter().map(|it| as_on_the_overview(visit, it)).collect();
+    // The overview's problems have the buttons, account for a stale watch, and join the findings with one cause.
+    let is_relevant = |problem: &&Problem| {
+        problem.findings.iter().any(|finding| watch.findings.contains(finding))
+            || seen.queues_of_watch(watch).any(|queue| problem.concerns(queue))
+    };
+    let is_new = |finding: &&Finding| seen.problems.iter().all(|problem| !problem.findings.contains(finding));
 
-    for problem in &seen.problems {
-        let is_listed = problems.iter().any(|it| it.subject == problem.subject && it.id == problem.id);
-        if !is_listed && seen.queues_of_watch(watch).any(|queue| problem.concerns(queue)) {
-            problems.push(problem.clone());
-        }
-    }
+    let mut problems: Vec<Problem> = seen.problems.iter().filter(is_relevant).cloned().collect();
+    problems.extend(watch.findings.iter().filter(is_new).map(Problem::from));
     problems.sort_by_key(|problem| problem.health);
     problems
-}
-
-/// Returns the overview's problem for this finding if there is one, because it has the buttons and accounts for a stale
-/// watch.
-fn as_on_the_overview(visit: &Visit, finding: &Finding) -> Problem {
-    let is_same = |it: &&Problem| it.subject == finding.subject && it.seen.first() == Some(&finding.seen);
-    visit.seen().problems.iter().find(is_same).cloned().unwrap_or_else(|| finding.into())
 }
 
 fn consumer(visit: &Visit, waiting: &Backlog, own: WatchHealth<'_>) -> Markup {

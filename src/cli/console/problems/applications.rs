@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use super::{Health, Page, Problem, Remedy};
-use crate::activator::status::{AppStatus, Blocks, PairRole, Status, Warning, WarningId};
+use crate::activator::status::{AppStatus, Blocks, ListenerStatus, PairRole, Status, Warning, WarningId};
 use crate::cli::console::observation::{Observation, QueueView};
 use crate::cli::console::visit::Loaded;
 use crate::client::counted;
 use crate::diagnosis::fix::{Fix, Part, Purpose, commands};
+use crate::diagnosis::{CHECKS, Check};
 
 /// The warnings that share one card with a pause of their application, most informative first.
 const PAUSES: [WarningId; 2] = [WarningId::EndpointGone, WarningId::ConsumerPaused];
@@ -39,22 +40,34 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation, status: &Load
     };
     problems.extend(standby(status));
     for app in &status.apps {
-        add_application(problems, app, seen.queue_of_application(&app.queue));
+        add_application(problems, seen, app);
     }
 
-    let of_listeners = status.listeners.iter().flat_map(|listener| {
-        let warnings = listener.warnings.iter().cloned().chain(listener.not_listening());
-        warnings.map(|warning| (format!("notification service {}", listener.service), warning))
-    });
-    let own = status.warnings.iter().map(|it| ("activator".to_owned(), it.clone()));
-    for (subject, warning) in own.chain(of_listeners) {
-        if !problems.iter().any(|problem| has_same_text(problem, &warning)) {
-            problems.push(Problem { subject, ..of_warning(&warning, warning.blocks() != Blocks::Nothing) });
+    problems.extend(status.warnings.iter().map(|warning| of_activator("activator".to_owned(), warning)));
+    for listener in &status.listeners {
+        add_listener(problems, seen, listener);
+    }
+}
+
+fn add_listener(problems: &mut Vec<Problem>, seen: &Observation, listener: &ListenerStatus) {
+    let queue = seen.queues.iter().find(|queue| queue.services.contains(&listener.service));
+    for warning in listener.warnings.iter().cloned().chain(listener.not_listening()) {
+        let says_it = |problem: &Problem| {
+            queue.is_some_and(|queue| affects(problem, seen, queue))
+                && has_check(problem, &warning, Check::id_of_service)
+        };
+        if !problems.iter().any(says_it) {
+            problems.push(of_activator(format!("notification service {}", listener.service), &warning));
         }
     }
 }
 
-fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&QueueView>) {
+fn of_activator(subject: String, warning: &Warning) -> Problem {
+    Problem { subject, ..of_warning(warning, warning.blocks() != Blocks::Nothing) }
+}
+
+fn add_application(problems: &mut Vec<Problem>, seen: &Observation, app: &AppStatus) {
+    let queue = seen.queue_of_application(&app.queue);
     let is_of_queue = |problem: &Problem| queue.is_some_and(|queue| problem.queues.contains(&queue.id));
     for problem in problems.iter_mut().filter(|problem| is_of_queue(problem)) {
         problem.fix = for_application(&problem.fix, app);
@@ -67,10 +80,15 @@ fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&
         fix: for_application(&problem.fix, app),
         ..problem
     };
-    let is_repeated = |warning: &Warning| problems.iter().any(|it| is_of_queue(it) && repeats(warning, it));
-    let others = app.warnings.iter().filter(|it| PAUSES.iter().all(|id| it.id != *id) && !is_repeated(it));
-    let others: Vec<Problem> =
-        others.map(|warning| located(of_warning(warning, app.is_blocked_by(warning)))).collect();
+
+    let mut others = Vec::new();
+    for warning in app.warnings.iter().filter(|it| PAUSES.iter().all(|id| it.id != *id)) {
+        match problems.iter_mut().find(|it| queue.is_some_and(|queue| repeats(warning, it, seen, queue))) {
+            Some(problem) => problem.applications.push(app.name.clone()),
+            None => others.push(located(of_warning(warning, app.is_blocked_by(warning)))),
+        }
+    }
+
     if let Some(outage) = outage(app, queue) {
         let follows = |problem: &Problem| is_of_queue(problem) && CONSEQUENCES.contains(&problem.id.as_str());
         let health =
@@ -135,17 +153,30 @@ fn of_warning(warning: &Warning, is_blocking: bool) -> Problem {
     }
 }
 
-/// Whether a warning says the same as a finding about its queue.
-fn repeats(warning: &Warning, finding: &Problem) -> bool {
-    let cannot_receive = warning.id == WarningId::QueueDisabled || warning.id == WarningId::CannotReceive;
-    warning.id == finding.id
-        || (cannot_receive && finding.id == "queue-off")
-        || has_same_text(finding, warning)
+/// Whether the warning of the application with this queue says the same as a problem. Their texts differ, because the
+/// activator's numbers can be a minute old.
+fn repeats(warning: &Warning, problem: &Problem, seen: &Observation, queue: &QueueView) -> bool {
+    let is_disabled = problem.id == "queue-off" && problem.queues.contains(&queue.id);
+    let follows_from_it = warning.id == WarningId::CannotReceive || warning.id == WarningId::HeldQueueOff;
+    (is_disabled && follows_from_it)
+        || (affects(problem, seen, queue) && has_check(problem, warning, Check::id_of_application))
 }
 
-/// The activator runs some checks of `doctor`, and puts the subject before their text.
-fn has_same_text(problem: &Problem, warning: &Warning) -> bool {
-    problem.seen.first().is_some_and(|seen| warning.text == format!("{}: {seen}", problem.subject))
+/// Whether a problem is about this queue or its services, or about what all queues depend on, such as the pump.
+fn affects(problem: &Problem, seen: &Observation, queue: &QueueView) -> bool {
+    let pump = seen.snapshot.pump_queue().map(|pump| pump.id);
+    let is_shared = problem.services.is_empty()
+        && problem.unseen_queue.is_none()
+        && problem.queues.iter().all(|id| Some(*id) == pump);
+    is_shared || problem.concerns(queue)
+}
+
+/// Whether one of the problem's findings comes from the check that raises this warning. `raised_as` gives the id that a
+/// check has in the activator.
+fn has_check(problem: &Problem, warning: &Warning, raised_as: fn(&Check) -> Option<&'static str>) -> bool {
+    let id = warning.id.as_str();
+    let mut checks = CHECKS.iter().filter(|check| check.id == id || raised_as(check) == Some(id));
+    checks.any(|check| problem.findings.iter().any(|finding| finding.id == check.id))
 }
 
 fn unreachable(reason: &str) -> Problem {

@@ -28,6 +28,7 @@ impl From<&Finding> for Problem {
             seen: vec![finding.seen.clone()],
             evidence: finding.evidence.clone(),
             fix: finding.fix.clone(),
+            findings: vec![finding.clone()],
             ..Self::default()
         }
     }
@@ -38,6 +39,8 @@ impl From<&Finding> for Problem {
 pub(super) fn of_doctor(seen: &Observation) -> Vec<Problem> {
     let mut all: Vec<Problem> =
         locate_findings(&seen.snapshot).into_iter().map(|it| problem(seen, it)).collect();
+    merge_stranded_letters(&mut all);
+
     // Problems with a fix button sort first, so that the others are merged into them.
     all.sort_by_key(|problem| (problem.health, problem.remedy.is_none()));
     let mut problems: Vec<Problem> = Vec::new();
@@ -47,6 +50,7 @@ pub(super) fn of_doctor(seen: &Observation) -> Vec<Problem> {
                 first.seen.push(format!("{}: {}", problem.subject, problem.seen.join("; ")));
                 first.queues.extend(problem.queues);
                 first.services.extend(problem.services);
+                first.findings.extend(problem.findings);
             }
             None => problems.push(problem),
         }
@@ -54,8 +58,24 @@ pub(super) fn of_doctor(seen: &Observation) -> Vec<Problem> {
     problems
 }
 
-fn problem(seen: &Observation, LocatedFinding { finding, queues, services }: LocatedFinding) -> Problem {
-    let mut problem = Problem { queues, services, ..Problem::from(&finding) };
+/// The card about the rows of a missing queue counts its dead letters too. It replaces theirs, and takes over its link.
+fn merge_stranded_letters(problems: &mut Vec<Problem>) {
+    let letters: Vec<Problem> =
+        problems.extract_if(.., |it| it.id == "dead-letters" && it.unseen_queue.is_some()).collect();
+    for letters in letters {
+        match problems.iter_mut().find(|it| it.id == "rows-stranded" && it.shares_queue_with(&letters)) {
+            Some(stranded) => {
+                stranded.page = letters.page;
+                stranded.findings.extend(letters.findings);
+            }
+            None => problems.push(letters),
+        }
+    }
+}
+
+fn problem(seen: &Observation, located: LocatedFinding) -> Problem {
+    let LocatedFinding { finding, queues, services, unseen_queue } = located;
+    let mut problem = Problem { queues, services, unseen_queue, ..Problem::from(&finding) };
     let own = seen.queues.iter().find(|queue| problem.queues.contains(&queue.id));
     let nearest = own.or_else(|| seen.queues.iter().find(|queue| problem.concerns(queue)));
     let queue = own.map(|queue| queue.row.queue.clone());
@@ -78,7 +98,7 @@ fn problem(seen: &Observation, LocatedFinding { finding, queues, services }: Loc
         "messages-stranded" => (Some(Page::Retries(None)), None),
         "schedule-failing" | "schedule-overdue" | "schedule-skipped" => (Some(Page::Schedules), None),
         "messages-unsent" => (Some(Page::Unsent), None),
-        "dead-letters" => (Some(Page::DeadLetters(queue)), None),
+        "dead-letters" => (Some(Page::DeadLetters(queue.or_else(|| problem.unseen_queue.clone()))), None),
         _ => match watch {
             Some(watch) => (Some(Page::Watch(watch.name.clone())), None),
             None => (nearest.map(|queue| Page::Queue(queue.row.queue.clone())), None),

@@ -15,6 +15,7 @@ use super::observation::{Observation, QueueView};
 use super::visit::Loaded;
 use crate::activator::status::Status;
 use crate::client::counted;
+use crate::diagnosis::Finding;
 use crate::diagnosis::fix::Fix;
 
 pub(super) use health::WatchHealth;
@@ -52,6 +53,12 @@ pub(super) struct Problem {
     /// The ids of the queues that it is about.
     pub(super) queues: Vec<i32>,
     pub(super) services: Vec<String>,
+    /// The quoted name of its queue, if that is hidden or gone.
+    pub(super) unseen_queue: Option<String>,
+    /// The findings of `doctor` that it stands for.
+    pub(super) findings: Vec<Finding>,
+    /// The applications whose warnings it stands for.
+    pub(super) applications: Vec<String>,
 }
 
 /// The page that shows more of a problem. Queues are named as T-SQL quotes them.
@@ -92,6 +99,12 @@ pub(super) fn find(seen: &Observation, activator: Option<&Loaded<Arc<Status>>>) 
 impl Problem {
     pub(super) fn concerns(&self, queue: &QueueView) -> bool {
         self.queues.contains(&queue.id) || self.services.iter().any(|name| queue.services.contains(name))
+    }
+
+    fn shares_queue_with(&self, other: &Self) -> bool {
+        let unseen = |problem: &Self| problem.unseen_queue.as_deref().map(str::to_lowercase);
+        self.queues.iter().any(|queue| other.queues.contains(queue))
+            || (self.unseen_queue.is_some() && unseen(self) == unseen(other))
     }
 
     /// The health of a queue given this problem. A problem with one of its services does not stop the queue itself.

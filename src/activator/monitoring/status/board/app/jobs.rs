@@ -8,7 +8,7 @@ use crate::activator::monitoring::status::{Blocks, WarningId};
 use crate::activator::tasks::clock;
 use crate::client::counted;
 use crate::client::inspect::snapshot::Jobs;
-use crate::diagnosis::fix::{commands, prose};
+use crate::diagnosis::fix::{code, commands, prose, with_commands};
 use crate::printable::shell_word;
 use std::time::SystemTime;
 
@@ -27,33 +27,41 @@ impl AppBoard {
         let on = &self.app.on;
         let found = jobs.iter().filter(|jobs| jobs.failing > 0).map(|jobs| NewWarning {
             id: WarningId::JobsFailing,
-            text: format!("queue {on} has {} that failed for more than an hour", counted(jobs.failing, "job")),
-            cure: format!(
-                "see their last errors with `ssbroker jobs list` in database {}; by default a job is a dead letter after a \
-                 day of failures",
-                on.database
-            ).into(),
+            text: format!(
+                "queue {on} has {} that failed for more than an hour",
+                counted(jobs.failing, "job")
+            ),
+            cure: prose![
+                with_commands("see their last errors with `ssbroker jobs list` in database "),
+                &on.database,
+                "; by default a job is a dead letter after a day of failures",
+            ]
+            .into(),
         });
 
         let postponed = jobs.iter().filter(|jobs| jobs.postponed > 0).map(|jobs| NewWarning {
             id: WarningId::JobsPostponed,
-            text: format!("queue {on} has {} without a result after 100 tries", counted(jobs.postponed, "postponed job")),
-            cure: format!(
-                "see the handler's reasons with `ssbroker jobs list` in database {}; a postponed job never becomes a dead \
-                 letter by itself",
-                on.database
-            ).into(),
+            text: format!(
+                "queue {on} has {} without a result after 100 tries",
+                counted(jobs.postponed, "postponed job")
+            ),
+            cure: prose![
+                with_commands("see the handler's reasons with `ssbroker jobs list` in database "),
+                &on.database,
+                "; a postponed job never becomes a dead letter by itself",
+            ]
+            .into(),
         });
 
         let is_paused = |jobs: &&Jobs| jobs.paused_seconds.is_some() && self.app.kind.runs_jobs();
         let paused = jobs.iter().filter(is_paused).map(|jobs| NewWarning {
             id: WarningId::JobsPaused,
             text: format!("the jobs of queue {on} are paused"),
-            cure: format!(
-                "run `ssbroker jobs resume {}` in database {}",
-                shell_word(&jobs.queue),
-                on.database
-            )
+            cure: prose![
+                "run ",
+                code(format!("ssbroker jobs resume {}", shell_word(&jobs.queue))),
+                format!(" in database {}", on.database),
+            ]
             .into(),
         });
 
