@@ -243,6 +243,7 @@ const ABSENCES: &[Absence] = &[
             "src/client/engine/jobs/suspects.rs",
             "src/client/engine/parallelism.rs",
             "src/client/send/dialog_pool/queue/waiting_calls.rs",
+            "src/client/engine/letters.rs",
             "src/client/engine/lifecycle.rs",
             "src/client/engine/state.rs",
             "src/client/engine/streak.rs",

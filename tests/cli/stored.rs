@@ -209,5 +209,8 @@ async fn commands_that_are_killed_lose_and_double_nothing() {
 pub(super) fn after_requeue_advice(printed: &str) -> Vec<&str> {
     let (advice, outcome) = printed.split_once('\n').unwrap();
     assert!(advice.contains("--from SERVICE") && advice.contains("jobs cancel"), "{advice}");
+
+    let (price, outcome) = outcome.split_once('\n').unwrap();
+    assert!(price.contains("new messages wait behind the requeued letters"), "{price}");
     outcome.lines().collect()
 }

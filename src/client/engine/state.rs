@@ -5,6 +5,7 @@ use super::absent_requesters::AbsentRequesters;
 use super::endings::Endings;
 use super::failure::FailureState;
 use super::health::Connections;
+use super::letters::Letters;
 use super::parallelism::Parallelism;
 use super::reader::{Candidate, Listing, Schedule};
 use super::settings::EngineSettings;
@@ -27,6 +28,7 @@ pub(super) struct State {
     /// Where to receive the last attempt that the readers drain for, until one of them does so.
     pub(super) last_attempt: Option<Selection>,
     pub(super) failures: FailureState,
+    pub(super) letters: Letters,
     pub(super) listing: Listing,
     pub(super) connections: Connections,
     pub(super) endings: Endings,
@@ -49,6 +51,7 @@ impl State {
             turns: Turns::default(),
             last_attempt: None,
             failures: FailureState::new(settings.clone()),
+            letters: settings.letter_rule().map_or(Letters::Absent, |_| Letters::Unknown),
             listing: Listing::default(),
             connections: Connections::default(),
             endings: Endings::default(),
@@ -61,10 +64,17 @@ impl State {
         }
     }
 
+    /// Whether readers have to receive groups by name, because a plain RECEIVE could return one that has to wait.
+    pub(super) fn must_choose(&self, now: Instant) -> bool {
+        self.letters.are_present() || self.failures.must_choose(now)
+    }
+
     /// The groups or conversations to try for a batch that takes this many of them.
     pub(super) fn candidates(&mut self, groups: u32, now: Instant) -> Vec<Candidate> {
         for unit in self.failures.take_due_units(now).into_iter().rev() {
-            self.listing.push_front(unit);
+            if self.letters.allow(unit) {
+                self.listing.push_front(unit);
+            }
         }
 
         let count = groups as usize + EXTRA_CANDIDATES;

@@ -15,6 +15,7 @@ mod outages;
 mod poison;
 mod replicas;
 mod requests;
+mod requeued;
 mod rollbacks;
 mod savepoints;
 mod shared_batches;

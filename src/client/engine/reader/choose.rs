@@ -10,11 +10,11 @@ use crate::client::runtime::Instant;
 use crate::client::statements::{Selection, consuming};
 use crate::client::values::{ConversationGroup, Message};
 
-/// How many groups are listed at once, in addition to the deferred ones.
+/// How many groups are listed at once, in addition to those that have to wait.
 const LISTED: usize = 10_000;
 
 impl Reader {
-    /// Receives a group that is not deferred. During a pause that is one message, as a probe.
+    /// Receives a group that does not have to wait. During a pause that is one message, as a probe.
     pub(super) async fn choose(&mut self) -> Result<Found> {
         let now = Instant::now();
         let is_alone = matches!(self.engine.settings.source, Source::Conversation(_));
@@ -73,7 +73,7 @@ impl Reader {
     async fn list_if_due(&self, now: Instant) -> Result<()> {
         let engine = &self.engine;
         let settings = &self.engine.settings;
-        let (most, from_newest) = {
+        let (most, from_newest, letters) = {
             let mut state = engine.state();
             let has_candidates = !state.candidates(1, now).is_empty();
             if !state.listing.is_due(has_candidates, now) {
@@ -82,26 +82,44 @@ impl Reader {
             state.listing.begin(now);
             // During a pause, more failing groups than one listing holds must not hide the good ones behind them.
             (
-                LISTED + state.failures.deferred_units(),
+                LISTED + state.failures.deferred_units() + state.letters.held_groups(),
                 state.failures.only_probes() && state.listing.number().is_multiple_of(2),
+                settings.letter_rule().filter(|_| state.letters.are_present()),
             )
         };
 
         let mut session = self.sessions.get().await?;
         let begun = Instant::now();
-        let statement = consuming::waiting_units(&settings.queue, settings.own_group(), most, from_newest);
+        let statement = match letters {
+            Some(rule) => {
+                consuming::waiting_groups_and_letters(&settings.receive_spec(), rule, most, from_newest)
+            }
+            None => consuming::waiting_units(&settings.queue, settings.own_group(), most, from_newest),
+        };
         let mut rows = session.execute(&statement).await?.into_rows();
         if from_newest {
             rows.reverse();
         }
 
         let mut state = engine.state();
-        let mut units = Vec::with_capacity(rows.len());
+        if letters.is_none() && state.letters.are_present() {
+            // Another reader has found the letters meanwhile, and that has made a new listing due.
+            return Ok(());
+        }
+
+        let mut free: Vec<(Uuid, i64)> = Vec::with_capacity(rows.len());
+        for row in &rows {
+            if letters.is_none() || row.get::<Option<bool>>("has_letters")?.is_none() {
+                free.push((row.get("id")?, row.get("first_sequence")?));
+            }
+        }
+        state.letters.listed(rows.len(), free.iter().map(|(unit, _)| *unit));
+
+        let mut units = Vec::with_capacity(free.len());
         let now = Instant::now();
         let mut blocked = 0;
-        for row in &rows {
-            let unit: Uuid = row.get("id")?;
-            if !state.failures.is_still_deferred(unit, row.get("first_sequence")?, now) {
+        for (unit, first_sequence) in free {
+            if !state.failures.is_still_deferred(unit, first_sequence, now) {
                 units.push(unit);
             } else if state.failures.waits_for_kept(unit, now) {
                 blocked += 1;

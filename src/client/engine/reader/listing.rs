@@ -82,6 +82,11 @@ impl Listing {
         self.units = (0..).zip(units).collect();
     }
 
+    /// Drops the candidates, and makes the next listing due.
+    pub(super) fn expire(&mut self) {
+        *self = Self { number: self.number, ..Self::default() };
+    }
+
     /// When a reader without a candidate lists again.
     pub(crate) fn next_due(&self) -> Option<Instant> {
         self.due.map(|(soon, _)| soon)

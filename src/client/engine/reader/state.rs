@@ -51,7 +51,7 @@ pub(super) enum Event {
 pub(super) struct Situation {
     /// A conversation whose message has to be dead-lettered before a further rollback disables the queue.
     pub(super) urgent: Option<ConversationHandle>,
-    /// Whether a group is deferred or the consumer is paused.
+    /// Whether a group is deferred, the consumer is paused, or there are requeued letters.
     pub(super) must_choose: bool,
     /// Whether a pause holds back the messages in the library's tables, all of which have failed before.
     pub(super) holds_offers: bool,

@@ -171,6 +171,11 @@ impl Message {
         enqueued.and_then(|at| system_time().duration_since(at).ok())
     }
 
+    /// Whether it is a requeued dead letter. Only those have lost their enqueue time.
+    pub(crate) fn is_requeued(&self) -> bool {
+        self.enqueued_at.is_none()
+    }
+
     /// Whether it is the application's, not the broker's.
     #[must_use]
     pub fn is_user_message(&self) -> bool {

@@ -37,6 +37,15 @@ impl FailureState {
         self.only_probes() || self.deferrals.last_end(now).is_some()
     }
 
+    /// Records whether requeued letters are left, and returns whether messages should stop waiting for them.
+    ///
+    /// Letters that are still bad look like an outage, which only the success of a message behind them can disprove. If
+    /// they hold up every dialog, the consumer would otherwise stay paused for `outage_patience` for each of them.
+    pub(crate) fn check_stalled_letters(&mut self, has_letters: bool) -> bool {
+        self.have_letters_stalled &= has_letters;
+        self.have_letters_stalled
+    }
+
     /// Whether a pause holds back the messages in the library's tables, all of which have failed before.
     pub(crate) fn holds_offers(&self, now: Instant) -> bool {
         self.only_probes() && self.outage.next_probes().is_some_and(|[_, (_, failed)]| failed > now)

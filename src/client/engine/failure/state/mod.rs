@@ -50,6 +50,8 @@ pub(crate) struct FailureState {
     /// The latest start of a job that has succeeded. Its end says less, because an application that is shutting down
     /// still finishes its running jobs.
     last_good_start: Option<Instant>,
+    /// Whether a requeued letter has failed in a pause that has outlasted `outage_patience`, and none has succeeded since.
+    have_letters_stalled: bool,
 }
 
 impl FailureState {
@@ -66,6 +68,7 @@ impl FailureState {
             lost_transactions: LostTransactions::default(),
             slowdown: Slowdown::default(),
             last_good_start: None,
+            have_letters_stalled: false,
         }
     }
 

@@ -5,6 +5,7 @@
 -- $(rows): that table WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK), and a WHERE clause for the rows of this queue.
 -- $(locked_rows): the same WITH (UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK).
 -- $(is_requeued): the condition for a requeued dead letter. Among the retries, only such a row has no enqueue time.
+-- $(queue_lock), $(lock_prefix): the name of the queue's lock for letters in flight, and how that of a group begins.
 -- $(output): the columns of the message, for the client or INTO @received.
 DECLARE @id bigint, @handle uniqueidentifier, @is_requeued int, @due datetime2(3), @lock int, @resource nvarchar(255);
 DECLARE @seen TABLE (handle uniqueidentifier);
@@ -48,9 +49,19 @@ END;
 
 -- A rollback to a savepoint releases the row locks that were taken after it. So the row is locked before its savepoint.
 -- Otherwise another reader could take a failed message before its attempt and its next due time are written.
-DECLARE @locked_id bigint;
-SELECT @locked_id = id FROM [ssbroker].[$(table)] WITH (UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK)
+DECLARE @locked_id bigint, @group uniqueidentifier;
+SELECT @locked_id = id, @group = conversation_group_id
+FROM [ssbroker].[$(table)] WITH (UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK)
 WHERE id = @id AND $(due) <= SYSUTCDATETIME();
+
+-- Other readers cannot see a deleted row. These locks tell them that the messages of its group still have to wait.
+IF @locked_id IS NOT NULL AND @is_requeued = 1
+BEGIN
+    SET @resource = $(queue_lock);
+    EXEC sp_getapplock @Resource = @resource, @LockMode = N'Shared', @LockOwner = N'Transaction', @LockTimeout = 1000;
+    SET @resource = N'$(lock_prefix)' + CONVERT(nvarchar(36), @group);
+    EXEC sp_getapplock @Resource = @resource, @LockMode = N'Shared', @LockOwner = N'Transaction', @LockTimeout = 1000;
+END;
 SAVE TRANSACTION ssb_before_receive;
 
 WITH taken AS (
