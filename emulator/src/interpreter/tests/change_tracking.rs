@@ -159,3 +159,13 @@ async fn a_procedure_reads_the_changes_that_a_trigger_has_told_of() {
     let wanted = [order(1, line), order(2, ""), "2|0".to_owned()];
     assert_eq!(answers, wanted);
 }
+
+#[tokio::test]
+async fn the_key_of_a_change_has_the_collation_of_its_column() {
+    let (_server, mut client) = tracked().await;
+    let set_up = "CREATE TABLE link (code varchar(8) COLLATE Latin1_General_CS_AS PRIMARY KEY);
+        ALTER TABLE link ENABLE CHANGE_TRACKING; INSERT link VALUES ('aB'), ('Ab')";
+    assert_eq!(client.run(set_up).await, [""; 0]);
+    let joined = "SELECT COUNT(*) FROM CHANGETABLE(CHANGES link, 0) AS c JOIN link AS l ON l.code = c.code";
+    assert_eq!(client.run(joined).await, ["2"]);
+}

@@ -149,3 +149,22 @@ async fn the_tables_of_a_trigger_are_only_read_and_only_there() {
     client.run("ALTER TRIGGER t ON job AFTER INSERT AS DELETE inserted").await;
     assert_eq!(client.run("INSERT job VALUES (1)").await, ["ERR 286"]);
 }
+
+/// Measured by others on SQL Server 2025 (the public project RyanLamansky/sql-server-simulator).
+#[tokio::test]
+async fn a_cascade_fires_no_trigger_if_the_output_of_its_statement_goes_to_the_client() {
+    let tables = "CREATE TABLE parent (id int PRIMARY KEY); INSERT parent VALUES (1), (2), (3), (4);
+        CREATE TABLE child (id int REFERENCES parent ON DELETE CASCADE ON UPDATE CASCADE);
+        INSERT child SELECT id FROM parent";
+    let trigger = "CREATE TRIGGER t ON child AFTER UPDATE, DELETE AS INSERT log_t SELECT id FROM deleted";
+    let mut client = with(&[tables, trigger]).await;
+
+    assert_eq!(client.run("DELETE parent OUTPUT deleted.id WHERE id = 1").await, ["1"]);
+    assert_eq!(client.run("UPDATE parent SET id = 20 OUTPUT deleted.id WHERE id = 2").await, ["2"]);
+    let merge =
+        "MERGE parent USING (VALUES (3)) AS s (n) ON id = n WHEN MATCHED THEN DELETE OUTPUT deleted.id;";
+    assert_eq!(client.run(merge).await, ["3"]);
+    client.run("DECLARE @ids TABLE (id int); DELETE parent OUTPUT deleted.id INTO @ids WHERE id = 4").await;
+
+    assert_eq!(client.run("SELECT id FROM child; SELECT msg FROM log_t").await, ["20", "4"]);
+}

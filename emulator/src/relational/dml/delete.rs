@@ -61,7 +61,7 @@ pub(crate) fn delete(statement: &Delete, env: &mut dyn Environment, tx: &mut Tx<
         && references::concern(*key, &ctx)
     {
         let changes: Vec<Change> = deleted.iter().map(|row| (Some(row.to_vec()), None)).collect();
-        outcome.triggered.extend(references::follow(*key, &changes, "DELETE", &mut ctx)?);
+        outcome.add_cascades(references::follow(*key, &changes, "DELETE", &mut ctx)?);
     }
 
     let old = deleted.iter().map(|row| row.to_vec());

@@ -295,7 +295,7 @@ fn complete(
         && references::concern(*key, ctx)
     {
         let changes: Vec<Change> = stored.iter().map(|row| (None, Some(row.to_vec()))).collect();
-        outcome.triggered.extend(references::follow(*key, &changes, "INSERT", ctx)?);
+        outcome.add_cascades(references::follow(*key, &changes, "INSERT", ctx)?);
     }
 
     let inserted = stored.iter().map(|row| row.to_vec());

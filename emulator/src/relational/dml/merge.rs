@@ -66,7 +66,7 @@ pub(crate) fn merge(statement: &Merge, env: &mut dyn Environment, tx: &mut Tx<'_
     let mut outcome = DmlOutcome { triggered, ..outputs.finish(count, &mut ctx)? };
 
     if let Some(key) = referring {
-        outcome.triggered.extend(references::follow(key, &rows, "MERGE", &mut ctx)?);
+        outcome.add_cascades(references::follow(key, &rows, "MERGE", &mut ctx)?);
     }
     Ok(outcome)
 }

@@ -58,6 +58,16 @@ pub(crate) struct DmlOutcome {
     pub(crate) failure: Option<SqlError>,
 }
 
+impl DmlOutcome {
+    /// Adds the triggers that the statement's cascades fire. None fires if its OUTPUT goes to the client (measured by
+    /// others on SQL Server 2025).
+    fn add_cascades(&mut self, cascades: Vec<TriggeredChange>) {
+        if self.output.is_none() {
+            self.triggered.extend(cascades);
+        }
+    }
+}
+
 /// Creates the context for a data change. Its WITH clause may set a CHANGE_TRACKING_CONTEXT.
 ///
 /// # Errors

@@ -71,7 +71,7 @@ pub(crate) fn update(statement: &Update, env: &mut dyn Environment, tx: &mut Tx<
 
     let mut outcome = outputs.finish(count, &mut ctx)?;
     if let Some(key) = referring {
-        outcome.triggered.extend(references::follow(key, &pairs, "UPDATE", &mut ctx)?);
+        outcome.add_cascades(references::follow(key, &pairs, "UPDATE", &mut ctx)?);
     }
     outcome.triggered.extend(triggered);
     Ok(outcome)

@@ -5,7 +5,9 @@ use std::cmp::Ordering;
 use bytes::Bytes;
 
 use super::CommonTables;
-use crate::engine::{Access, KeyDef, NetChange, ObjectKind, Op, Permission, RowAction, TableDef, TableKey};
+use crate::engine::{
+    Access, KeyDef, NetChange, ObjectKind, Op, Permission, RowAction, TableColumn, TableKey,
+};
 use crate::error::SqlError;
 use crate::relational::environment::Context;
 use crate::relational::errors;
@@ -24,7 +26,7 @@ pub(super) struct TrackedTable {
     name: String,
     primary: KeyDef,
     /// The columns of the primary key.
-    columns: Vec<Column>,
+    pub(super) key_columns: Vec<TableColumn>,
 }
 
 /// `CHANGETABLE(..)`
@@ -69,17 +71,18 @@ impl TrackedTable {
             ctx.tx.require_on_table(Permission::Select, key)?;
             ctx.tx.require_on_table(Permission::ViewChangeTracking, key)?;
         }
-        let columns = key_columns(def, &primary);
-        Ok(TrackedTable { key, name: name.to_string(), primary, columns })
+        let key_columns = primary.columns.iter().map(|place| def.columns[*place].clone()).collect();
+        Ok(TrackedTable { key, name: name.to_string(), primary, key_columns })
+    }
+
+    /// Name and type of each column of the primary key.
+    fn columns(&self) -> Vec<Column> {
+        self.key_columns.iter().map(|it| it.column.clone()).collect()
     }
 }
 
-fn key_columns(def: &TableDef, key: &KeyDef) -> Vec<Column> {
-    key.columns.iter().map(|place| def.columns[*place].column.clone()).collect()
-}
-
 impl Changes {
-    /// Binds the CHANGETABLE arguments, and returns the result columns as well.
+    /// Binds the CHANGETABLE arguments, and also returns the result columns that come before the key.
     ///
     /// # Errors
     /// 22103, 22110, 22111, and errors from expressions.
@@ -91,7 +94,7 @@ impl Changes {
         let context = || Column::new("SYS_CHANGE_CONTEXT", SqlType::VarBinary(Length::Limited(128)));
         let version = Column::new("SYS_CHANGE_VERSION", SqlType::BigInt);
 
-        let (wanted, mut shown) = match &written.rows {
+        let (wanted, shown) = match &written.rows {
             ChangedRows::Since(version_asked) => {
                 let since = coerce(binder.expression(version_asked)?, SqlType::BigInt)?;
                 let shown = vec![
@@ -109,8 +112,8 @@ impl Changes {
             }
         };
 
-        shown.extend(table.columns.iter().cloned());
-        let TrackedTable { key, primary, columns, .. } = table;
+        let columns = table.columns();
+        let TrackedTable { key, primary, .. } = table;
         Ok((Changes { table: key, columns, places: primary.columns, wanted }, shown))
     }
 
@@ -176,13 +179,14 @@ fn key_values(
     values: &[Expr],
     binder: &mut Binder<'_, '_, '_>,
 ) -> Op<Vec<Bound>> {
-    let of_key = |name: &Ident| table.columns.iter().position(|column| name.is(&column.name));
+    let key = table.columns();
+    let of_key = |name: &Ident| key.iter().position(|column| name.is(&column.name));
     let mut places = Vec::with_capacity(columns.len());
     for name in columns {
         places.push(of_key(name).ok_or_else(|| errors::not_in_key(name.as_str(), &table.name))?);
     }
 
-    if columns.len() != table.columns.len() {
+    if columns.len() != key.len() {
         return Err(errors::incomplete_key(&table.name).into());
     }
     if values.len() != columns.len() {
@@ -190,7 +194,7 @@ fn key_values(
     }
 
     let mut bound = Vec::with_capacity(values.len());
-    for (wanted, column) in table.columns.iter().enumerate() {
+    for (wanted, column) in key.iter().enumerate() {
         let given = places.iter().position(|place| *place == wanted);
         let given = given.ok_or_else(|| errors::incomplete_key(&table.name))?;
         let given = binder.expression(&values[given])?;

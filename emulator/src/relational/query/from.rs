@@ -407,10 +407,14 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
             found => found?,
         };
         let scope = Scope::new(&[], self.parent);
+        let key = of_table(&Qualifier::default(), &table.key_columns);
         let mut binder = Binder::new(&scope, self.ctes, self.ctx);
         let (source, columns) = Changes::bind(written, table, &mut binder)?;
         self.reach = self.reach.max(scope.reach());
-        let columns = computed(&Qualifier::default(), columns, self.ctx.collation);
+
+        // The key keeps the collations that it has in the table.
+        let mut columns = computed(&Qualifier::default(), columns, self.ctx.collation);
+        columns.extend(key);
         renamed(BoundSource { source: Source::Changes(Box::new(source)), columns }, &written.alias)
     }
 

@@ -175,3 +175,12 @@ fn long_texts_of_a_statement_come_in_the_rows_in_which_the_server_sends_them() {
         "5008",
     )]);
 }
+
+/// Measured by others on SQL Server 2025 (the public project mirek/msduck).
+#[test]
+fn for_json_keeps_an_unpaired_surrogate() {
+    check(&[(
+        "SELECT CAST((SELECT NCHAR(55357) + N'/' + NCHAR(228) AS v FOR JSON PATH, WITHOUT_ARRAY_WRAPPER) AS varbinary(50))",
+        "0x7B002200760022003A0022003DD85C002F00E40022007D00",
+    )]);
+}

@@ -9,6 +9,11 @@ use crate::relational::errors;
 use crate::tsql::ast::query::ForJson;
 use crate::value::{Column, Value};
 
+/// UTF-16 text. Unlike a `String`, it can hold half of a surrogate pair.
+type Units = Vec<u16>;
+
+const COMMA: u16 = b',' as u16;
+
 /// The form of a query with FOR JSON.
 #[derive(Debug)]
 pub(super) struct JsonForm {
@@ -74,62 +79,61 @@ impl JsonForm {
     }
 
     /// The rows as JSON text.
-    pub(super) fn text(&self, rows: &[Vec<Value>]) -> String {
+    pub(super) fn text(&self, rows: &[Vec<Value>]) -> Units {
         let text = match &self.shape {
             Shape::Path(members) => {
-                let objects =
-                    rows.iter().map(|row| self.object(members, row).unwrap_or_else(|| "{}".to_owned()));
-                objects.collect::<Vec<_>>().join(",")
+                let object = |row: &Vec<Value>| self.object(members, row).unwrap_or_else(|| units("{}"));
+                rows.iter().map(object).collect::<Vec<Units>>().join(&COMMA)
             }
             Shape::Auto(levels, names) => self.level(levels, names, rows),
         };
-        let text = if self.wrapped { format!("[{text}]") } else { text };
+        let text = if self.wrapped { enclosed("[", &text, "]") } else { text };
         match &self.root {
             None => text,
-            Some(root) => format!("{{{}:{text}}}", string(root)),
+            Some(root) => object_of(&[named(root, &text)]),
         }
     }
 
     /// An object; `None` when nothing is in it.
-    fn object(&self, members: &[Member], row: &[Value]) -> Option<String> {
+    fn object(&self, members: &[Member], row: &[Value]) -> Option<Units> {
         let member = |member: &Member| {
             let value = match &member.value {
                 Content::Column(place) => self.value(*place, row),
                 Content::Object(inner) => self.object(inner, row),
             };
-            value.map(|value| format!("{}:{value}", string(&member.name)))
+            value.map(|value| named(&member.name, &value))
         };
-        let written: Vec<String> = members.iter().filter_map(member).collect();
-        (!written.is_empty()).then(|| format!("{{{}}}", written.join(",")))
+        let written: Vec<Units> = members.iter().filter_map(member).collect();
+        (!written.is_empty()).then(|| object_of(&written))
     }
 
-    fn value(&self, place: usize, row: &[Value]) -> Option<String> {
+    fn value(&self, place: usize, row: &[Value]) -> Option<Units> {
         let is_json = self.json.get(place) == Some(&true);
         match &row[place] {
-            Value::Null => self.nulls.then(|| "null".to_owned()),
-            Value::Text(text) if is_json => Some(text.to_string()),
-            value => json_text(value, true),
+            Value::Null => self.nulls.then(|| units("null")),
+            Value::Text(text) if is_json => Some(text.units().to_vec()),
+            Value::Text(text) => Some(string(text.units())),
+            value => json_text(value, true).map(|text| units(&text)),
         }
     }
 
     /// The objects of one table, each with the array of the next one.
-    fn level(&self, levels: &[Level], names: &[String], rows: &[Vec<Value>]) -> String {
-        let Some((level, inner)) = levels.split_first() else { return String::new() };
+    fn level(&self, levels: &[Level], names: &[String], rows: &[Vec<Value>]) -> Units {
+        let Some((level, inner)) = levels.split_first() else { return Units::new() };
         let object = |rows: &[Vec<Value>]| {
-            let member = |place: &usize| {
-                self.value(*place, &rows[0]).map(|value| format!("{}:{value}", string(&names[*place])))
-            };
-            let mut members: Vec<String> = level.columns.iter().filter_map(member).collect();
+            let member =
+                |place: &usize| self.value(*place, &rows[0]).map(|value| named(&names[*place], &value));
+            let mut members: Vec<Units> = level.columns.iter().filter_map(member).collect();
             if let Some(next) = inner.first() {
-                members.push(format!("{}:[{}]", string(&next.name), self.level(inner, names, rows)));
+                members.push(named(&next.name, &enclosed("[", &self.level(inner, names, rows), "]")));
             }
-            format!("{{{}}}", members.join(","))
+            object_of(&members)
         };
-        let objects: Vec<String> = match inner.is_empty() {
+        let objects: Vec<Units> = match inner.is_empty() {
             true => rows.chunks(1).map(object).collect(),
             false => together(rows, &level.columns).map(object).collect(),
         };
-        objects.join(",")
+        objects.join(&COMMA)
     }
 }
 
@@ -156,8 +160,34 @@ fn add(members: &mut Vec<Member>, parts: &[&str], place: usize) -> Option<()> {
     }
 }
 
-fn string(text: &str) -> String {
-    let mut quoted = String::new();
-    escape(text, true, &mut quoted);
-    quoted
+fn units(text: &str) -> Units {
+    text.encode_utf16().collect()
+}
+
+fn enclosed(open: &str, inside: &[u16], close: &str) -> Units {
+    open.encode_utf16().chain(inside.iter().copied()).chain(close.encode_utf16()).collect()
+}
+
+fn object_of(members: &[Units]) -> Units {
+    enclosed("{", &members.join(&COMMA), "}")
+}
+
+/// A member of an object.
+fn named(name: &str, value: &[u16]) -> Units {
+    let mut member = String::new();
+    escape(name, true, &mut member);
+    member.push(':');
+    enclosed(&member, value, "")
+}
+
+/// A JSON string. An unpaired surrogate stays as it is (measured by others on SQL Server 2025).
+fn string(text: &[u16]) -> Units {
+    // Only ASCII is escaped, so the units outside it keep their order.
+    let stand_in = |unit: &u16| u8::try_from(*unit).ok().filter(u8::is_ascii).map_or('\u{80}', char::from);
+    let mut escaped = String::with_capacity(text.len() + 2);
+    escape(&text.iter().map(stand_in).collect::<String>(), true, &mut escaped);
+
+    let mut outside_ascii = text.iter().copied().filter(|unit| *unit >= 0x80);
+    let restored = |unit: u16| if unit < 0x80 { unit } else { outside_ascii.next().unwrap_or(unit) };
+    escaped.encode_utf16().map(restored).collect()
 }

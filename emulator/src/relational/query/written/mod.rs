@@ -149,7 +149,7 @@ impl WrittenPlan {
             _ if rows.is_empty() => return Ok(Vec::new()),
             Form::Xml(form) if form.as_type => Value::Xml(Text::unicode(&form.text(&rows)?)),
             Form::Xml(form) => Value::nvarchar(&form.text(&rows)?),
-            Form::Json(form) => Value::nvarchar(&form.text(&rows)),
+            Form::Json(form) => Value::Text(Text::from_units(form.text(&rows), true)),
         };
         Ok(vec![vec![ctx.tx.size_limit().checked(value)?]])
     }
