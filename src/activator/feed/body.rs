@@ -9,12 +9,13 @@ use serde::{Deserialize, Serialize};
 
 use super::envelope_headers::EnvelopeHeaders;
 use crate::activator::config::BodyEncoding;
-use crate::client::{Body, Charset, SentAs, Text, detect};
+use crate::activator::text::{content_type, file};
+use crate::client::{Body, Charset, Envelope, SentAs, Text, detect};
 
 /// How the encoding of a body is found.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Decoding {
-    /// Detect the encoding from the bytes of the body.
+    /// Use the `charset` of the envelope, or else detect the encoding from the bytes of the body.
     #[default]
     Detect,
     /// Use the encoding that the user has named.
@@ -55,11 +56,6 @@ impl<'a> Content<'a> {
     /// All headers of the envelope, in their order.
     pub(crate) fn headers(&self) -> &[(String, Vec<u8>)] {
         self.headers.as_deref().unwrap_or_default()
-    }
-
-    /// Whether the user has named no encoding.
-    pub(crate) fn is_detected(&self) -> bool {
-        self.decoding == Decoding::Detect
     }
 
     /// Whether a body that is not text comes as a surprise.
@@ -109,11 +105,19 @@ impl<'a> Content<'a> {
     /// The body as text, if it is text.
     pub(crate) fn text(&self) -> Option<Text<'a>> {
         match self.decoding {
-            Decoding::Detect => detect::read(self.bytes),
+            Decoding::Detect => self.declared_text().or_else(|| detect::read(self.bytes)),
             Decoding::Named(BodyEncoding::Text(charset)) => charset.read(self.bytes),
             Decoding::Named(BodyEncoding::Bytes) => None,
             Decoding::Expected(charset) => detect::read_expecting(self.bytes, charset),
         }
+    }
+
+    /// The body in the `charset` of its envelope, if it is valid in that.
+    fn declared_text(&self) -> Option<Text<'a>> {
+        let mut parts = content_type::parts(self.header(Envelope::CONTENT_TYPE)?);
+        let declared: Charset = parts.find_map(content_type::as_charset)?.parse().ok()?;
+        let file::Decoded { text, charset, has_mark } = file::decode(self.bytes, Some(declared)).ok()?;
+        Some(Text { text: text.into(), charset, has_mark })
     }
 }
 

@@ -1,5 +1,6 @@
 //! The value of a `Content-Type`, and the text of a body that has one. Pure.
 
+use crate::activator::text::content_type::{self, as_charset};
 use crate::activator::text::file;
 use crate::client::Charset;
 
@@ -12,14 +13,7 @@ pub(super) struct MediaType<'a> {
 
 impl<'a> MediaType<'a> {
     pub(super) fn parse(value: &'a str) -> Self {
-        let mut is_quoted = false;
-        let mut is_escaped = false;
-        let is_separator = |character| {
-            is_quoted ^= character == '"' && !is_escaped;
-            is_escaped = character == '\\' && is_quoted && !is_escaped;
-            character == ';' && !is_quoted
-        };
-        let mut parts = value.split(is_separator).map(str::trim);
+        let mut parts = content_type::parts(value);
         Self {
             name: parts.next().unwrap_or_default(),
             parameters: parts.filter(|it| !it.is_empty()).collect(),
@@ -53,11 +47,6 @@ impl<'a> MediaType<'a> {
         let parts = [self.name].into_iter().chain(others).chain(names_charset.then_some("charset=utf-8"));
         parts.collect::<Vec<_>>().join("; ")
     }
-}
-
-fn as_charset(parameter: &str) -> Option<&str> {
-    let (name, value) = parameter.split_once('=')?;
-    name.trim().eq_ignore_ascii_case("charset").then(|| value.trim().trim_matches(['"', '\'']))
 }
 
 #[cfg(test)]

@@ -63,6 +63,15 @@ impl<'a> Outgoing<'a> {
         !self.is_text() && self.content.is_meant_as_text() && !is_declared_binary(self.content)
     }
 
+    /// Whether the posted bytes differ from the text that a feed would pass, or a feed would pass none. Such bytes can be
+    /// valid UTF-8 by chance, and an envelope can declare any type for them, so an endpoint cannot find that out by itself.
+    fn is_binary(&self) -> bool {
+        let bytes = self.content.bytes();
+        self.text.is_none()
+            && !bytes.is_empty()
+            && self.content.text().is_none_or(|read| read.text.as_bytes() != bytes)
+    }
+
     /// The request at `timestamp`, in seconds since 1970.
     pub(super) fn into_request(self, settings: &HttpSettings, timestamp: u64) -> Request<Full<Bytes>> {
         let Self { message, content, attempt, .. } = self;
@@ -73,6 +82,7 @@ impl<'a> Outgoing<'a> {
         let message_id = content.header(Envelope::MESSAGE_ID).and_then(|text| text.parse::<Uuid>().ok());
         let key = content.header(Envelope::KEY).map(percent_encoded).filter(|key| fits(key));
         let content_type = self.content_type();
+        let is_binary = self.is_binary();
         let body = self.text.map_or_else(|| Bytes::copy_from_slice(content.bytes()), Bytes::from);
 
         let mut headers = HeaderMap::with_capacity(16);
@@ -89,6 +99,7 @@ impl<'a> Outgoing<'a> {
         set("content-length", Some(body.len().to_string()));
         set("webhook-timestamp", Some(timestamp.to_string()));
         set("webhook-signature", signatures(&settings.keys, &id, timestamp, &body));
+        set("ssbroker-binary", is_binary.then(|| "true".to_owned()));
         set("ssbroker-conversation", Some(message.conversation.as_uuid().to_string()));
         set("ssbroker-key", key.clone());
         set("ssbroker-sequence", Some(message.sequence_number.to_string()));
@@ -130,15 +141,12 @@ impl<'a> Outgoing<'a> {
     }
 }
 
-/// The body if it is text. The envelope's `charset` comes before detection, but after `http.encoding`.
+/// The body if it is text, and its envelope does not declare a binary type.
 fn text_of(content: &Content<'_>) -> Option<String> {
     if is_declared_binary(content) {
         return None;
     }
-    let declared = content.header(Envelope::CONTENT_TYPE).map(MediaType::parse);
-    let declared = declared.filter(|declared| declared.charset().is_some() && content.is_detected());
-    let text = declared.and_then(|declared| declared.decode(content.bytes()).ok());
-    text.or_else(|| Some(content.text()?.text.into_owned()))
+    Some(content.text()?.text.into_owned())
 }
 
 fn is_declared_binary(content: &Content<'_>) -> bool {

@@ -4,6 +4,7 @@
 
 pub(crate) mod address;
 pub(crate) mod command_line;
+pub(crate) mod content_type;
 pub(crate) mod errors;
 pub(crate) mod file;
 pub(crate) mod lines;

@@ -100,6 +100,7 @@ async fn an_unreadable_body_is_posted_unchanged_with_one_warning() {
     let activator = stage.process(&endpoint.url(), "");
     for seen in endpoint.requests(3).await {
         assert_eq!(seen.header("content-type"), "application/octet-stream");
+        assert_eq!(seen.header("ssbroker-binary"), "true");
         assert_eq!(seen.body, latin1("Müller"));
     }
     stop(activator).await;
