@@ -1,6 +1,6 @@
 //! Stores each body that is too large for a line in a file, until its message is answered.
 
-use super::Assignment;
+use super::{Assignment, Content};
 use crate::activator::platform;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -32,7 +32,8 @@ impl Spool {
     }
 
     /// Writes a body to a file if it is larger than the application's `file_above` setting.
-    pub(super) fn put(&self, assignment: &Assignment, id: u64, bytes: &[u8]) -> io::Result<Spooled> {
+    pub(super) fn put(&self, assignment: &Assignment, id: u64, content: &Content<'_>) -> io::Result<Spooled> {
+        let bytes = content.bytes();
         if bytes.is_empty() || bytes.len() as u64 <= assignment.settings.file_above {
             return Ok(Spooled(None));
         }
@@ -40,7 +41,9 @@ impl Spool {
         let spooled = Spooled(Some(path.clone()));
         let create = || platform::for_own_user(OpenOptions::new().write(true).create_new(true)).open(&path);
         let mut file: File = platform::create_in_subfolder(&path, platform::make_passable_folder, create)?;
-        file.write_all(bytes)?;
+        // A handler decodes the file itself, and must get the text that a smaller body has in its line.
+        let repaired = content.text().and_then(|text| text.repaired_bytes());
+        file.write_all(repaired.as_deref().unwrap_or(bytes))?;
         if let Some(owner) = assignment.owner {
             platform::give_to(&file, owner)?;
         }

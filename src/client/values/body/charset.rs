@@ -113,14 +113,26 @@ impl Charset {
         !self.mark().is_empty() && bytes.starts_with(self.mark())
     }
 
-    /// Reads bytes in this encoding. Returns `None` if they are invalid in it. A byte order mark decides between
-    /// the two byte orders of UTF-16.
+    /// Reads bytes in this encoding. Returns `None` if they are invalid in it, except for unpaired surrogates in JSON. A
+    /// byte order mark decides between the two byte orders of UTF-16.
     pub(crate) fn read(self, bytes: &[u8]) -> Option<Text<'_>> {
         let charset =
             if self == Self::Utf16 && Self::Utf16Be.is_marked_in(bytes) { Self::Utf16Be } else { self };
         let has_mark = charset.is_marked_in(bytes);
         let unmarked = if has_mark { &bytes[charset.mark().len()..] } else { bytes };
-        Some(Text { text: charset.decode(unmarked)?, charset, has_mark })
+        let text = charset.decode(unmarked).or_else(|| charset.decode_json_lossily(unmarked))?;
+        Some(Text { text, charset, has_mark })
+    }
+
+    /// T-SQL can cut a text in the middle of an emoji, and FOR JSON keeps that half. It becomes U+FFFD, so that the rest
+    /// of the document stays readable.
+    fn decode_json_lossily(self, bytes: &[u8]) -> Option<Cow<'_, str>> {
+        if self != Self::Utf16 || !begins_as_utf16_json(bytes) {
+            return None;
+        }
+        let (text, _) = UTF_16LE.decode_without_bom_handling(bytes);
+        // A fault at the very end is outside any string: the body itself was cut.
+        (!text.ends_with(char::REPLACEMENT_CHARACTER)).then_some(text)
     }
 
     /// Decodes bytes that have no byte order mark.
@@ -154,6 +166,15 @@ impl Charset {
         let reads_back = self.decode(&bytes)? == text;
         reads_back.then(|| bytes.into_owned())
     }
+}
+
+/// Whether UTF-16LE opens an object or an array, and is ASCII up to its first string. Binary data can begin with a
+/// bracket by chance, and must not be read with a loss.
+fn begins_as_utf16_json(bytes: &[u8]) -> bool {
+    let (units, _) = bytes.as_chunks::<2>();
+    let ascii = units.iter().map_while(|&[low, high]| (high == 0 && low.is_ascii()).then_some(low));
+    let mut start = ascii.skip_while(u8::is_ascii_whitespace);
+    matches!(start.next(), Some(b'{' | b'[')) && start.any(|character| character == b'"')
 }
 
 /// Accepts the names of the [Encoding Standard](https://encoding.spec.whatwg.org/#names-and-labels), such as `shift_jis`,
@@ -198,7 +219,7 @@ impl fmt::Display for Charset {
     }
 }
 
-/// The text of a body, with all that is needed to write the same bytes again.
+/// The text of a body, with all that is needed to write it again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Text<'a> {
     /// The text, without a byte order mark.
@@ -206,6 +227,18 @@ pub(crate) struct Text<'a> {
     pub(crate) charset: Charset,
     /// Whether the bytes begin with a byte order mark.
     pub(crate) has_mark: bool,
+}
+
+#[cfg(feature = "activator")]
+impl Text<'_> {
+    /// The bytes of this text if reading may have replaced an unpaired surrogate. Unlike the body, they are valid UTF-16.
+    pub(crate) fn repaired_bytes(&self) -> Option<Vec<u8>> {
+        if self.charset != Charset::Utf16 || !self.text.contains(char::REPLACEMENT_CHARACTER) {
+            return None;
+        }
+        let mark = if self.has_mark { self.charset.mark() } else { &[][..] };
+        Some([mark, self.charset.encode(&self.text).ok()?.as_slice()].concat())
+    }
 }
 
 #[cfg(test)]
@@ -255,6 +288,34 @@ mod tests {
     fn only_the_first_byte_order_mark_is_removed() {
         let read = Charset::Utf16.read(b"\xfe\xff\xfe\xff\0a").unwrap();
         assert_eq!((&*read.text, read.charset, read.has_mark), ("\u{feff}a", Charset::Utf16Be, true));
+    }
+
+    /// UTF-16LE in which `<` stands for the first half of a surrogate pair, and `>` for the second.
+    fn with_halves(text: &str) -> Vec<u8> {
+        let unit = |unit: u16| match u8::try_from(unit) {
+            Ok(b'<') => 0xd83d,
+            Ok(b'>') => 0xde00,
+            _ => unit,
+        };
+        text.encode_utf16().map(unit).flat_map(u16::to_le_bytes).collect()
+    }
+
+    #[test]
+    fn an_unpaired_surrogate_is_replaced_in_json_and_nowhere_else() {
+        for (written, read) in [
+            (r#"{"a":"Anna<","b":">x<<>"}"#, Some(r#"{"a":"Anna?","b":"?x?😀"}"#)),
+            ("\u{feff}\r\n [1, \"<\"]", Some("\r\n [1, \"?\"]")),
+            (r#"{"a":"Anna<"#, None),
+            (r#"Anna "<" Berg"#, None),
+            (r#"{<"}"#, None),
+        ] {
+            let bytes = with_halves(written);
+            let text = Charset::Utf16.read(&bytes).map(|it| it.text.into_owned());
+            assert_eq!(text, read.map(|it| it.replace('?', "\u{fffd}")), "{written}");
+        }
+
+        let with_odd_length = [with_halves(r#"{"a":"<"}"#), vec![0]].concat();
+        assert_eq!(Charset::Utf16.read(&with_odd_length), None);
     }
 
     #[test]

@@ -37,7 +37,8 @@ impl Body {
     }
 
     /// Reads the body as JSON in UTF-8 or in UTF-16, which T-SQL's `FOR JSON` gives. An
-    /// [`Envelope`](crate::client::Envelope) is unpacked. Feature `json`.
+    /// [`Envelope`](crate::client::Envelope) is unpacked, and half of a surrogate pair in UTF-16 becomes U+FFFD. Feature
+    /// `json`.
     ///
     /// # Errors
     /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) with the type that was asked
