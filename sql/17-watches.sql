@@ -106,6 +106,11 @@ GO
 IF COL_LENGTH(N'ssbroker_internal.watches', N'has_hidden_rows') IS NULL
     ALTER TABLE [ssbroker_internal].[watches] ADD has_hidden_rows bit NULL, count_at datetime2(3) NULL, accepts_hidden_rows bit NULL;
 GO
+-- The changes of version 14. guards_modified is the latest modify_date of the watch's cascade guards
+-- when it was last added or refreshed.
+IF COL_LENGTH(N'ssbroker_internal.watches', N'guards_modified') IS NULL
+    ALTER TABLE [ssbroker_internal].[watches] ADD guards_modified datetime NULL;
+GO
 -- The queues that get the events of each watch, by their names in ssbroker_watch.
 CREATE OR ALTER VIEW [ssbroker_internal].[watch_queues] AS
 SELECT w.name AS watch_name, w.name FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK)
@@ -165,6 +170,65 @@ OUTER APPLY (SELECT name FROM sys.columns WITH (NOLOCK) WHERE object_id = x.tabl
     AND (s.collation_name IS NULL OR s.collation_name = collation_name COLLATE DATABASE_DEFAULT)) AS c
 WHERE c.name IS NULL OR c.name COLLATE Latin1_General_BIN2 <> s.column_name;
 GO
+-- The tables whose deletes make foreign keys update (u) or delete (d) rows of @table, as @operations selects. A disabled
+-- key counts too, because it can be enabled at any time. The recursion ends, because SQL Server allows no cascade cycle.
+--
+-- `causes` has each change that leads to those: the update of a column, or with column_id 0 the deletion of a row.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cascading_tables] (@table int, @operations nvarchar(3)) RETURNS TABLE AS
+RETURN
+WITH causes (table_id, column_id) AS (
+    SELECT @table, 0
+    WHERE CHARINDEX(N'd', @operations) > 0
+    UNION ALL
+    SELECT parent_object_id, parent_column_id
+    FROM sys.foreign_key_columns WITH (NOLOCK)
+    WHERE parent_object_id = @table AND CHARINDEX(N'u', @operations) > 0
+    UNION ALL
+    SELECT k.referenced_object_id, 0
+    FROM causes AS c
+    JOIN sys.foreign_keys AS k WITH (NOLOCK) ON k.parent_object_id = c.table_id
+    WHERE c.column_id = 0 AND k.delete_referential_action_desc = N'CASCADE'
+    UNION ALL
+    SELECT k.referenced_object_id, 0
+    FROM causes AS c
+    JOIN sys.foreign_key_columns AS f WITH (NOLOCK)
+        ON f.parent_object_id = c.table_id AND f.parent_column_id = c.column_id
+    JOIN sys.foreign_keys AS k WITH (NOLOCK) ON k.object_id = f.constraint_object_id
+    WHERE k.delete_referential_action_desc IN (N'SET_NULL', N'SET_DEFAULT')
+    UNION ALL
+    SELECT f.referenced_object_id, f.referenced_column_id
+    FROM causes AS c
+    JOIN sys.foreign_key_columns AS f WITH (NOLOCK)
+        ON f.parent_object_id = c.table_id AND f.parent_column_id = c.column_id
+    JOIN sys.foreign_keys AS k WITH (NOLOCK) ON k.object_id = f.constraint_object_id
+    WHERE k.update_referential_action_desc <> N'NO_ACTION'
+)
+SELECT t.object_id AS table_id, SCHEMA_NAME(t.schema_id) COLLATE DATABASE_DEFAULT AS schema_name,
+    t.name COLLATE DATABASE_DEFAULT AS table_name
+FROM (SELECT DISTINCT table_id FROM causes WHERE column_id = 0 AND table_id <> @table) AS c
+JOIN sys.tables AS t WITH (NOLOCK) ON t.object_id = c.table_id;
+GO
+-- A cascade fires no trigger if its DELETE has OUTPUT without INTO (measured by others on SQL Server 2025). So a trigger
+-- watch puts a guard on each of its cascading_tables: an empty trigger, for which SQL Server rejects such a DELETE.
+-- It is called ssbroker_cascade_NUMBER_WATCH. It is not intact if it was disabled for a time, altered or replaced.
+CREATE OR ALTER VIEW [ssbroker_internal].[cascade_guards] AS
+SELECT w.name AS watch_name, t.object_id AS trigger_id, t.parent_id AS table_id, t.modify_date,
+    CASE WHEN t.is_disabled = 0 AND t.modify_date <= w.guards_modified THEN 1 ELSE 0 END AS is_intact
+FROM sys.triggers AS t WITH (NOLOCK)
+JOIN [ssbroker_internal].[watches] AS w WITH (NOLOCK)
+    ON SUBSTRING(t.name, CHARINDEX(N'_', t.name, 18) + 1, 128) = w.name COLLATE CATALOG_DEFAULT
+WHERE t.name LIKE N'ssbroker[_]cascade[_][0-9]%' AND t.parent_class = 1;
+GO
+-- The tables on which a watch of @table needs a guard, each with its guard if that is intact.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[needed_guards] (@name nvarchar(100), @table int) RETURNS TABLE AS
+RETURN
+SELECT c.schema_name, c.table_name, g.trigger_id
+FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK)
+CROSS APPLY [ssbroker_internal].[cascading_tables](@table, w.operations) AS c
+LEFT JOIN [ssbroker_internal].[cascade_guards] AS g
+    ON g.watch_name = w.name AND g.table_id = c.table_id AND g.is_intact = 1
+WHERE w.name = @name AND w.capture = N'trigger';
+GO
 -- Every reason why a watch is stale. `doctor` has a check of its own for each kind, but reports 'queue' like 'missed'.
 CREATE OR ALTER VIEW [ssbroker_internal].[watch_problems] AS
 SELECT w.name AS watch_name, p.kind, p.stale_level, p.reason
@@ -201,6 +265,10 @@ CROSS APPLY (
     WHERE q.watch_name = w.name
     UNION ALL SELECT 'trigger', 2, N'its trigger was disabled or missing'
     WHERE w.capture = N'trigger' AND ISNULL(x.is_trigger_disabled, 1) = 1
+    UNION ALL SELECT 'missed', 2, CAST(CONCAT(N'a DELETE with OUTPUT on ', g.schema_name, N'.', g.table_name,
+        N' can have changed its table unnoticed (after a refresh, it fails with error 334)') AS nvarchar(2048))
+    FROM [ssbroker_internal].[needed_guards](w.name, x.table_id) AS g
+    WHERE g.trigger_id IS NULL
     UNION ALL SELECT 'tracking', 2, N'change tracking was disabled on its table'
     WHERE w.capture = N'tracking' AND NOT EXISTS (SELECT 1 FROM sys.change_tracking_tables WHERE object_id = x.table_id)
     UNION ALL SELECT 'service', 2, N'its service or that of a subscriber was dropped'
@@ -619,6 +687,11 @@ BEGIN
     IF EXISTS (SELECT 1 FROM sys.trigger_events AS ours WITH (NOLOCK) WHERE ours.object_id = @trigger AND NOT EXISTS (
         SELECT 1 FROM sys.triggers AS t WITH (NOLOCK) JOIN sys.trigger_events AS e WITH (NOLOCK) ON e.object_id = t.object_id
         WHERE t.parent_id = @table AND e.type = ours.type AND e.is_first = 1)) RETURN;
+    -- A guard is no longer needed.
+    IF EXISTS (
+        SELECT trigger_id FROM [ssbroker_internal].[cascade_guards] WHERE watch_name = @name
+        EXCEPT SELECT trigger_id FROM [ssbroker_internal].[needed_guards](@name, @table))
+        RETURN;
     -- An older pump sends to the queue although there is none.
     IF @has_queue = 0 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE to_service_name = N'//ssbroker/watch/' + @name)
         RETURN;
@@ -706,6 +779,51 @@ BEGIN
         owns_table_tracking = @owns_table, owns_database_tracking = @owns_database, reloaded = NULL,
         expected_rows = CASE WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[watched_tables] AS x
             WHERE x.name = @name AND x.is_recorded = 1 AND x.bound_id = @table) THEN expected_rows END
+    WHERE name = @name;
+END;
+GO
+-- Gives a watch exactly the cascade guards that it needs, after begin_change. It locks only the tables that change.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[update_guards] @name nvarchar(100), @table int AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @unwanted TABLE (id int NOT NULL);
+    INSERT INTO @unwanted
+    SELECT trigger_id FROM [ssbroker_internal].[cascade_guards] WHERE watch_name = @name
+    EXCEPT SELECT trigger_id FROM [ssbroker_internal].[needed_guards](@name, @table);
+
+    DECLARE @id int, @sql nvarchar(max);
+    WHILE EXISTS (SELECT 1 FROM @unwanted)
+    BEGIN
+        SET @id = (SELECT MIN(id) FROM @unwanted);
+        SET @sql = N'DROP TRIGGER ' + QUOTENAME(OBJECT_SCHEMA_NAME(@id)) + N'.' + QUOTENAME(OBJECT_NAME(@id));
+        EXEC (@sql);
+        DELETE FROM @unwanted WHERE id = @id;
+    END;
+
+    DECLARE @schema_name sysname, @table_name sysname, @number int = 0, @guard nvarchar(600);
+    DECLARE unguarded CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT schema_name, table_name
+        FROM [ssbroker_internal].[needed_guards](@name, @table)
+        WHERE trigger_id IS NULL
+        ORDER BY schema_name, table_name;
+    OPEN unguarded;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM unguarded INTO @schema_name, @table_name;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        SET @guard = NULL;
+        WHILE @guard IS NULL OR OBJECT_ID(@guard) IS NOT NULL
+        BEGIN
+            SET @number += 1;
+            SET @guard = QUOTENAME(@schema_name) + N'.' + QUOTENAME(CONCAT(N'ssbroker_cascade_', @number, N'_', @name));
+        END;
+        SET @sql = CONCAT(N'CREATE TRIGGER ', @guard, N' ON ', QUOTENAME(@schema_name), N'.', QUOTENAME(@table_name),
+            N' AFTER DELETE AS SET NOCOUNT ON;');
+        EXEC (@sql);
+    END;
+
+    UPDATE [ssbroker_internal].[watches]
+    SET guards_modified = (SELECT MAX(modify_date) FROM [ssbroker_internal].[cascade_guards] WHERE watch_name = @name)
     WHERE name = @name;
 END;
 GO

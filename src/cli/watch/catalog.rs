@@ -32,6 +32,7 @@ const TABLE: &str = "DECLARE @id int = OBJECT_ID(@P1);
     ORDER BY i.is_primary_key DESC, i.index_id, c.key_ordinal;
     SELECT DISTINCT t.name FROM sys.triggers AS t JOIN sys.trigger_events AS e ON e.object_id = t.object_id
     WHERE t.parent_id = @id AND t.is_instead_of_trigger = 0 AND t.name NOT LIKE N'ssbroker[_]watch[_]%' AND e.is_last = 0
+        AND t.name NOT LIKE N'ssbroker[_]cascade[_][0-9]%'
         AND EXISTS (SELECT 1 FROM sys.triggers AS f JOIN sys.trigger_events AS o ON o.object_id = f.object_id
             WHERE f.parent_id = @id AND o.type = e.type AND o.is_first = 1 AND f.name <> N'ssbroker_watch_' + @P2);";
 
@@ -83,7 +84,7 @@ pub(super) async fn database(broker: &Broker) -> Result<Database, CliError> {
     })
 }
 
-fn rows(results: &Results, set: usize) -> &[Row] {
+pub(super) fn rows(results: &Results, set: usize) -> &[Row] {
     results.sets().get(set).map_or(&[][..], ResultSet::rows)
 }
 

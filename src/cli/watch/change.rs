@@ -6,7 +6,7 @@ use super::definition::{Backfill, Capture, Repair, Watch, typed};
 use super::script::{self, Plan};
 use super::shape::{Selection, Shape};
 use super::target::Target;
-use super::{dropped, missed, row_security};
+use super::{cascades, dropped, missed, row_security};
 use crate::cli::exit::CliError;
 use crate::cli::setup::Installation;
 use crate::cli::terminal;
@@ -44,6 +44,7 @@ pub(super) async fn apply(
         Some(stored) => dropped::unneeded_tracking(&target.broker, stored, &watch).await?,
         None => Vec::new(),
     };
+    let unguarded = cascades::unguarded_tables(&target.broker, &watch).await?;
 
     let has_run = target.install_or_print(&script::add(&watch, &selection, plan)?).await?;
     let old_capture = before.as_ref().map(|stored| stored.watch.capture);
@@ -65,6 +66,9 @@ pub(super) async fn apply(
     }
     if watch.capture == Capture::Trigger && old_capture != Some(Capture::Trigger) {
         terminal::remark(OUTPUT_NOTE);
+    }
+    if !unguarded.is_empty() {
+        terminal::remark(cascades::note(&unguarded));
     }
     for warning in warnings(&watch, shape, &target.database) {
         terminal::remark(format_args!("warning: {warning}"));

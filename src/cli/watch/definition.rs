@@ -165,6 +165,11 @@ impl Watch {
         }
     }
 
+    /// Its operations as the list of watches stores them.
+    pub(super) fn operation_letters(&self) -> String {
+        self.operations.iter().copied().map(Operation::letter).collect()
+    }
+
     pub(super) fn quoted_table(&self) -> String {
         qualified(&self.schema, &self.table)
     }

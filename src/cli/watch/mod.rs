@@ -3,11 +3,12 @@
 //! `definition` defines a watch, `catalog` reads it and its table, `stored` follows renamed columns, `shape` decides
 //! which columns it captures, and `script` writes its T-SQL, which `change` runs. `dropped` names what a
 //! command drops, `missed` reports the queues that have missed events, and `row_security` the rows that a policy hides.
-//! The other files are the commands. The objects that all watches share are in `sql/15-pump.sql` and
-//! `sql/17-watches.sql`.
+//! `cascades` names the tables whose deletes reach the watched one. The other files are the commands. The objects that
+//! all watches share are in `sql/15-pump.sql` and `sql/17-watches.sql`.
 
 mod add;
 mod backfill;
+mod cascades;
 mod catalog;
 mod change;
 mod column_text;

@@ -7,7 +7,7 @@ use super::script::{self, Plan};
 use super::shape::Shape;
 use super::stored::Stored;
 use super::target::{Target, no_watch};
-use super::{Common, Named, catalog};
+use super::{Common, Named, cascades, catalog};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
@@ -158,7 +158,9 @@ pub(in crate::cli) async fn upgrade(broker: &Broker, name: &str) -> Result<Resul
     };
     let has_all_columns = stored.watch.columns.replace(stored.sent.clone()).is_none();
     let (watch, _) = stored.on(&shape);
-    for warning in warnings(&watch, &shape, &database) {
+    let unguarded = cascades::unguarded_tables(broker, &watch).await?;
+    let of_cascades = (!unguarded.is_empty()).then(|| cascades::upgrade_warning(&watch, &unguarded));
+    for warning in warnings(&watch, &shape, &database).into_iter().chain(of_cascades) {
         terminal::remark(format_args!("warning: watch {name}: {warning}"));
     }
     let plan = Plan { repair: Repair::Later, backfill: Backfill::Never, has_all_columns };

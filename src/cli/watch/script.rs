@@ -66,7 +66,7 @@ fn values(watch: &Watch, selection: &Selection<'_>, plan: Plan, fingerprint: &st
         is_upgrade => plan.repair == Repair::Later,
         repair => Serde(&plan.repair),
         backfill => Serde(&plan.backfill),
-        operations => watch.operations.iter().copied().map(Operation::letter).collect::<String>(),
+        operations => watch.operation_letters(),
         tracked_operations => tracked.join(", "),
         statements => Serde(&statements),
         key_column => text_or_null(watch.key.as_deref()),

@@ -1,11 +1,13 @@
 //! `ssbroker watch`, from the command to the events.
 
+mod cascades;
 mod caught_errors;
 mod commands;
 mod copies;
 mod deployments;
 mod events;
 mod findings;
+mod half_emoji;
 mod keys;
 mod neighbours;
 mod options;

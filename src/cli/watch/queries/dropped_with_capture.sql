@@ -15,7 +15,9 @@ SELECT object, CAST(CASE position WHEN 3 THEN 1 ELSE 0 END AS bit) AS is_databas
     WHEN 3 THEN N'ALTER DATABASE CURRENT SET CHANGE_TRACKING = OFF;' END AS statement
 FROM (
     SELECT 1, CONCAT(N'the trigger ', name COLLATE DATABASE_DEFAULT, N' on ', OBJECT_SCHEMA_NAME(parent_id), N'.', OBJECT_NAME(parent_id))
-    FROM sys.triggers WHERE name = N'ssbroker_watch_' + @P1
+    FROM sys.triggers
+    WHERE name = N'ssbroker_watch_' + @P1
+        OR name LIKE N'ssbroker[_]cascade[_][0-9]%' AND SUBSTRING(name, CHARINDEX(N'_', name, 18) + 1, 128) = @P1
     UNION ALL SELECT 2, CONCAT(N'change tracking on ', OBJECT_SCHEMA_NAME(object_id), N'.', OBJECT_NAME(object_id))
     FROM sys.change_tracking_tables WHERE object_id = @table
     UNION ALL SELECT 3, N'change tracking in the database' FROM sys.change_tracking_databases

@@ -112,6 +112,11 @@ BEGIN TRY
 {% endif %}
     -- The pump calls this procedure in a transaction.
     EXEC ({{ reader()|text }});
+{% if not is_upgrade %}
+    -- A trigger watch puts an empty trigger on each table whose deletes cascade to its own table. SQL Server then rejects
+    -- a DELETE with OUTPUT without INTO there, whose cascade the watch would miss.
+    EXEC [ssbroker_internal].[update_guards] @name, @id;
+{% endif %}
 {% if not is_tracking %}
     DECLARE @was_disabled bit = (SELECT is_disabled FROM sys.triggers WHERE object_id = OBJECT_ID({{ names.trigger|text }}));
     EXEC ({{ trigger()|text }});

@@ -6,9 +6,16 @@ DECLARE @name nvarchar(100) = {{ name|text }}, @owns_table bit, @owns_database b
 IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @name)
         THROW 50000, N'This is the name of a subscriber''s queue. Remove it with `ssbroker watch unsubscribe WATCH SUBSCRIBER`.', 1;
+DECLARE @guards TABLE (id int NOT NULL);
+INSERT INTO @guards
+SELECT object_id
+FROM sys.triggers
+WHERE name LIKE N'ssbroker[_]cascade[_][0-9]%' AND parent_class = 1
+    AND SUBSTRING(name, CHARINDEX(N'_', name, 18) + 1, 128) = @name;
 -- Running it again must not pause the pump. A damaged watch can have lost its row, and still have objects.
 IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name = @name)
     AND NOT EXISTS (SELECT 1 FROM sys.triggers WHERE name = N'ssbroker_watch_' + @name)
+    AND NOT EXISTS (SELECT 1 FROM @guards)
     AND COALESCE(OBJECT_ID({{ names.queue|text }}), OBJECT_ID({{ names.reader|text }}), OBJECT_ID({{ names.position|text }}),
         OBJECT_ID({{ names.changes|text }}), USER_ID({{ names.user|text }})) IS NULL
     RETURN;
@@ -24,6 +31,14 @@ IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
     DELETE FROM [ssbroker_internal].[subscribers] OUTPUT deleted.queue_name INTO @queues WHERE watch_name = @name;
 -- A busy consumer makes this wait, so it comes before the table is locked.
 {{ drop_queues() }}
+WHILE EXISTS (SELECT 1 FROM @guards)
+BEGIN
+    SET @trigger = (SELECT MIN(id) FROM @guards);
+    SET @sql = N'DROP TRIGGER ' + QUOTENAME(OBJECT_SCHEMA_NAME(@trigger)) + N'.' + QUOTENAME(OBJECT_NAME(@trigger));
+    EXEC (@sql);
+    DELETE FROM @guards WHERE id = @trigger;
+END;
+SET @trigger = NULL;
 SELECT @trigger = object_id, @table = parent_id FROM sys.triggers WHERE name = N'ssbroker_watch_' + @name;
 SET @sql = N'DROP TRIGGER ' + QUOTENAME(OBJECT_SCHEMA_NAME(@trigger)) + N'.' + QUOTENAME(OBJECT_NAME(@trigger));
 IF @sql IS NOT NULL EXEC (@sql);
