@@ -1,6 +1,7 @@
 //! The list of checks. Each uses the library or a command as a user would, and returns what it has seen.
 
 pub(super) mod activator;
+mod cascades;
 mod clean_ups;
 mod column_types;
 mod commands;
@@ -30,6 +31,7 @@ mod second_process;
 mod sending;
 mod shared_dialogs;
 mod topologies;
+pub(super) mod validation;
 mod values;
 pub(super) mod watches;
 mod writers;
@@ -143,6 +145,7 @@ fn of_senders() -> Vec<Check> {
         shared("send-plain", Sending, |it| Box::pin(sending::plain(it))),
         shared("send-keyed", Sending, |it| Box::pin(sending::keyed(it))),
         shared("send-delayed", Sending, |it| Box::pin(sending::delayed(it))),
+        shared("send-delayed-key", Sending, |it| Box::pin(sending::delayed_key(it))),
         shared("send-in-transaction", Sending, |it| Box::pin(sending::in_transaction(it))),
         shared("send-first-statement", Sending, |it| Box::pin(first_statements::behave_like_later_ones(it))),
         shared("send-killed-session", Sending, |it| Box::pin(killed_sessions::report_their_error(it))),
@@ -207,6 +210,7 @@ fn of_database_objects() -> Vec<Check> {
 
     vec![
         shared("procedure", Procedure, |it| Box::pin(sending::procedure(it))),
+        shared("procedure-schema", Procedure, |it| Box::pin(validation::at_the_send(it))),
         shared("schedules", Procedure, |it| Box::pin(schedules::run(it))),
         of_areas("pump-idle-dialog", Area::PUMP, &Setup::SHARED, |it| Box::pin(pump_dialogs::idle(it))),
         of_areas("pump-timer", Area::PUMP, &Setup::SHARED, |it| Box::pin(pump_dialogs::timer(it))),
@@ -226,6 +230,7 @@ fn of_database_objects() -> Vec<Check> {
         shared("trigger-order", Trigger, |it| Box::pin(watches::order(it))),
         shared("trigger-separate", Trigger, |it| Box::pin(watches::separate(it))),
         shared("trigger-nested", Trigger, |it| Box::pin(watches::nested(it))),
+        shared("trigger-cascade", Trigger, |it| Box::pin(cascades::are_not_missed(it))),
         shared("trigger-filter", Trigger, |it| Box::pin(watches::filter(it))),
         shared("trigger-types", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", COMMON))),
         shared("trigger-types-clr", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", CLR))),

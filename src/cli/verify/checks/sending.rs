@@ -41,6 +41,23 @@ pub(super) async fn delayed(scratch: &Scratch) -> Outcome<String> {
     Ok("the pump sends a delayed message when it is due".to_owned())
 }
 
+/// The key's first message is still in the queue when the pump releases the delayed one.
+pub(super) async fn delayed_key(scratch: &Scratch) -> Outcome<String> {
+    const QUEUED: &str =
+        "SELECT COUNT(*), COUNT(DISTINCT conversation_handle) FROM [qb_#] WITH (NOLOCK) WHERE status = 1;";
+    let keyed = scratch.sender(&scratch.broker).key("one");
+    let texts @ [placed, paid, shipped] = ["placed", "paid", "shipped"];
+
+    keyed.send(TYPE, Body::utf8(placed)).await?;
+    keyed.delay(Duration::from_secs(1)).send(TYPE, Body::utf8(paid)).await?;
+    scratch.wait_for(QUEUED, "2 1").await?;
+    keyed.send(TYPE, Body::utf8(shipped)).await?;
+    scratch.wait_for(QUEUED, "3 1").await?;
+
+    scratch.expect_messages("qb_#", &texts).await?;
+    Ok("a delayed message travels on the dialog of its key, and keeps its place once it is due".to_owned())
+}
+
 async fn arrives_after_delay(scratch: &Scratch, stored: Instant) -> Outcome {
     same("the messages", &scratch.receive("qb_#", 1).await?, &["a delayed message"])?;
     // The server's clock has a coarser resolution.

@@ -1,6 +1,7 @@
 //! Questions about event notifications, SEND errors and metadata visibility.
 
 use super::super::checks::activator::NOTIFICATION;
+use super::super::checks::validation::{INVALID, MALFORMED, SCHEMA, VALID};
 use super::super::problem::Outcome;
 use super::super::scratch::{BEGIN_DIALOG, SEND_NOWHERE, Scratch};
 use super::{deliver, ended_dialog};
@@ -58,6 +59,30 @@ pub(super) async fn state_after_errors(scratch: &Scratch) -> Outcome<String> {
 pub(super) async fn body_as_xml(scratch: &Scratch) -> Outcome<String> {
     deliver(scratch).await?;
     scratch.attempt("SELECT CAST(CAST(message_body AS xml) AS nvarchar(max)) FROM [qb_#];").await
+}
+
+/// `ssbroker.send` checks a body against its schema in this way, in the caller's transaction.
+pub(super) async fn cast_to_schema(scratch: &Scratch) -> Outcome<String> {
+    scratch.run(SCHEMA).await?;
+
+    let mut answers = Vec::new();
+    for (kind, text) in [("valid", VALID), ("invalid", INVALID), ("malformed", MALFORMED)] {
+        let sql = format!(
+            "DECLARE @body varbinary(max) = CAST(N'{text}' AS varbinary(max)), @result nvarchar(20) = N'a value';
+            BEGIN TRANSACTION;
+            BEGIN TRY
+                IF TRY_CAST(@body AS xml(dbo.x_#)) IS NULL SET @result = N'NULL';
+            END TRY
+            BEGIN CATCH
+                SET @result = CONCAT(N'error ', ERROR_NUMBER());
+            END CATCH;
+            DECLARE @state int = XACT_STATE();
+            IF @@TRANCOUNT > 0 ROLLBACK;
+            SELECT CONCAT(@result, N' and ', @state);"
+        );
+        answers.push(format!("{kind}: {}", scratch.session().await?.attempt(&sql).await?));
+    }
+    Ok(answers.join(", "))
 }
 
 /// Counts pending messages as `dbo` and as a schema's owner. The procedures of `sql/07-sending.sql` rely on the first

@@ -11,6 +11,7 @@ mod row_counts;
 mod savepoints;
 mod security;
 mod server;
+mod triggers;
 
 use super::Step;
 use super::checks::Area;
@@ -100,6 +101,8 @@ fn in_shared_database() -> Vec<Question> {
             needs("1222: 1, 8429: 1", &[Procedure, Trigger]);
         "error 208 of SEND in a TRY block of the same procedure" => pump::missing_type_in_try;
         "order of a trigger's firings in a MERGE" => pump::merge_order;
+        "trigger of a cascade whose DELETE has OUTPUT" => triggers::cascade_under_output;
+        "unpaired surrogate in FOR JSON" => triggers::json_of_unpaired_surrogate;
         "READPAST beside an uncommitted row" => pump::readpast_on_a_table,
             needs("1, 3", Area::PUMP);
         "restart of an activated procedure" => pump::activation_restart;
@@ -147,6 +150,8 @@ fn in_shared_database() -> Vec<Question> {
             needs("8429: 1", &[Sending, Procedure]);
         "CAST(message_body AS xml) of UTF-16 without a byte order mark" => broker::body_as_xml;
         "WELL_FORMED_XML with two root elements, and with plain text" => broker::xml_fragments;
+        "TRY_CAST to an XML schema collection, and XACT_STATE() after it" => broker::cast_to_schema,
+            needs("valid: a value and 1, invalid: NULL and 1", &[Procedure]);
         "transmission queue seen as dbo and as another schema owner" => broker::pending_seen_by_modules,
             needs("1 with IS_MEMBER 1", Area::LIBRARY);
         "time zone of message_enqueue_time" => server::enqueue_time;
