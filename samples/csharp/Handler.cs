@@ -50,6 +50,10 @@ static async Task<string?> Finish(object? result)
     {
         case null or string:
             return (string?)result;
+        case Exception error:
+            // An exception that Handle returns counts as thrown. This call keeps its stack trace.
+            await Task.FromException(error);
+            return null;
         case Task task:
             await task;
             var value = task.GetType().GetProperty("Result")?.GetValue(task);

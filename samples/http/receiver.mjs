@@ -19,7 +19,7 @@ async function answer(request) {
   // 413 and 415 make an ordered message a dead letter. A job needs the header ssbroker-decision.
   if (!(Number(request.headers["content-length"]) <= LARGEST_BODY)) return [413, "the body is too large"];
   const body = await buffer(request);
-  if (!isUtf8(body)) return [415, "the body is not text"];
+  if (request.headers["ssbroker-binary"] || !isUtf8(body)) return [415, "the body is not text"];
   try {
     webhook.verify(body, request.headers, { jsonParse: false });
   } catch {

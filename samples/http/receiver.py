@@ -35,10 +35,12 @@ def serve(handle: Handle) -> None:
                 return self.send_error(413)
             body = self.rfile.read(length)
             headers = {name.lower(): value for name, value in self.headers.items()}
+            if "ssbroker-binary" in headers:
+                # 413 and 415 make an ordered message a dead letter. A job needs the header ssbroker-decision.
+                return self.respond(415, "the body is not text")
             try:
                 webhook.verify(body, headers, json_parse=False)
             except UnicodeDecodeError:
-                # 413 and 415 make an ordered message a dead letter. A job needs the header ssbroker-decision.
                 return self.respond(415, "the body is not text")
             except (WebhookVerificationError, ValueError):
                 # After 401, messages wait until both sides have the same secret.

@@ -35,6 +35,13 @@ async function handle(text, message) {
   return text.toUpperCase();
 }
 
+// An error that `handle` returns counts as thrown. One in an array does not, because `handle` has gone on after it.
+async function resultOf(returned) {
+  const result = await finish(returned);
+  if (result instanceof Error) throw result;
+  return result;
+}
+
 // Returns the final result of `handle`. A generator has done no work until it is run here.
 async function finish(pending) {
   const result = await pending;
@@ -44,10 +51,19 @@ async function finish(pending) {
   const parts = [];
   for (let step; !step?.done; ) {
     step = await steps.next(parts.at(-1));
-    parts.push(await finish(step.value));
+    parts.push(await (step.done ? resultOf : finish)(step.value));
   }
   return parts.filter((part) => typeof part === 'string').join('') || undefined;
 }
+
+// Returns a reply as bytes. A string is in UTF-8, and any other value but bytes is JSON.
+function replyBytes(result) {
+  const reply = typeof result === 'string' || result instanceof Uint8Array ? result : JSON.stringify(result);
+  if (reply === undefined) throw new TypeError(`a reply cannot be a ${typeof result}`);
+  return Buffer.from(reply);
+}
+
+const isUtf8 = (bytes) => Buffer.from(bytes.toString()).equals(bytes);
 
 // Returns the text of a body, or undefined if it is binary. A large body arrives as a file.
 async function textOf(body) {
@@ -61,9 +77,10 @@ async function decide(message) {
   try {
     const text = await textOf(message.body);
     if (text === undefined) return { dead: 'the body is not text' };
-    const reply = await finish(handle(text, message));
+    const reply = await resultOf(handle(text, message));
     if (!replyType || reply == null) return { done: true };
-    const body = { text: typeof reply === 'string' ? reply : JSON.stringify(reply) };
+    const bytes = replyBytes(reply);
+    const body = isUtf8(bytes) ? { text: bytes.toString() } : { base64: bytes.toString('base64') };
     return { reply: { type: replyType, body }, done: true };
   } catch (error) {
     if (error instanceof Reject) return { dead: shortened(error.message || 'the handler rejected the message') };

@@ -10,6 +10,7 @@ This file works alone. For an application, `ssbroker activator init` writes the 
 from __future__ import annotations
 
 import asyncio
+import datetime
 import inspect
 import json
 import os
@@ -17,8 +18,10 @@ import sys
 import traceback
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import Future
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
+from uuid import UUID
 
 # The protocol gets private copies of stdin and stdout. From here on, whatever this program, a library or a child
 # process prints goes to stderr, and so to the activator's log. Import modules that print below these lines.
@@ -57,6 +60,14 @@ def handle(text: str, message: dict[str, Any]) -> str | None:
     return text.upper()
 
 
+def result_of(returned: Any) -> Any:
+    """An exception that `handle` returns counts as raised. One in a list does not, because `handle` has gone on after it."""
+    result = finish(returned)
+    if isinstance(result, BaseException) or (isinstance(result, type) and issubclass(result, BaseException)):
+        raise result
+    return result
+
+
 def finish(result: Any) -> Any:
     """Returns the final result of `handle`. A coroutine or generator has done no work until it is run here."""
     if inspect.isawaitable(result):
@@ -78,7 +89,18 @@ async def collect(parts: AsyncIterator[Any]) -> list[Any]:
 
 
 def with_return_value(parts: Any) -> Iterator[Any]:
-    yield (yield from parts)
+    yield result_of((yield from parts))
+
+
+def reply_text(result: Any) -> str:
+    return result if isinstance(result, str) else json.dumps(result, default=json_string)
+
+
+def json_string(value: Any) -> str:
+    """Converts the values whose usual text is exact. The text of any other object would be Python's own notation."""
+    if isinstance(value, (Decimal, UUID, datetime.date, datetime.time)):
+        return str(value)
+    raise TypeError(f"a reply cannot contain {type(value).__name__}; return a string, or values that JSON has")
 
 
 def text_of(body: dict[str, Any] | None) -> str | None:
@@ -120,10 +142,10 @@ def decide(message: dict[str, Any], reply_type: str | None) -> dict[str, Any]:
         text = text_of(message["body"])
         if text is None:
             return {"dead": "the body is not text"}
-        reply = finish(handle(text, message))
+        reply = result_of(handle(text, message))
         if not reply_type or reply is None:
             return {"done": True}
-        body = {"text": reply if isinstance(reply, str) else json.dumps(reply)}
+        body = {"text": reply_text(reply)}
     except Reject as reason:
         return {"dead": str(reason)[:2000] or "the handler rejected the message"}
     except Postpone as delay:

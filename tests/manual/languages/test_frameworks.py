@@ -67,6 +67,8 @@ decide = handle
 
 async def handle(message_id, text):
     await echo()
+    if "exiting" in text:
+        sys.exit("no more paper")
     await asyncio.to_thread(decide, message_id, text)
     await echo()
 
@@ -183,6 +185,17 @@ def test_a_route_reports_each_outcome(desk: Desk, framework: str) -> None:
     desk.expect("ssbroker jobs list --state finished", "slow")
     runs = [application.text().count(f"handling {name}") for name in ["slow", "good", "rejected", "forged"]]
     assert runs == [1, 1, 1, 0]
+
+
+def test_an_exit_in_an_async_handler_fails_only_its_job(desk: Desk) -> None:
+    desk.start_emulator()
+    start_application(desk, "FastAPI-async", desk.reserve_port())
+    desk.start("ssbroker activator run")
+
+    add_job(desk, "exiting")
+    desk.expect("ssbroker jobs list", "SystemExit: no more paper")
+    add_job(desk, "good")
+    desk.expect("ssbroker jobs list --state finished", "good")
 
 
 @pytest.mark.parametrize("framework", ["FastAPI-async", "Fastify"])

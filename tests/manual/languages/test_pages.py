@@ -23,6 +23,18 @@ await db.inTransaction(async (it) => { await db.addJob(it, "undone", 3600); thro
 await db.pool.close();'""",
 }
 
+# Programs around the page's call for a reminder. The time is 09:00 in Berlin.
+REMINDERS = {
+    "python": """import datetime, db
+name, text, moment = "basket 7", "{}", datetime.datetime.fromisoformat("2100-01-31T09:00:00.000001+01:00")
+with db.transaction() as cursor:
+    CALL""",
+    "node": """import { pool } from './db.mjs';
+const [name, text, moment] = ['basket 7', '{}', new Date('2100-01-31T09:00:00+01:00')];
+CALL;
+await pool.close();""",
+}
+
 
 def read_page(name: str) -> str:
     return (ROOT / f"docs/{name}.md").read_text()
@@ -87,6 +99,12 @@ class Reader:
         assert "there is no user 999" in self.desk.run(f"ssbroker jobs show {job}")
         self.run("jobs run")
         self.app.expect("Welcome, bob@example.com")
+
+    def set_reminder(self) -> None:
+        call = re.search(r"(?m)^(`+)(.*ssbroker\.schedule.*?) ?\1\.$", self.page)[2]
+        interpreter = ".venv/bin/python" if self.language == "python" else "node --input-type=module"
+        self.desk.run(interpreter, REMINDERS[self.language].replace("CALL", call))
+        assert "2100-01-31T08:00:00" in self.desk.run("ssbroker schedule list --json")
 
     def debug(self) -> None:
         if self.language == "python":
@@ -155,6 +173,7 @@ def test_every_block_works(desk: Desk, language: str) -> None:
     reader.app.expect("Customers: 2")
     desk.expect("ssbroker jobs list 2>&1", "nothing is running")
 
+    reader.set_reminder()
     reader.debug()
     assert re.search("2 passed|pass 2", reader.run("test"))
     reader.restart_emulator()

@@ -34,6 +34,13 @@ export function isMain(url) {
 
 // Running a handler
 
+// An error that `handle` returns counts as thrown. One in an array does not, because `handle` has gone on after it.
+async function resultOf(returned) {
+  const result = await finish(returned);
+  if (result instanceof Error) throw result;
+  return result;
+}
+
 // Returns the final result of `handle`. A generator has done no work until it is run here.
 async function finish(pending) {
   const result = await pending;
@@ -43,10 +50,19 @@ async function finish(pending) {
   const parts = [];
   for (let step; !step?.done; ) {
     step = await steps.next(parts.at(-1));
-    parts.push(await finish(step.value));
+    parts.push(await (step.done ? resultOf : finish)(step.value));
   }
   return parts.filter((part) => typeof part === 'string').join('') || undefined;
 }
+
+// Returns a reply as bytes. A string is in UTF-8, and any other value but bytes is JSON.
+function replyBytes(result) {
+  const reply = typeof result === 'string' || result instanceof Uint8Array ? result : JSON.stringify(result);
+  if (reply === undefined) throw new TypeError(`a reply cannot be a ${typeof result}`);
+  return Buffer.from(reply);
+}
+
+const isUtf8 = (bytes) => Buffer.from(bytes.toString()).equals(bytes);
 
 // Follows `cause`, and the first error of an AggregateError.
 function innermostCause(error) {
@@ -127,9 +143,10 @@ async function decide(handle, message, replyType) {
   try {
     const text = await textOf(message.body);
     if (text === undefined) return { dead: 'the body is not text' };
-    const reply = await finish(handle(text, message));
+    const reply = await resultOf(handle(text, message));
     if (!replyType || reply == null) return { done: true };
-    const body = { text: typeof reply === 'string' ? reply : JSON.stringify(reply) };
+    const bytes = replyBytes(reply);
+    const body = isUtf8(bytes) ? { text: bytes.toString() } : { base64: bytes.toString('base64') };
     return { reply: { type: replyType, body }, done: true };
   } catch (error) {
     if (error instanceof Reject) return { dead: shortened(error.message || 'the handler rejected the message') };
@@ -155,6 +172,7 @@ async function* lines(input) {
 // HTTP delivery
 
 // Returns a route for Express or node:http. It checks each request's signature, and calls `handle(id, text)`.
+// With `sendsResponses`, the result of `handle` becomes the response, which `ssbroker init --reply` sends as the reply.
 export function requestListener(handle, secret, { sendsResponses = false } = {}) {
   const key = Buffer.from(String(secret ?? '').trim().replace('whsec_', ''), 'base64');
   if (key.length === 0) throw new Error('the secret is empty; pass the text of webhook.secret');
@@ -181,11 +199,13 @@ async function answerRequest(handle, request, key, sendsResponses) {
   const body = await buffer(request);
   // After 401, messages wait until both sides have the same secret.
   if (!isSigned(request.headers, body, key)) return [401, 'the signature is not valid'];
+  // The bytes of a body that the activator cannot read can be valid UTF-8 by chance, so its header counts too.
+  if (request.headers['ssbroker-binary'] || !isUtf8(body)) return [415, 'the body is not text', 'dead'];
 
   try {
-    const result = await finish(handle(request.headers['webhook-id'], body.toString()));
+    const result = await resultOf(handle(request.headers['webhook-id'], body.toString()));
     if (result == null || !sendsResponses) return [204];
-    return [200, typeof result === 'string' || result instanceof Uint8Array ? result : JSON.stringify(result)];
+    return [200, replyBytes(result)];
   } catch (error) {
     if (error instanceof Reject) return [422, error.message, 'dead'];
     if (error instanceof Postpone) return [503, '', `retry=${error.message}`];

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import datetime
 import hmac
 import inspect
 import io
@@ -20,9 +21,12 @@ import traceback
 import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import Future
+from contextlib import suppress
+from decimal import Decimal
 from pathlib import Path
 from typing import Any, BinaryIO
 from urllib.parse import urlsplit
+from uuid import UUID
 
 __all__ = ["Postpone", "Reject", "answer_request", "run_feed", "run_receiver"]
 
@@ -70,11 +74,26 @@ class SharedLoop:
         with self.lock:
             if not self.in_background:
                 self.in_background = asyncio.new_event_loop()
-                threading.Thread(target=self.in_background.run_forever, daemon=True).start()
+                threading.Thread(target=keep_running, args=[self.in_background], daemon=True).start()
         return asyncio.run_coroutine_threadsafe(asyncio.wait_for(pending, None), self.in_background).result()
 
 
+def keep_running(loop: asyncio.AbstractEventLoop) -> None:
+    """`sys.exit` in a task fails that task, but also interrupts the loop, which the other messages still need."""
+    while True:
+        with suppress(SystemExit, KeyboardInterrupt):
+            loop.run_forever()
+
+
 LOOP = SharedLoop()
+
+
+def result_of(returned: Any) -> Any:
+    """An exception that `handle` returns counts as raised. One in a list does not, because `handle` has gone on after it."""
+    result = finish(returned)
+    if isinstance(result, BaseException) or (isinstance(result, type) and issubclass(result, BaseException)):
+        raise result
+    return result
 
 
 def finish(result: Any) -> Any:
@@ -98,7 +117,18 @@ async def collect(parts: AsyncIterator[Any]) -> list[Any]:
 
 
 def with_return_value(parts: Any) -> Iterator[Any]:
-    yield (yield from parts)
+    yield result_of((yield from parts))
+
+
+def reply_text(result: Any) -> str:
+    return result if isinstance(result, str) else json.dumps(result, default=json_string)
+
+
+def json_string(value: Any) -> str:
+    """Converts the values whose usual text is exact. The text of any other object would be Python's own notation."""
+    if isinstance(value, (Decimal, UUID, datetime.date, datetime.time)):
+        return str(value)
+    raise TypeError(f"a reply cannot contain {type(value).__name__}; return a string, or values that JSON has")
 
 
 def innermost_cause(error: BaseException) -> BaseException:
@@ -175,10 +205,10 @@ def decide(handle: Callable[..., Any], message: dict[str, Any], reply_type: str 
         text = text_of(message["body"])
         if text is None:
             return {"dead": "the body is not text"}
-        reply = finish(handle(text, message))
+        reply = result_of(handle(text, message))
         if not reply_type or reply is None:
             return {"done": True}
-        body = {"text": reply if isinstance(reply, str) else json.dumps(reply)}
+        body = {"text": reply_text(reply)}
     except Reject as reason:
         return {"dead": str(reason)[:2000] or "the handler rejected the message"}
     except Postpone as delay:
@@ -195,21 +225,29 @@ def decide(handle: Callable[..., Any], message: dict[str, Any], reply_type: str 
 def answer_request(
     handle: Callable[..., Any], headers: Any, body: bytes, secret: str, *, sends_responses: bool = False
 ) -> tuple[bytes, int, dict[str, str]]:
-    """Checks a request's signature, and calls `handle(message_id, text)`. Returns the body, status and headers."""
+    """Checks a request's signature, and calls `handle(message_id, text)`. Returns the body, status and headers.
+
+    With `sends_responses`, the result of `handle` becomes the response, which `ssbroker init --reply` sends as the reply.
+    """
     if not is_signed(headers, body, secret):
         # After 401, messages wait until both sides have the same secret.
         return response(401, "the signature is not valid")
 
+    # The bytes of a body that the activator cannot read can be valid UTF-8 by chance, so its header counts too.
+    text = body.decode(errors="replace")
+    if headers.get("ssbroker-binary") or text.encode() != body:
+        return response(415, "the body is not text", "dead")
+
     try:
-        result = finish(handle(headers["webhook-id"], body.decode(errors="replace")))
+        result = result_of(handle(headers["webhook-id"], text))
         if result is None or not sends_responses:
             return response(204)
-        return response(200, result if isinstance(result, str) else json.dumps(result, default=str))
+        return response(200, reply_text(result))
     except Reject as reason:
         return response(422, str(reason), "dead")
     except Postpone as delay:
         return response(503, decision=f"retry={delay}")
-    except Exception as error:  # noqa: BLE001
+    except (Exception, SystemExit, asyncio.CancelledError) as error:  # noqa: BLE001
         traceback.print_exc()
         return response(500, describe(error))
 

@@ -41,6 +41,10 @@ static async Task<string?> Finish(object? result)
     {
         case null or string:
             return (string?)result;
+        case Exception error:
+            // An exception that Handle returns counts as thrown. This call keeps its stack trace.
+            await Task.FromException(error);
+            return null;
         case Task task:
             await task;
             var value = task.GetType().GetProperty("Result")?.GetValue(task);
@@ -83,6 +87,7 @@ async Task<(int, string, string?)> Answer(HttpListenerRequest request)
         isSigned = IsSigned(request, body);
         // After 401, messages wait until both sides have the same secret.
         if (!isSigned) return (401, "the signature is not valid", null);
+        if (!IsText(request, body)) return (415, "the body is not text", "dead");
         var response = await Finish(Handle(request.Headers["webhook-id"], Encoding.UTF8.GetString(body)));
         return response is null || !SendsResponses ? (204, "", null) : (200, response ?? "", null);
     }
@@ -118,6 +123,10 @@ static string Describe(Exception error)
 }
 
 static string Start(string text, int length) => text[..Math.Min(text.Length, length)];
+
+// The bytes of a body that the activator cannot read can be valid UTF-8 by chance, so its header counts too.
+static bool IsText(HttpListenerRequest request, byte[] body) =>
+    request.Headers["ssbroker-binary"] is null && Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(body)).SequenceEqual(body);
 
 bool IsSigned(HttpListenerRequest request, byte[] body)
 {
