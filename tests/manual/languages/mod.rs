@@ -56,6 +56,32 @@ fn node_handlers_take_modules_loggers_and_wrapped_errors() {
 
 #[test]
 #[ignore = "slow"]
+fn python_gives_bodies_and_results_one_meaning_in_both_modes() {
+    run_pytest("test_modes.py", "python", "python");
+}
+
+#[test]
+#[ignore = "slow"]
+fn node_gives_bodies_and_results_one_meaning_in_both_modes() {
+    run_pytest("test_modes.py", "node", "node_modules");
+}
+
+#[test]
+#[ignore = "slow"]
+fn csharp_gives_bodies_and_results_one_meaning_in_both_modes() {
+    if crate::support::is_installed("dotnet") {
+        run_pytest("test_modes.py", "csharp", "python");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_batch_reports_a_failed_send_through_each_driver() {
+    run_pytest("test_batches.py", "batches", "python");
+}
+
+#[test]
+#[ignore = "slow"]
 fn typescript_imports_the_runtime() {
     run_pytest("test_typescript.py", "typescript", "node_modules/typescript");
 }
