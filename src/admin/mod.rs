@@ -13,6 +13,7 @@ pub(crate) mod later;
 pub(crate) mod leases;
 mod notification_queue;
 pub(crate) mod queue_snapshot;
+pub(crate) mod queue_work;
 pub(crate) mod queues;
 pub(crate) mod readers;
 pub(crate) mod repairs;

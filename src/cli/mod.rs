@@ -127,7 +127,7 @@ enum Command {
     Requests(stored::RequestsArguments),
     /// Make senders follow a service that has moved, and resend their pending messages
     Reroute(reroute::Arguments),
-    /// Wait until the transmission queue is empty
+    /// Wait until all messages are delivered, or until those of one queue are handled
     Drain(stored::DrainArguments),
     /// List the queues of a database with their status, depth and readers
     #[command(after_help = "Example:\n  ssbroker queues")]

@@ -12,6 +12,7 @@ pub(crate) mod later;
 pub(crate) mod leases;
 pub(crate) mod notification_queue;
 pub(crate) mod places;
+pub(crate) mod queue_work;
 pub(crate) mod queues;
 pub(crate) mod repairs;
 pub(crate) mod search;

@@ -2,24 +2,39 @@
 
 use std::time::{Duration, Instant};
 
+use super::drain_queue;
 use crate::activator::config::{parse_duration, write_duration};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::progress;
 use crate::cli::server::ServerArguments;
-use crate::client::ErrorKind;
-use crate::client::counted;
 use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::{HELD_MESSAGES, Outgoing};
+use crate::client::{ErrorKind, QueueName, counted};
 
 /// The time between two polls.
 const PAUSE: Duration = Duration::from_millis(200);
 /// A count of the log or of the delayed messages may be incomplete from this number on.
 const STORED_MESSAGES: i64 = 10_000;
 
+const HELP: &str = "Examples:
+  ssbroker drain --wait 30s && echo 'no message is pending'
+  ssbroker drain --queue dbo.OrderQueue --wait 10m && echo 'the orders are handled'
+
+Without --queue, it waits until the transmission queue and the pump are empty, and no delayed message
+is due. That needs db_owner. It does not check whether any message has been handled.
+
+With --queue, it waits until the work of that queue is committed: what is in the pump, pending, queued,
+in flight or requeued, and its running or due jobs and retries. It names dead letters, later retries and
+delayed messages, but does not wait for them. It cannot see what another database has yet to deliver.
+That needs RECEIVE or SELECT on the queue.";
+
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example:\n  ssbroker drain --wait 30s && echo 'nothing is on its way'")]
+#[command(after_help = HELP)]
 pub(in crate::cli) struct DrainArguments {
+    /// Wait until the messages of this queue are handled [default: until those of all queues are delivered]
+    #[arg(long, value_name = "QUEUE")]
+    queue: Option<QueueName>,
     /// Wait at most this long, such as 30s or 5m; 0s checks once
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "0s")]
     wait: Duration,
@@ -27,12 +42,16 @@ pub(in crate::cli) struct DrainArguments {
     server: ServerArguments,
 }
 
-/// Succeeds when the transmission queue and the pump's log are empty, and no delayed message is due.
+/// Without a queue, succeeds when the transmission queue and the pump's log are empty, and no delayed message is due.
 pub(in crate::cli) async fn drain(
     arguments: &DrainArguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
+    if let Some(queue) = &arguments.queue {
+        return drain_queue::drain(&broker, queue, arguments.wait).await;
+    }
+
     let until = Instant::now() + arguments.wait;
     let bar = progress::counter("checking for messages that wait");
     let mut clear_checks = 0;

@@ -1,10 +1,11 @@
 //! The commands for the library's tables (`sql/`): dead letters, unsent messages, retries and unanswered requests.
-//! Also `drain`, which waits until no message is pending.
+//! Also `drain`, which waits until no message is pending, or until the work of a queue is done.
 
 mod add_dead_letters;
 mod change_many;
 mod dead_letters;
 mod drain;
+mod drain_queue;
 mod later;
 mod shown;
 mod unsent;

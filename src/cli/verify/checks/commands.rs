@@ -57,7 +57,9 @@ pub(super) async fn jobs(scratch: &Scratch) -> Outcome<String> {
     {
         scratch.expect(&bodies(table), left).await?;
     }
-    Ok("the selected jobs are listed, run, cancelled and purged".to_owned())
+    // The job that is left is not due.
+    scratch.command("drain --queue dbo.qb_# --wait 30s").await?;
+    Ok("the selected jobs are listed, run, cancelled and purged, and their queue has drained".to_owned())
 }
 
 pub(super) async fn cancel_mailing(scratch: &Scratch) -> Outcome<String> {
