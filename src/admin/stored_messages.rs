@@ -20,6 +20,7 @@ pub(crate) struct StoredMessages {
     dead_letters: HashMap<String, u64>,
     retries: HashMap<String, Retries>,
     jobs: JobsByQueue,
+    outside: HashMap<String, OutsideQueue>,
     /// Whether row-level security hides the retries and jobs of the queues from which this login may not receive.
     pub(crate) is_consumer: bool,
 }
@@ -40,6 +41,18 @@ pub(crate) struct Retries {
     /// The highest id of the retries that were counted.
     pub(crate) newest: Option<i64>,
     due: DueRows,
+    /// The requeued letters that are on no retry schedule.
+    pub(crate) letters: u64,
+    /// The conversation groups that have such a letter due. Each can keep one handler busy.
+    pub(crate) letter_groups: u64,
+}
+
+/// The keyed messages in the pump and the requeued letters of one queue.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct OutsideQueue {
+    pub(crate) messages: u64,
+    /// The age of the oldest, in seconds.
+    pub(crate) oldest: Option<u64>,
 }
 
 /// The rows that a consumer of one queue could take now.
@@ -137,6 +150,10 @@ impl StoredMessages {
         self.jobs.of(queue)
     }
 
+    pub(crate) fn outside(&self, queue: &QueueName) -> OutsideQueue {
+        self.outside.get(&queue.quoted().to_lowercase()).copied().unwrap_or_default()
+    }
+
     /// Whether a consumer of this queue's jobs should record now that it lives.
     pub(crate) fn misses_consumer(&self, queue: &QueueName) -> bool {
         let is_recent = |jobs: Jobs| jobs.consumer_seconds.is_some_and(|seconds| (0..10).contains(&seconds));
@@ -170,6 +187,11 @@ impl StoredMessages {
             retries.newest = retries.newest.max(row.get::<Option<i64>>("newest")?);
             retries.due.count += row.get::<i64>("due_rows")?.unsigned_abs();
             retries.due.latest = retries.due.latest.max(row.get::<Option<i64>>("latest_due")?);
+            retries.letters += row.get::<i64>("letters")?.unsigned_abs();
+            retries.letter_groups += row.get::<i64>("letter_groups")?.unsigned_abs();
+        } else if let Some(messages) = optional::<i64>(row, "messages")? {
+            let oldest = Some(row.get::<i64>("seconds")?.max(0).unsigned_abs());
+            self.outside.insert(queue, OutsideQueue { messages: messages.unsigned_abs(), oldest });
         } else if optional::<i32>(row, "is_consumer")?.is_some() {
             self.is_consumer = true;
         } else {
@@ -185,10 +207,11 @@ impl Admin<'_> {
     pub(crate) async fn count_stored(
         self,
         database: &str,
+        queues: &[QueueName],
         parts: &[SummaryPart],
         stored: &mut StoredMessages,
     ) -> Result<()> {
-        self.rows(&texts::summary(database, parts)).await?.iter().try_for_each(|row| stored.add(row))
+        self.rows(&texts::summary(database, queues, parts)).await?.iter().try_for_each(|row| stored.add(row))
     }
 
     /// Records that these job queues have a consumer, which starts when a job is waiting.

@@ -48,6 +48,8 @@ mod operation;
 #[cfg(target_os = "linux")]
 mod output;
 #[cfg(unix)]
+mod outside_backlog;
+#[cfg(unix)]
 mod pains;
 #[cfg(unix)]
 mod pair;

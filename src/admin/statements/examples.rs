@@ -18,6 +18,8 @@ pub(crate) fn texts() -> Vec<String> {
         queues::disabled_conversations("orders", Some(handle)),
         queues::pending_to_service("other ] database", "orders", None),
         later::delayed_messages(Some(1), 20),
+        super::queue_work::access("[dbo].[q]"),
+        super::queue_work::count(1, true),
     ];
     statements.extend(job_control::examples());
     statements.extend(super::destinations::examples(handle));
@@ -57,7 +59,9 @@ fn activator_texts() -> Vec<String> {
         activator_checks::SEVERAL_RECEIVERS.to_owned(),
         queues::depths("other ] database", false).text().to_owned(),
         queues::depths("other ] database", true).text().to_owned(),
-        stored_messages::summary("other ] database", &stored_messages::SummaryPart::ALL).text().to_owned(),
+        stored_messages::summary("other ] database", &[], &stored_messages::SummaryPart::ALL)
+            .text()
+            .to_owned(),
         stored_messages::record_readers("other ] database", std::slice::from_ref(&queue)).text().to_owned(),
         activator_checks::census(&QueueLocation::from(&queue), Some(1), None, 10).text().to_owned(),
         notification_queue::survey(&queue, &["a".to_owned(), "b".to_owned()]).text().to_owned(),

@@ -1,6 +1,7 @@
 //! The texts that count the dead letters, retries and jobs of all queues of a database.
 
 use crate::client::statements::snapshot::count_dead_letters;
+use crate::client::statements::template::template;
 use crate::client::statements::{Statement, jobs, quoted_text, watches};
 use crate::client::values::{QueueName, quote};
 
@@ -11,12 +12,15 @@ pub(crate) enum SummaryPart {
     DeadLetters,
     Retries,
     Jobs,
+    /// The keyed messages in the pump and the requeued letters, which count in the depth that the status shows.
+    Outside,
     /// Counts nothing, but [wakes the pump](watches::resume) if that has lost its timer.
     Pump,
 }
 
 impl SummaryPart {
-    pub(crate) const ALL: [Self; 4] = [Self::DeadLetters, Self::Retries, Self::Jobs, Self::Pump];
+    pub(crate) const ALL: [Self; 5] =
+        [Self::DeadLetters, Self::Retries, Self::Jobs, Self::Outside, Self::Pump];
 }
 
 /// Runs these parts, and skips a table that is missing or that this login may not read. A row has one of these forms:
@@ -26,15 +30,23 @@ impl SummaryPart {
 /// - `queue`, `due_milliseconds`, `retries` and `newest`: its retries, or its requeued dead letters. The time is that
 ///   since the first became due, and is negative before. Rows in flight are locked and left out. `newest` is the highest
 ///   id of a retry, and NULL for dead letters, which keep their id when they are requeued. The row also has
-///   `due_rows`, and in `latest_due` the time at which the last of those became due.
+///   `due_rows`, and in `latest_due` the time at which the last of those became due. `letters` counts the requeued
+///   letters, and `letter_groups` the conversation groups of those that are due.
+/// - `queue`, `messages` and `seconds`: the backlog outside a queue. The pump counts it only for `queues`.
 /// - `is_consumer`: the retries or jobs cover only the queues from which this login may receive.
 /// - Those of [`counts_if_permitted`](jobs::overview::counts_if_permitted).
-pub(crate) fn summary(database: &str, parts: &[SummaryPart]) -> Statement<'static> {
+pub(crate) fn summary(database: &str, queues: &[QueueName], parts: &[SummaryPart]) -> Statement<'static> {
     let text = |part: &SummaryPart| match part {
         SummaryPart::DeadLetters => dead_letters(database),
         SummaryPart::Retries => {
             let table = format!("{}.[ssbroker].[retries]", quote(database));
-            let count = count_retries(&table, "due", "MAX(id)", "");
+            let count = template!("sql/count_retries.sql").fill(&[
+                ("table", &table),
+                ("rows", "1 = 1"),
+                ("due", "due"),
+                ("newest", "MAX(id)"),
+                ("is_letter", "retries = 0 AND message_enqueue_time IS NULL"),
+            ]);
             format!("IF {} {count} {}", may("SELECT", &table), report_consumer(database, "retries"))
         }
         SummaryPart::Jobs => format!(
@@ -42,9 +54,12 @@ pub(crate) fn summary(database: &str, parts: &[SummaryPart]) -> Statement<'stati
             jobs::overview::counts_if_permitted(database),
             report_consumer(database, "work_items")
         ),
+        SummaryPart::Outside => watches::outside_queues(Some(database), "@queues"),
         SummaryPart::Pump => watches::resume(Some(database)),
     };
-    Statement::look(parts.iter().map(text).collect::<Vec<_>>().join(" "))
+    let names: String = queues.iter().map(QueueName::quoted).collect();
+    let statement = Statement::look(parts.iter().map(text).collect::<Vec<_>>().join(" "));
+    statement.bind_value("@queues", "nvarchar(max)", Some(names))
 }
 
 /// Makes the record that a consumer makes at its start, for each of these queues. It does nothing without the pump, or if
@@ -64,13 +79,19 @@ fn dead_letters(database: &str) -> String {
     let procedure = format!("{database}.[ssbroker_internal].[dead_letter_state]");
     let may_select = may("SELECT", &table);
     let may_execute = may("EXECUTE", &procedure);
+    let count_requeued = template!("sql/count_retries.sql").fill(&[
+        ("table", &table),
+        ("rows", "cause = N'requeued'"),
+        ("due", "parked"),
+        ("newest", "CAST(NULL AS bigint)"),
+        ("is_letter", "1 = 1"),
+    ]);
     format!(
         "DECLARE @is_consumer int; IF {may_select} AND {may_execute} EXEC {database}.sys.sp_executesql \
          N'SET @is_member = IS_MEMBER(N''ssbroker_consumer'');', N'@is_member int OUTPUT', @is_consumer OUTPUT; \
          IF {may_select} AND ISNULL(@is_consumer, 0) = 0 BEGIN SELECT N'table' AS source; {} END \
-         ELSE IF {may_execute} BEGIN SELECT N'procedure' AS source; EXEC {procedure}; END; IF {may_select} {}",
+         ELSE IF {may_execute} BEGIN SELECT N'procedure' AS source; EXEC {procedure}; END; IF {may_select} {count_requeued}",
         count_dead_letters(&table),
-        count_retries(&table, "parked", "CAST(NULL AS bigint)", " WHERE cause = N'requeued'"),
     )
 }
 
@@ -80,17 +101,6 @@ fn report_consumer(database: &str, table: &str) -> String {
     format!(
         "IF {} EXEC {database}.sys.sp_executesql N'IF IS_MEMBER(N''ssbroker_consumer'') = 1 SELECT 1 AS is_consumer;';",
         may("SELECT", &format!("{database}.[ssbroker].[{table}]"))
-    )
-}
-
-fn count_retries(table: &str, due: &str, newest: &str, filter: &str) -> String {
-    format!(
-        "SELECT queue_name AS queue, DATEDIFF_BIG(millisecond, MIN({due}), SYSUTCDATETIME()) AS due_milliseconds, \
-         COUNT_BIG(*) AS retries, {newest} AS newest, \
-         COUNT_BIG(CASE WHEN {due} <= SYSUTCDATETIME() THEN 1 END) AS due_rows, \
-         DATEDIFF_BIG(millisecond, '20000101', MAX(CASE WHEN {due} <= SYSUTCDATETIME() THEN {due} END)) AS latest_due \
-         FROM {table} WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK){filter} \
-         GROUP BY queue_name;"
     )
 }
 

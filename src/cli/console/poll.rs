@@ -216,7 +216,7 @@ impl Poll {
             self.publish(reading, started).await;
         } else {
             // A failure leaves a gap in the charts, and the next full poll reports it.
-            let depths = timeout(POLL_TIMEOUT, self.broker.look_at(&["queues"])).await;
+            let depths = timeout(POLL_TIMEOUT, self.broker.look_at(&["queues", "outside"])).await;
             self.mark_gap(due + schedule.for_charts.usual());
             schedule.for_charts.record(started.elapsed());
             schedule.due = Instant::now() + schedule.for_charts.pause(IDLE_PAUSE);
@@ -280,7 +280,7 @@ impl Poll {
     }
 
     fn record_depths(&self, snapshot: &Snapshot) {
-        let depths = snapshot.queues.iter().filter_map(|queue| Some((queue.id, queue.depth?)));
+        let depths = snapshot.queues.iter().filter_map(|queue| Some((queue.id, snapshot.backlog_of(queue)?)));
         let mut history = self.history();
         let now = self.started.elapsed();
         history.depths.record(now, depths.clone());

@@ -99,7 +99,7 @@ impl Timelines {
 fn depths_by_name(snapshot: &Snapshot) -> HashMap<String, u64> {
     let named = snapshot.queues.iter().filter_map(|queue| {
         let name = format!("{}.{}.{}", snapshot.database(), queue.schema, queue.name);
-        Some((name.to_lowercase(), u64::try_from(queue.depth?).ok()?))
+        Some((name.to_lowercase(), u64::try_from(snapshot.backlog_of(queue)?).ok()?))
     });
     named.collect()
 }

@@ -13,7 +13,7 @@ use crate::diagnosis::age;
 
 /// The snapshot parts that this command needs.
 pub(super) const PARTS: &[&str] =
-    &["queues", "services", "notifications", "monitors", "contents", "kept", "jobs"];
+    &["queues", "services", "notifications", "monitors", "contents", "outside", "kept", "jobs"];
 
 pub(in crate::cli) async fn run(
     arguments: &Arguments,

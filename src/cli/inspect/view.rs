@@ -18,9 +18,12 @@ pub(in crate::cli) struct QueueRow {
     pub(in crate::cli) queue: String,
     /// Whether messages can be received.
     pub(in crate::cli) receive: Option<bool>,
-    /// The number of messages, from the count that the server maintains.
+    /// The number of messages, from the count that the server maintains, and with those that wait outside the queue.
     pub(in crate::cli) messages: Option<i64>,
-    /// Age of the oldest among the first messages that are ready.
+    /// How many of them are keyed messages in the pump, or requeued letters.
+    #[serde(skip)]
+    pub(in crate::cli) outside: i64,
+    /// Age of the oldest among those and the first messages that are ready.
     pub(in crate::cli) oldest_seconds: Option<i64>,
     /// Its activation procedure.
     pub(in crate::cli) activation: Option<String>,
@@ -48,6 +51,12 @@ pub(in crate::cli) struct QueueRow {
 impl QueueRow {
     pub(in crate::cli) fn readers(&self) -> Option<i32> {
         self.waiting.zip(self.running).map(|(waiting, running)| waiting.max(running))
+    }
+
+    /// The messages that are in the queue itself.
+    #[cfg(feature = "console")]
+    pub(in crate::cli) fn inside(&self) -> Option<i64> {
+        Some(self.messages? - self.outside)
     }
 
     /// A row with nothing but the jobs of a queue.
@@ -128,10 +137,13 @@ pub(in crate::cli) fn queues(seen: &Snapshot) -> Vec<QueueRow> {
 fn queue_row(seen: &Snapshot, queue: &Queue, monitor: Option<&Monitor>, notifies: Vec<String>) -> QueueRow {
     let of_monitor =
         |number: fn(&Monitor) -> i32| seen.server.sees_server_state.then(|| monitor.map_or(0, number));
+    let outside = seen.outside_of(queue);
+    let oldest_inside = seen.contents.iter().find(|it| it.queue == queue.id).and_then(|it| it.seconds);
     QueueRow {
         receive: Some(queue.is_receive_enabled),
-        messages: queue.depth,
-        oldest_seconds: seen.contents.iter().find(|it| it.queue == queue.id).and_then(|it| it.seconds),
+        messages: seen.backlog_of(queue),
+        outside: outside.map_or(0, |it| it.messages),
+        oldest_seconds: oldest_inside.max(outside.map(|it| it.seconds.max(0))),
         activation: queue.procedure.clone().filter(|_| queue.is_activation_enabled),
         notifies,
         monitor: monitor.map(|it| it.state.clone()),

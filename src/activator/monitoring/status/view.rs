@@ -72,9 +72,10 @@ pub struct AppStatus {
     pub kind: String,
     /// Its queue, as `database.schema.queue`.
     pub queue: String,
-    /// Messages in the queue, approximately: retained and locked ones are counted.
+    /// Messages in the queue, approximately: retained and locked ones are counted. So are its requeued letters, and its
+    /// keyed messages that wait in the pump.
     pub depth: Option<u64>,
-    /// Age in seconds of the oldest ready message, among the first 1,000.
+    /// Age in seconds of the oldest among the first 1,000 ready messages, the requeued letters and the messages in the pump.
     pub oldest: Option<u64>,
     /// For how many seconds a transaction that belongs to no working handler has held messages; 0 if none does.
     #[serde(default)]
@@ -330,9 +331,9 @@ pub enum ListenerState {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct QueueStatus {
-    /// As in [`AppStatus::depth`].
+    /// As in [`AppStatus::depth`], but only for the queue itself.
     pub depth: Option<u64>,
-    /// As in [`AppStatus::oldest`].
+    /// As in [`AppStatus::oldest`], but only for the queue itself.
     pub oldest: Option<u64>,
     /// As in [`AppStatus::held`].
     pub held: Option<u64>,

@@ -3,10 +3,12 @@
 //! The server asks for one more reader every five seconds while the running ones fall behind. Handlers that receive
 //! by themselves follow those notifications, unless the event notification is missing or broken. The activator knows
 //! whether its feed-mode handlers are busy, so it doubles their number as long as they all are and messages wait.
+//!
+//! The server knows nothing of requeued letters, so their count stands in for its notifications.
 
 use super::polled_queue::PolledQueue;
 use super::{PollContext, SWEEP};
-use crate::activator::config::Kind;
+use crate::activator::config::{Kind, Scale};
 use crate::activator::inbox::Receipt;
 use crate::activator::monitoring::status::warnings::NewWarning;
 use crate::activator::monitoring::status::{Handlers, Property};
@@ -80,6 +82,23 @@ impl PolledQueue {
         Ok(Some(beat::after(clock::now(), SWEEP)))
     }
 
+    /// Adds processes that receive by themselves for the requeued letters, given their number at the previous poll. That
+    /// number has to fall, because a program with its own RECEIVE never takes a letter.
+    pub(super) async fn scale_for_letters(&self, earlier: u64, context: &PollContext) {
+        if self.app.kind.feed().is_some() || self.stall.retries.letters >= earlier {
+            return;
+        }
+        let Some(target) = self.target.clone() else { return };
+        let Handlers { running, paused, .. } = context.board.handlers(&self.app.name);
+
+        let groups = u32::try_from(self.stall.retries.letter_groups).unwrap_or(u32::MAX);
+        let wanted = if self.app.scale == Scale::Backlog { groups } else { groups.min(running + 1) };
+        if running > 0 && wanted > running && !paused {
+            let backlog = FeedEvent::Backlog { listener: context.listener, target, wanted };
+            context.events.report(backlog, Receipt::none()).await;
+        }
+    }
+
     /// A handler that waits shows that the ready messages are locked or deferred, so another one would not help.
     async fn scale_feed(
         &mut self,
@@ -95,6 +114,7 @@ impl PolledQueue {
         let Some(target) = self.target.clone() else { return Ok(None) };
         if context.board.are_all_feeds_occupied(&self.app.name)
             && (context.board.has_due_jobs(&self.app.name)
+                || self.stall.retries.letter_groups > running.into()
                 || broker.has_ready_messages(&self.location).await?)
         {
             let backlog = FeedEvent::Backlog { listener: context.listener, target, wanted: 2 * running };

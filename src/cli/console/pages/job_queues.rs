@@ -33,7 +33,7 @@ fn queues<'a>(visit: &'a Visit, name: Option<&'a str>) -> impl Iterator<Item = &
 
 /// The messages that have not left the queue yet.
 fn depth(visit: &Visit, jobs: &Jobs) -> Option<i64> {
-    visit.seen().queue(&jobs.queue)?.row.messages
+    visit.seen().queue(&jobs.queue)?.row.inside()
 }
 
 /// The address of a page about this queue, which keeps the current search.

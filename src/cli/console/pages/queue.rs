@@ -193,6 +193,10 @@ fn summary(visit: &Visit, queue: &QueueView) -> Markup {
         facts.push(("Running handlers", html! { (app.running) " of " (app.max) }));
     }
 
+    if row.outside > 0 {
+        facts.push(("In the pump or requeued", html! { (number(row.outside)) " of its messages" }));
+    }
+
     let list_of =
         |only: Only| visit.link("/retries", &[("queue", row.queue.as_str()), (Only::FIELD, only.word())]);
     if let Some(jobs) = queue.jobs() {
@@ -306,7 +310,7 @@ fn message_list(visit: &Visit, queue: &QueueView, messages: &[(i64, Message)]) -
         @if shown.is_empty() {
             (empty("No message is waiting", &html! { "Messages that a reader is handling are not shown." }))
         }
-        @if queue.row.messages.is_some_and(|depth| depth > QUEUED_MESSAGES.into()) {
+        @if queue.row.inside().is_some_and(|depth| depth > QUEUED_MESSAGES.into()) {
             p.notice { "These are the oldest of the first " (number(QUEUED_MESSAGES)) " messages that the server has stored, which are not always the oldest of all." }
         }
         @for (position, message) in shown {

@@ -78,7 +78,7 @@ fn backlog(
         let kept = seen.snapshot.kept_errors(queue.id).min(contents.errors);
         let oldest = if kept > 0 { contents.seconds_without_errors } else { contents.seconds };
         let seconds = oldest.filter(|seconds| *seconds >= BACKLOG_SECONDS)?;
-        let depth = queue.row.messages.map(|depth| (depth - kept).max(1));
+        let depth = queue.row.inside().map(|depth| (depth - kept).max(1));
         let messages = depth.map_or_else(|| "messages".to_owned(), |depth| counted(depth, "message"));
         Some(format!("the queue has a backlog of {messages}, and the oldest has waited for {}", age(seconds)))
     });

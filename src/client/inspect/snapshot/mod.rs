@@ -4,6 +4,7 @@
 //! settings and counts: no message body, no secret, nothing a connection string says. It omits everything that the
 //! login cannot see, and [`Server`] says with which permissions it was taken.
 
+mod outside;
 mod parts;
 pub(crate) mod read;
 
@@ -19,6 +20,7 @@ use crate::client::values::JobNames;
 pub(crate) use crate::client::statements::snapshot::HELD_MESSAGES;
 pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, QUEUED_MESSAGES};
 pub(crate) use crate::client::statements::stranded::CHECKED_ROWS as STRANDED_ROWS;
+pub(crate) use outside::Outside;
 pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
     Conversations, Database, FailedReturn, Failures, Held, HoldCause, HostedService, Index, Installed, Jobs,
@@ -52,6 +54,7 @@ pub struct Snapshot {
     pub(crate) master_keys: Vec<MasterKey>,
     pub(crate) queues: Vec<Queue>,
     pub(crate) contents: Vec<Contents>,
+    pub(crate) outside: Vec<Outside>,
     pub(crate) monitors: Vec<Monitor>,
     pub(crate) services: Vec<Service>,
     pub(crate) offers: Vec<Offer>,

@@ -138,7 +138,9 @@ impl<'a> Taking<'a> {
     /// Reads the wanted parts of the catalog, of the server's state if that is visible, and of the queues.
     async fn parts(&mut self, is_wanted: impl Fn(&str) -> bool) -> Result<()> {
         let server = [("server", texts::SERVER)].into_iter();
-        let catalog = texts::CATALOG.iter().copied().filter(|(part, _)| is_wanted(part));
+        let outside = watches::outside_queues(None, "NULL");
+        let catalog = texts::CATALOG.iter().copied().chain([("outside", outside.as_str())]);
+        let catalog = catalog.filter(|(part, _)| is_wanted(part));
         self.several(&server.chain(catalog).collect::<Vec<_>>()).await?;
         let mut seen = self.snapshot()?;
         if seen.server.sees_server_state {

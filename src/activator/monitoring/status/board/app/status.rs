@@ -19,6 +19,7 @@ impl AppBoard {
         let mut places: Vec<_> = self.places.iter().collect();
         places.sort_by_key(|(listener, _)| **listener);
         let queue = places.iter().find(|(_, place)| place.target.is_some());
+        let outside = queue.map(|(_, place)| place.outside).unwrap_or_default();
         let queue = queue.map(|(_, place)| place.queue.clone()).unwrap_or_default();
 
         let of_places = places.iter().flat_map(|(_, place)| place.warnings.list());
@@ -47,8 +48,8 @@ impl AppBoard {
             name: self.app.name.clone(),
             kind: self.app.kind.name().to_owned(),
             queue: self.app.on.to_string(),
-            depth: queue.depth,
-            oldest: queue.oldest,
+            depth: queue.depth.map(|depth| depth + outside.messages),
+            oldest: queue.oldest.max(outside.oldest),
             held: queue.held,
             monitor_state: queue.monitor_state,
             notification: if is_http { Some("not needed".to_owned()) } else { queue.notification },
