@@ -5,6 +5,7 @@
 mod batches;
 mod costs;
 mod dialogs;
+mod draining;
 mod installing;
 mod kept_errors;
 mod names;
