@@ -1,13 +1,17 @@
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics;
-using System.Transactions;
 
 namespace SsBroker;
 
 /// <summary>A procedure call or a statement, which runs on the caller's connection with any ADO.NET driver.</summary>
 internal sealed class Command(string text, CommandType type = CommandType.StoredProcedure)
 {
+    private const string RequireTransaction = """
+        IF @@TRANCOUNT = 0
+            THROW 50000, N'The server has rolled back the TransactionScope, or it was completed without this connection.', 1;
+        """;
+
     private readonly List<(string Name, object Value)> inputs = [];
 
     /// <summary>The name of an output parameter of the type <c>bit</c>. Running the command returns its value.</summary>
@@ -64,13 +68,12 @@ internal sealed class Command(string text, CommandType type = CommandType.Stored
         ArgumentNullException.ThrowIfNull(connection);
         if (connection.State != ConnectionState.Closed)
         {
-            JoinScope(connection);
-            return await ExecuteAsync(connection, null, cancellationToken).ConfigureAwait(false);
+            return await ExecuteInScopeAsync(connection, cancellationToken).ConfigureAwait(false);
         }
         await connection.OpenAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            return await ExecuteAsync(connection, null, cancellationToken).ConfigureAwait(false);
+            return await ExecuteInScopeAsync(connection, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -78,33 +81,25 @@ internal sealed class Command(string text, CommandType type = CommandType.Stored
         }
     }
 
-    /// <summary>A driver joins a scope only while it opens. EF Core also enlists an open connection, so a job must follow its rows.</summary>
-    private static void JoinScope(DbConnection connection)
-    {
-        if (CurrentScope() is not { } scope)
-        {
-            return;
-        }
-        var settings = new DbConnectionStringBuilder { ConnectionString = connection.ConnectionString };
-        var hasOptedOut = settings.TryGetValue("Enlist", out var enlist) && enlist.ToString()?.ToUpperInvariant() is "FALSE" or "NO";
-        if (!hasOptedOut)
-        {
-            // SqlClient does nothing if the connection is already in this transaction.
-            connection.EnlistTransaction(scope);
-        }
-    }
+    private Task<bool> ExecuteInScopeAsync(DbConnection connection, CancellationToken cancellationToken) =>
+        (Scopes.Join(connection) ? RequiringTransaction() : this).ExecuteAsync(connection, null, cancellationToken);
 
-    private static Transaction? CurrentScope()
+    /// <summary>
+    /// Returns this call behind a check, in one request. After the server has rolled a scope back, SqlClient lets each further
+    /// statement commit by itself.
+    /// </summary>
+    private Command RequiringTransaction()
     {
-        try
+        var arguments = inputs.ConvertAll(it => $"{it.Name} = {it.Name}");
+        if (Output is not null)
         {
-            return Transaction.Current;
+            arguments.Add($"{Output} = {Output} OUTPUT");
         }
-        catch (InvalidOperationException)
-        {
-            // No connection can join after Complete, but an enlisted one can still send.
-            return null;
-        }
+        var statement = type == CommandType.StoredProcedure ? $"EXEC {text} {string.Join(", ", arguments)};" : text;
+
+        var command = new Command($"{RequireTransaction}\n{statement}", CommandType.Text) { Output = Output };
+        command.inputs.AddRange(inputs);
+        return command;
     }
 
     private async Task<bool> ExecuteAsync(DbConnection connection, DbTransaction? transaction, CancellationToken cancellationToken)
@@ -126,6 +121,11 @@ internal sealed class Command(string text, CommandType type = CommandType.Stored
         var parameter = command.CreateParameter();
         (parameter.ParameterName, parameter.Value) = (name, value);
         parameter.Direction = direction;
+        if (command.CommandType == CommandType.Text && value is string or byte[])
+        {
+            // The server would otherwise compile the statement again for each length.
+            parameter.Size = -1;
+        }
         command.Parameters.Add(parameter);
         return parameter;
     }

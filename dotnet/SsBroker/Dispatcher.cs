@@ -47,18 +47,41 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
 
         var (json, kind, unreadable) = Parse(body);
         var loggedKind = kind is null ? UnknownKind : Printable(kind);
-        var context = new JobContext(http.Request.Headers, handled);
+        var transactions = new OuterTransactions();
+        var context = new JobContext(http.Request.Headers, handled, transactions);
         using var activity = ContinueTrace(http.Request.Headers);
         using var scope = BeginJobScope(logger, context.Id, context.Attempt, loggedKind);
         var webhookId = http.Request.Headers["webhook-id"].ToString();
-        var failure = unreadable
-            ?? await running.RunOnceAsync(webhookId, body, () => RunAsync(http, context, json, kind), http.RequestAborted).ConfigureAwait(false);
-        if (failure is not null)
+        var failure = unreadable ?? await running
+            .RunOnceAsync(webhookId, body, () => RunAsync(http, context, json, kind), transactions, http.RequestAborted).ConfigureAwait(false);
+
+        if (failure is null)
+        {
+            http.Response.StatusCode = StatusCodes.Status204NoContent;
+        }
+        else if (transactions.ArePending)
+        {
+            await RollBackAndFailAsync(http, transactions, failure, loggedKind).ConfigureAwait(false);
+        }
+        else
         {
             await FailAsync(http, failure, loggedKind).ConfigureAwait(false);
-            return;
         }
-        http.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    /// <summary>The rollback comes first, because some middleware commits as soon as the response starts.</summary>
+    private async Task RollBackAndFailAsync(HttpContext http, OuterTransactions transactions, Failure failure, string kind)
+    {
+        await transactions.RollBackAsync().ConfigureAwait(false);
+
+        // The middleware's commit now throws, and the server then closes the connection. So the response must be complete
+        // before that, and the activator must not use the connection for another job.
+        if (HttpProtocol.IsHttp11(http.Request.Protocol))
+        {
+            http.Response.Headers.Connection = "close";
+        }
+        await FailAsync(http, failure, kind).ConfigureAwait(false);
+        await http.Response.CompleteAsync().ConfigureAwait(false);
     }
 
     private Task FailAsync(HttpContext http, Failure failure, string kind = UnknownKind)

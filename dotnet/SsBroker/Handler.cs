@@ -55,13 +55,10 @@ internal sealed partial class Handler
     public Task RunAsync(object? job, IServiceProvider services, JobContext context, CancellationToken cancellation)
     {
         object?[] values = [job, .. arguments.Select(argument => argument(services, context, cancellation))];
-        return invoke.Invoke(target, BindingFlags.DoNotWrapExceptions, null, values, null) switch
-        {
-            Task task => task,
-            ValueTask task => task.AsTask(),
-            _ when invoke.ReturnType == typeof(void) => Task.CompletedTask,
-            _ => throw new InvalidOperationException($"The handler of {Kind} returned null instead of a task."),
-        };
+        var result = invoke.Invoke(target, BindingFlags.DoNotWrapExceptions, null, values, null);
+        return result is null && invoke.ReturnType != typeof(void)
+            ? throw new InvalidOperationException($"The handler of {Kind} returned null instead of a task.")
+            : Tasks.FinishAsync(result);
     }
 
     [LoggerMessage(EventId = 2, Level = LogLevel.Warning,

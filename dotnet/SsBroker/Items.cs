@@ -12,26 +12,33 @@ internal static class Items
         : collection.GetInterfaces().Prepend(collection)
             .FirstOrDefault(it => it.IsGenericType && it.GetGenericTypeDefinition() == typeof(IEnumerable<>))?.GenericTypeArguments[0];
 
-    /// <summary>Returns a function that gives its first argument the items of the second, or returns false if it cannot.</summary>
-    public static Func<object?, object?, bool> Replacer(Type item) =>
-        typeof(Items).GetMethod(nameof(TryReplace), BindingFlags.Static | BindingFlags.NonPublic)!
-            .MakeGenericMethod(item).CreateDelegate<Func<object?, object?, bool>>();
+    /// <summary>Returns a function that makes a collection like its first argument with the items of the second, or returns null if it cannot.</summary>
+    public static Func<object?, object?, object?> Replacer(Type item) =>
+        typeof(Items).GetMethod(nameof(Replace), BindingFlags.Static | BindingFlags.NonPublic)!
+            .MakeGenericMethod(item).CreateDelegate<Func<object?, object?, object?>>();
 
-    private static bool TryReplace<T>(object? collection, object? received)
+    private static object? Replace<T>(object? collection, object? received)
     {
-        if (collection is not ICollection<T> { IsReadOnly: false } target || received is not IEnumerable<T> items)
+        if (collection is not ICollection<T> { IsReadOnly: false } initial || received is not IEnumerable<T> items)
         {
-            return false;
+            return null;
         }
-        // Unchanged default items can be in a static collection, which other threads are reading.
-        if (!target.SequenceEqual(items))
+        // The initial collection can be a static one, which other jobs share. One that needs arguments belongs to its owner.
+        var target = (ICollection<T>?)NewLike(initial) ?? initial;
+        target.Clear();
+        foreach (var item in items)
         {
-            target.Clear();
-            foreach (var item in items)
-            {
-                target.Add(item);
-            }
+            target.Add(item);
         }
-        return true;
+        return target;
+    }
+
+    /// <summary>Creates a collection with the same type and comparer. Returns null if its constructors need other arguments.</summary>
+    private static object? NewLike(object collection)
+    {
+        var type = collection.GetType();
+        return type.GetProperty("Comparer") is { } comparer && type.GetConstructor([comparer.PropertyType]) is { } withComparer
+            ? withComparer.Invoke([comparer.GetValue(collection)])
+            : type.GetConstructor(Type.EmptyTypes)?.Invoke(null);
     }
 }

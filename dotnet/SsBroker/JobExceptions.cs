@@ -8,12 +8,12 @@ public sealed class RejectJobException(string reason) : Exception(reason);
 public sealed class PostponeJobException : Exception
 {
     /// <summary>Postpones the job.</summary>
-    /// <param name="delay">The time until the next attempt, from zero to 24 days.</param>
+    /// <param name="delay">The time until the next attempt, from zero to 366 days.</param>
     public PostponeJobException(TimeSpan delay)
         : base($"the handler postponed the job by {delay}")
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, TimeSpan.FromDays(24));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, TimeSpan.FromDays(366));
         Delay = delay;
     }
 

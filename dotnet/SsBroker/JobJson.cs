@@ -89,6 +89,7 @@ internal static class JobJson
             new Members(contract).AddSetters();
             RequiredValues.Enforce(contract);
             Losses.RejectSubclasses(contract);
+            Losses.RejectHiddenState(contract);
         }
     }
 }

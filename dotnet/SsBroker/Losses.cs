@@ -34,6 +34,17 @@ internal sealed class Losses(JsonSerializerOptions options)
         };
     }
 
+    /// <summary>Makes it an error to write a value that would become <c>{}</c>, such as NodaTime's <c>Instant</c>.</summary>
+    public static void RejectHiddenState(JsonTypeInfo contract)
+    {
+        if (new Members(contract).HasOnlyHiddenState())
+        {
+            contract.OnSerializing += _ => throw new ArgumentException(
+                $"{contract.Type} has no public member, so its value would be lost. Put a [JsonConverter] on the member of the job that has "
+                + "this type, or give the type a public member. If its fields need not be sent, mark them with [JsonIgnore].");
+        }
+    }
+
     /// <summary>Describes each part of a type that cannot be read back. The path is that of the member with this type.</summary>
     public IEnumerable<string> In(Type type, string path)
     {

@@ -18,8 +18,10 @@ internal sealed class Members(JsonTypeInfo contract)
 
     public static MemberInfo Of(JsonPropertyInfo property) => (MemberInfo)property.AttributeProvider!;
 
-    public ParameterInfo? ParameterOf(JsonPropertyInfo property) => Constructor?.GetParameters().FirstOrDefault(
+    public static ParameterInfo? ParameterOf(JsonPropertyInfo property, ConstructorInfo? constructor) => constructor?.GetParameters().FirstOrDefault(
         it => it.ParameterType == property.PropertyType && Of(property).Name.Equals(it.Name, StringComparison.OrdinalIgnoreCase));
+
+    public ParameterInfo? ParameterOf(JsonPropertyInfo property) => ParameterOf(property, Constructor);
 
     /// <summary>Gives a setter to each member whose value has a known place.</summary>
     public void AddSetters()
@@ -80,6 +82,24 @@ internal sealed class Members(JsonTypeInfo contract)
         }
     }
 
+    /// <summary>Whether the class has no JSON property at all, but a field that is not ignored on purpose.</summary>
+    public bool HasOnlyHiddenState()
+    {
+        if (contract.Properties.Count > 0)
+        {
+            return false;
+        }
+        for (var type = contract.Type; type is not null; type = type.BaseType)
+        {
+            var ignored = type.GetProperties(Instance).Where(it => it.IsDefined(typeof(JsonIgnoreAttribute))).Select(BackingFieldOf).ToHashSet();
+            if (type.GetFields(Instance | BindingFlags.DeclaredOnly).Any(it => !it.IsDefined(typeof(JsonIgnoreAttribute)) && !ignored.Contains(it.Name)))
+            {
+                return true;
+            }
+        }
+        return false;
+    }
+
     private static string BackingFieldOf(MemberInfo property) => $"<{property.Name}>k__BackingField";
 
     private static void Discard(object owner, object? value)
@@ -99,15 +119,12 @@ internal sealed class Members(JsonTypeInfo contract)
         {
             return field.FieldType.IsAssignableFrom(property.PropertyType) ? field.SetValue : null;
         }
-        var tryReplace = Items.Replacer(item);
+        var replace = Items.Replacer(item);
         return (owner, value) =>
         {
-            // The existing collection is kept where possible, because it can have a comparer.
-            if (!tryReplace(field.GetValue(owner), value))
-            {
-                var fits = value is null || field.FieldType.IsInstanceOfType(value);
-                field.SetValue(owner, fits ? value : JsonSerializer.SerializeToElement(value, property.Options).Deserialize(field.FieldType, property.Options));
-            }
+            value = replace(field.GetValue(owner), value) ?? value;
+            var fits = value is null || field.FieldType.IsInstanceOfType(value);
+            field.SetValue(owner, fits ? value : JsonSerializer.SerializeToElement(value, property.Options).Deserialize(field.FieldType, property.Options));
         };
     }
 

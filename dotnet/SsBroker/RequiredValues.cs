@@ -1,5 +1,6 @@
-#if !NET9_0_OR_GREATER
 using System.Reflection;
+using System.Runtime.CompilerServices;
+#if !NET9_0_OR_GREATER
 using System.Text.Json;
 #endif
 using System.Text.Json.Serialization.Metadata;
@@ -11,6 +12,7 @@ internal static class RequiredValues
 {
     public static void Enforce(JsonTypeInfo contract)
     {
+        var uncalled = UncalledConstructor(contract);
         // A property with [JsonIgnore] has no getter, and is never in the JSON.
         foreach (var property in contract.Properties.Where(it => it.Get is not null))
         {
@@ -19,7 +21,54 @@ internal static class RequiredValues
 #else
             EnforceAnnotations(contract, property);
 #endif
+            // A sender leaves out the value of a member with a condition, and that means zero or null.
+            if (property is { Set: { } set, ShouldSerialize: null } && Members.ParameterOf(property, uncalled) is { } parameter)
+            {
+                property.IsRequired |= !parameter.HasDefaultValue && IsNotNullable(parameter, new());
+                ApplyDefault(contract, parameter, set);
+            }
         }
+    }
+
+    /// <summary>
+    /// Returns the only constructor of a struct, or the primary one of a record struct. System.Text.Json does not call it
+    /// without [JsonConstructor], and so ignores its parameters and their defaults.
+    /// </summary>
+    private static ConstructorInfo? UncalledConstructor(JsonTypeInfo contract)
+    {
+        var type = contract.Type;
+        if (!type.IsValueType || contract.CreateObject is null)
+        {
+            return null;
+        }
+        if (type.GetConstructors() is [var only])
+        {
+            return only;
+        }
+        var deconstruct = type.GetMethods().FirstOrDefault(it => it.Name == "Deconstruct" && it.IsDefined(typeof(CompilerGeneratedAttribute)));
+        return deconstruct is null ? null : type.GetConstructor([.. deconstruct.GetParameters().Select(it => it.ParameterType.GetElementType()!)]);
+    }
+
+    /// <summary>Gives a new struct the parameter's default, which a value in the JSON then replaces.</summary>
+    private static void ApplyDefault(JsonTypeInfo contract, ParameterInfo parameter, Action<object, object?> set)
+    {
+        if (parameter is not { HasDefaultValue: true, DefaultValue: { } value })
+        {
+            return;
+        }
+        // Reflection returns the default of a nullable enum as a number.
+        if (Nullable.GetUnderlyingType(parameter.ParameterType) is { IsEnum: true } enumType)
+        {
+            value = Enum.ToObject(enumType, value);
+        }
+
+        var create = contract.CreateObject!;
+        contract.CreateObject = () =>
+        {
+            var created = create();
+            set(created, value);
+            return created;
+        };
     }
 
 #if !NET9_0_OR_GREATER
@@ -52,6 +101,7 @@ internal static class RequiredValues
             }
         }
     }
+#endif
 
     private static bool IsNotNullable(ParameterInfo parameter, NullabilityInfoContext context)
     {
@@ -66,5 +116,4 @@ internal static class RequiredValues
         }
         return context.Create(parameter).WriteState == NullabilityState.NotNull;
     }
-#endif
 }

@@ -13,7 +13,8 @@ internal sealed class RunningJobs
     private readonly LinkedList<Run> unreported = [];
 
     /// <summary>Runs a job, or returns the outcome of its earlier run. Null is a success.</summary>
-    public async Task<Failure?> RunOnceAsync(string webhookId, byte[] body, Func<Task<Failure?>> handle, CancellationToken aborted)
+    public async Task<Failure?> RunOnceAsync(
+        string webhookId, byte[] body, Func<Task<Failure?>> handle, OuterTransactions transactions, CancellationToken aborted)
     {
         var key = Convert.ToBase64String([.. SHA256.HashData(Encoding.UTF8.GetBytes(webhookId)), .. SHA256.HashData(body)]);
         while (!aborted.IsCancellationRequested)
@@ -22,7 +23,7 @@ internal sealed class RunningJobs
             var run = FindOrAdd(own);
             if (run == own)
             {
-                return await RunAsync(own, handle, aborted).ConfigureAwait(false);
+                return await RunAsync(own, handle, transactions, aborted).ConfigureAwait(false);
             }
             Task waiting = run.Outcome.Task.WaitAsync(aborted);
             await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -50,18 +51,20 @@ internal sealed class RunningJobs
     }
 
     /// <summary>The first request stays with its handler even after an abort, because it owns the handler's scoped services.</summary>
-    private async Task<Failure?> RunAsync(Run run, Func<Task<Failure?>> handle, CancellationToken aborted)
+    private async Task<Failure?> RunAsync(Run run, Func<Task<Failure?>> handle, OuterTransactions transactions, CancellationToken aborted)
     {
-        var failure = Failure.Cancelled;
+        var forOthers = Failure.Cancelled;
         try
         {
-            failure = await handle().ConfigureAwait(false);
+            var failure = await handle().ConfigureAwait(false);
+            // Only this request learns whether its middleware commits, so any other has to run the job again.
+            forOthers = failure is null && transactions.ArePending ? Failure.Cancelled : failure;
             return failure;
         }
         finally
         {
-            End(run, isUnreportedSuccess: failure is null && aborted.IsCancellationRequested);
-            run.Outcome.SetResult(failure);
+            End(run, isUnreportedSuccess: forOthers is null && aborted.IsCancellationRequested);
+            run.Outcome.SetResult(forOthers);
         }
     }
 

@@ -22,6 +22,19 @@ public sealed class Schedule
     /// <param name="keepDue">If a job of this name is waiting, keeps its time and replaces only the job.</param>
     public static Schedule At(DateTimeOffset time, bool keepDue = false) => new(command => command.With("@at", time).With("@keep_due", keepDue));
 
+    /// <inheritdoc cref="At(DateTimeOffset, bool)"/>
+    /// <exception cref="ArgumentException">The time is neither UTC nor local, like every <c>DateTime</c> that a driver reads from a column.</exception>
+    public static Schedule At(DateTime time, bool keepDue = false)
+    {
+        if (time.Kind == DateTimeKind.Unspecified)
+        {
+            throw new ArgumentException(
+                "The DateTime has no kind, so it could be UTC or local time. If it is UTC, call "
+                + "Schedule.At(DateTime.SpecifyKind(time, DateTimeKind.Utc)). Otherwise pass a DateTimeOffset.", nameof(time));
+        }
+        return At(new DateTimeOffset(time), keepDue);
+    }
+
     /// <summary>Sends the job repeatedly. It has no envelope, because every run needs an id of its own.</summary>
     /// <param name="expression">Five fields, such as <c>0 2 * * *</c>.</param>
     /// <param name="timeZone">An IANA name such as <c>Europe/Berlin</c>, or a name in <c>sys.time_zone_info</c>.</param>

@@ -17,7 +17,7 @@ internal static class ActivatorTests
                 case "reject":
                     throw new RejectJobException("no such customer");
                 case "postpone":
-                    throw new PostponeJobException(TimeSpan.FromDays(24));
+                    throw new PostponeJobException(TimeSpan.FromDays(366));
                 case "fail" when context.Attempt == 1:
                     throw new TimeoutException();
             }
@@ -37,7 +37,7 @@ internal static class ActivatorTests
         // Only the postponed job and the unknown kind stay.
         await Until(async () => await stage.SqlAsync("""
             SELECT CONCAT((SELECT COUNT(*) FROM dbo.shop_queue), ' ', (SELECT COUNT(*) FROM ssbroker.dead_letters), ' ', COUNT(*), ' ',
-                SUM(IIF(due > DATEADD(day, 23, SYSUTCDATETIME()), 1, 0)), ' ', SUM(IIF(attempts >= 2, 1, 0))) FROM ssbroker.work_items
+                SUM(IIF(due > DATEADD(day, 365, SYSUTCDATETIME()), 1, 0)), ' ', SUM(IIF(attempts >= 2, 1, 0))) FROM ssbroker.work_items
             """) == "0 3 2 1 1");
         var letters = await stage.SsBrokerAsync("dlq", "list", "--json");
         Array.ForEach(["no such customer", "not valid JSON", "MaxBodySize"], reason => Contains(reason, letters));

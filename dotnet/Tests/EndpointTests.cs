@@ -122,6 +122,28 @@ internal static class EndpointTests
         }
     }
 
+    public static async Task ATaskInsideTheReturnedTaskIsAwaited()
+    {
+        static async Task<int> FailAsync()
+        {
+            await Task.Delay(20);
+            throw new IOException("inner");
+        }
+        foreach (var start in new Func<Task>[]
+        {
+            () => Task.FromResult<Task>(FailAsync()),
+            () => Task.Factory.StartNew(FailAsync),
+            () => Task.FromResult(Task.FromResult(FailAsync())),
+            () => Task.FromResult(new ValueTask(FailAsync())),
+            () => Task.WhenAll(Task.Factory.StartNew(FailAsync), Task.Factory.StartNew(FailAsync)),
+        })
+        {
+            await using var site = await Site.StartAsync(jobs => jobs.On((Welcome _) => start()).On((Invoice _) => new ValueTask(start())));
+            Expect(500, null, "IOException: inner", await site.PostAsync(Ann));
+            Expect(500, null, "IOException: inner", await site.PostAsync("""{"type":"bill","number":7}"""));
+        }
+    }
+
     public static async Task AStackTraceReachesTheHandlerBelowManyFramesOfTheFramework()
     {
         var nested = new string('[', 40) + "true";

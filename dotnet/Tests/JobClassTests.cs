@@ -34,6 +34,40 @@ internal static class JobClassTests
         Equal(1, (await ReceiveAsync<Defaults>("""{"type":"Defaults","number":1}""")).Kept.Single());
     }
 
+    public static async Task AJobLeavesSharedDefaultsAlone()
+    {
+        var job = await ReceiveAsync<Mail>("""{"type":"Mail","copies":["ann"],"tags":["Urgent"],"headers":{"From":"bob"},"parts":[7]}""");
+        Equal(("ann", true, "bob", 7), (job.Copies.Single(), job.Tags.Contains("URGENT"), job.Headers["FROM"], job.Parts.Single()));
+        Equal("""{"Copies":[],"Tags":["new"],"Headers":{},"Parts":[]}""", JsonSerializer.Serialize(new Mail()));
+    }
+
+    public static async Task AValueWithoutPublicMembersIsNotSent(Stage stage)
+    {
+        foreach (var job in new object[] { new Expire(new(7), null, []), new Expire(null, new Instant(7), []), new Expire(null, null, [new(7)]) })
+        {
+            await Throws<ArgumentException>("Instant has no public member", () => SendAsync(stage, job));
+        }
+        await Throws<ArgumentException>("Secretive has no public member", () => SendAsync(stage, new Secretive { Id = 7 }));
+        Equal(null, (await TravelAsync(stage, new Expire(null, null, []))).At);
+        Equal("""{"type":"Sweep"}""", await SendAsync(stage, new Sweep { Scratch = 1, Cache = 2 }));
+    }
+
+    public static async Task AStructFollowsItsConstructor()
+    {
+        const string Complete = """{"type":"Price","money":{"amount":2,"currency":"EUR"},"id":{"value":7},"pair":{"item1":1}}""";
+        var job = await ReceiveAsync<Price>(Complete);
+        Equal(new Price(new(2, "EUR", null, 1m, DayOfWeek.Monday), new(7), (1, null)), job);
+        Equal(0m, (await ReceiveAsync<Price>(Complete.Replace("\"amount\"", "\"rate\":0,\"amount\"", StringComparison.Ordinal))).Money.Rate);
+
+        await using var site = await Site.StartAsync(jobs => jobs.On((Price _) => { }));
+        foreach (var name in new[] { "amount", "currency", "value", "item1" })
+        {
+            var answer = await site.PostAsync(Complete.Replace(name, "other", StringComparison.Ordinal));
+            Equal(500, answer.Status);
+            Contains(name, answer.Text);
+        }
+    }
+
     public static async Task PrivateFieldsBehindGettersArrive(Stage stage)
     {
         var sent = new Basket();
@@ -201,6 +235,50 @@ internal static class JobClassTests
         public System.Text.Json.Nodes.JsonArray Json { get; } = [1];
         public List<int> Lazy => field ??= [];
     }
+
+    private sealed class Mail
+    {
+        private static readonly List<string> Nobody = [];
+        private static readonly HashSet<string> New = new(StringComparer.OrdinalIgnoreCase) { "new" };
+        private static readonly SortedDictionary<string, string> NoHeaders = new(StringComparer.OrdinalIgnoreCase);
+        private static readonly Collection<int> NoParts = [];
+
+        public IReadOnlyList<string> Copies { get; } = Nobody;
+        public HashSet<string> Tags { get; } = New;
+        public SortedDictionary<string, string> Headers { get; } = NoHeaders;
+        public ICollection<int> Parts { get; } = NoParts;
+    }
+
+    private readonly struct Instant(long ticks)
+    {
+        public override string ToString() => $"{ticks}";
+    }
+
+    private sealed record Expire(Instant? At, object? Any, List<Instant> Others);
+
+    private sealed class Secretive
+    {
+        internal int Id { get; set; }
+    }
+
+    private sealed class Sweep
+    {
+        [JsonIgnore]
+        internal int Cache;
+
+        [JsonIgnore]
+        internal int Scratch { get; set; }
+    }
+
+    private readonly record struct Money(decimal Amount, string Currency, string? Note, decimal Rate = 1m, DayOfWeek? Day = DayOfWeek.Monday)
+    {
+        public Money(decimal euros)
+            : this(euros, "EUR", null)
+        {
+        }
+    }
+
+    private sealed record Price(Money Money, OrderId Id, (int, string?) Pair);
 
     private class Aggregate<T>
     {

@@ -35,6 +35,21 @@ internal static class SchedulingTests
         Equal(true, await connection.UnscheduleAsync(Stage.Jobs, "at"));
     }
 
+    public static async Task ADateTimeNeedsAKind(Stage stage)
+    {
+        await using var connection = await stage.ConnectAsync();
+        var fromColumn = new DateTime(2100, 7, 1, 9, 0, 0, DateTimeKind.Unspecified);
+        await Throws<ArgumentException>("Schedule.At(DateTime.SpecifyKind(time, DateTimeKind.Utc))", () => Schedule.At(fromColumn));
+
+        var utc = DateTime.SpecifyKind(fromColumn, DateTimeKind.Utc);
+        foreach (var time in new[] { utc, utc.ToLocalTime() })
+        {
+            await connection.ScheduleAsync(Stage.Jobs, "kind", new Welcome("ann"), Schedule.At(time));
+            Equal("2100-07-01 09:00:00", await stage.SqlAsync("SELECT CONVERT(varchar(19), due, 120) FROM ssbroker.schedules WHERE name = N'kind'"));
+            Equal(true, await connection.UnscheduleAsync(Stage.Jobs, "kind"));
+        }
+    }
+
     public static async Task AnInvalidScheduleIsAnError(Stage stage)
     {
         await using var connection = await stage.ConnectAsync();

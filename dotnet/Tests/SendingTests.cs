@@ -108,6 +108,49 @@ internal static class SendingTests
         Equal("0", await stage.SqlAsync(CountQueued));
     }
 
+    public static async Task AScopeThatTheServerHasRolledBackSendsNothing(Stage stage)
+    {
+        await stage.SqlAsync("CREATE TABLE dbo.Customers (id int PRIMARY KEY)");
+        await using var connection = new SqlConnection(stage.ConnectionString);
+        var (eve, tomorrow) = (new Welcome("eve"), Schedule.After(TimeSpan.FromDays(1)));
+        var scope = NewScope();
+        try
+        {
+            await connection.OpenAsync();
+            await connection.ScheduleAsync(Stage.Jobs, "eve", eve, Schedule.At(DateTime.UtcNow.AddDays(1)));
+            Equal((true, false), (await connection.UnscheduleAsync(Stage.Jobs, "eve"), await connection.UnscheduleAsync(Stage.Jobs, "eve")));
+            await using var duplicate = new SqlCommand("SET XACT_ABORT ON; INSERT INTO dbo.Customers VALUES (1), (1)", connection);
+            await Throws<DbException>("duplicate", () => duplicate.ExecuteNonQueryAsync());
+
+            await Throws<DbException>("rolled back", () => connection.SendAsync(Stage.Jobs, eve));
+            await Throws<DbException>("rolled back", () => connection.ScheduleAsync(Stage.Jobs, "eve", eve, tomorrow));
+            await Throws<DbException>("rolled back", () => connection.UnscheduleAsync(Stage.Jobs, "eve"));
+            scope.Complete();
+            await Throws<DbException>("rolled back", () => connection.SendAsync(Stage.Jobs, eve));
+        }
+        finally
+        {
+            try
+            {
+                scope.Dispose();
+            }
+            catch (TransactionException)
+            {
+                // The scope learns of the rollback only when it commits.
+            }
+        }
+        Equal("0", await stage.SqlAsync(CountQueued));
+    }
+
+    public static async Task ASendInAScopeIsOneRequest(Stage stage)
+    {
+        using var scope = NewScope();
+        await using var connection = await stage.ConnectAsync();
+        connection.StatisticsEnabled = true;
+        await connection.SendAsync(Stage.Jobs, new Welcome("eve"));
+        Equal(1L, connection.RetrieveStatistics()["ServerRoundtrips"]);
+    }
+
     public static async Task AConnectionWithEnlistFalseIgnoresTheScope(Stage stage)
     {
         await using var connection = new SqlConnection($"{stage.ConnectionString};enlist=False");
