@@ -88,6 +88,11 @@ pub struct ImageStamp {
     pub changed: (i64, i64),
 }
 
+/// A digest of the configuration that one launch has got, which shows whether its process is outdated.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fingerprint(pub(crate) u32);
+
 /// The queue that a process is launched for, with the names from the notification.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Target {

@@ -230,6 +230,24 @@ async fn a_pause_stops_a_resident_worker_without_a_signal() {
 }
 
 #[tokio::test]
+async fn a_change_while_no_activator_ran_replaces_an_adopted_worker_without_a_signal() {
+    let stage = Stage::new().await;
+    let keys = format!("{RESIDENT}\nmax = 2");
+    let first = stage.start("nothing", "", &keys);
+    stage.site.drained("orders").await;
+    let outdated = first.launched(1).await[0];
+    first.crash().await;
+
+    let second = stage.start("nothing", "", &format!("{keys}\nenv = {{ RELEASE = '2' }}"));
+    let has_exited = |record: &Record| matches!(record, Record::Exited { pid, .. } if *pid == Some(outdated));
+    second.until(|records| records.iter().any(has_exited).then_some(())).await;
+    stage.expect("reason", "Shutdown").await;
+
+    assert!(!second.records().iter().any(|record| matches!(record, Record::Terminating { .. })));
+    assert!(outcomes(&second.stop().await).len() > 1, "no process has replaced it");
+}
+
+#[tokio::test]
 async fn a_pause_says_how_many_other_programs_still_run() {
     let stage = Stage::new().await;
     let daemon = stage.start_command("exec sleep 600", "kind = 'resident'\nmin = 2\nmax = 2");

@@ -145,8 +145,13 @@ async fn a_process_that_was_started_and_not_journalled_is_found_by_its_launch_id
     let state = TempDir::new().unwrap();
     let launch = LaunchId::random();
     let (mut journal, _) = open(state.path()).await;
-    let intent =
-        Entry::Intent { launch, app: "orders".into(), service: "//n".into(), target: target("orders") };
+    let intent = Entry::Intent {
+        launch,
+        app: "orders".into(),
+        service: "//n".into(),
+        target: target("orders"),
+        fingerprint: None,
+    };
     journal.append(&intent).unwrap();
     drop(journal);
     let mut sleeper = Command::new("sleep");
@@ -165,7 +170,9 @@ async fn a_launch_that_was_intended_and_never_made_is_made_after_the_restart() {
     let state = TempDir::new().unwrap();
     let (mut journal, _) = open(state.path()).await;
     let (launch, target) = (LaunchId::random(), target("orders"));
-    journal.append(&Entry::Intent { launch, app: "orders".into(), service: "//n".into(), target }).unwrap();
+    let intent =
+        Entry::Intent { launch, app: "orders".into(), service: "//n".into(), target, fingerprint: None };
+    journal.append(&intent).unwrap();
     drop(journal);
 
     let daemon = Daemon::start(config(state.path(), &shell("orders", "exit 0", "")));
@@ -279,7 +286,7 @@ async fn stranger_with_the_id_of_a_handler(state: &Path) -> std::process::Child 
     let process = Process { pid: stranger.id(), start_time: 1, boot_id };
     let (launch, (mut journal, _)) = (LaunchId::random(), open(state).await);
     let (app, service, target) = ("orders".to_owned(), "//n".to_owned(), target("orders"));
-    journal.append(&Entry::Intent { launch, app, service, target }).unwrap();
+    journal.append(&Entry::Intent { launch, app, service, target, fingerprint: None }).unwrap();
     journal.append(&Entry::Started { launch, process }).unwrap();
     stranger
 }

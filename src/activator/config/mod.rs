@@ -11,6 +11,7 @@ mod convert;
 pub(crate) mod diff;
 mod fault;
 mod file;
+mod fingerprint;
 mod model;
 mod place;
 mod quantity;

@@ -161,9 +161,9 @@ impl Activator {
     /// [`ReloadHandle`].
     ///
     /// A change applies as soon as it is read. Listeners start or stop, the processes of a removed application are
-    /// asked to exit, and other settings apply from the next launch. Changes to `[log]`, `[state]` and `[metrics]`
-    /// need a restart, which is logged. An invalid file changes nothing, and raises the warning `config-rejected`
-    /// until it is fixed.
+    /// asked to exit, and outdated feeds and workers are replaced. Other programs get new settings at their next launch.
+    /// Changes to `[log]`, `[state]` and `[metrics]` need a restart, which is logged. An invalid file changes nothing,
+    /// and raises the warning `config-rejected` until it is fixed.
     #[must_use]
     pub fn reload_from(mut self, file: ConfigFile) -> Self {
         self.file = Some(file);

@@ -116,11 +116,12 @@ impl EventLoop {
         }
     }
 
-    async fn adopt(&mut self, RunningLaunch { launch, notice, process }: RunningLaunch, is_outlived: bool) {
+    async fn adopt(&mut self, survivor: RunningLaunch, is_outlived: bool) {
+        let RunningLaunch { launch, notice, fingerprint, process } = survivor;
         let KeptNotice { app, service, target } = notice;
         let pid = process.pid;
         self.children.adopt(&app, launch, process, is_outlived, &self.config);
-        let event = Event::Adopted { launch, app, pid, service, target };
+        let event = Event::Adopted { launch, app, pid, service, target, fingerprint };
         self.take_in(Input { event, receipt: Receipt::none() }).await;
 
         if is_outlived {
@@ -187,9 +188,11 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
             recovered.entries.push(Entry::Ended { launch: running.launch, outcome: Outcome::Unknown });
         }
     }
-    for UnfinishedLaunch { launch, notice } in replay.unfinished {
+    for UnfinishedLaunch { launch, notice, fingerprint } in replay.unfinished {
         match system.find(launch) {
-            Some(process) => recovered.adopt_unreported(launch, notice, process),
+            Some(process) => {
+                recovered.adopt_unreported(RunningLaunch { launch, notice, fingerprint, process })
+            }
             None => recovered.give_up(launch, notice),
         }
     }
@@ -198,9 +201,9 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
 
 impl Recovered {
     /// Adopts a process whose daemon crashed after starting it but before journaling the start.
-    fn adopt_unreported(&mut self, launch: LaunchId, notice: KeptNotice, process: Process) {
-        self.entries.push(Entry::Started { launch, process: process.clone() });
-        self.adopted.push(RunningLaunch { launch, notice, process });
+    fn adopt_unreported(&mut self, running: RunningLaunch) {
+        self.entries.push(Entry::Started { launch: running.launch, process: running.process.clone() });
+        self.adopted.push(running);
     }
 
     /// Marks a launch as failed. Either the daemon crashed before starting the process, or the process has exited too.
@@ -265,8 +268,12 @@ mod tests {
 
     #[test]
     fn processes_that_run_are_counted_again_and_the_others_have_ended() {
-        let running =
-            |number| RunningLaunch { launch: id(number), notice: notice("a"), process: process(number) };
+        let running = |number| RunningLaunch {
+            launch: id(number),
+            notice: notice("a"),
+            fingerprint: None,
+            process: process(number),
+        };
         let recovered = settle(Replay { running: vec![running(1), running(2)], ..replay() }, &Even);
         let KeptNotice { app, service, target } = notice("a");
         let kept = Entry::Kept { app, service, target };
@@ -282,7 +289,7 @@ mod tests {
 
     #[test]
     fn an_intent_whose_process_is_found_is_completed() {
-        let unfinished = vec![UnfinishedLaunch { launch: id(4), notice: notice("a") }];
+        let unfinished = vec![UnfinishedLaunch { launch: id(4), notice: notice("a"), fingerprint: None }];
         let recovered = settle(Replay { unfinished, ..replay() }, &Even);
         assert_eq!(recovered.entries, [Entry::Started { launch: id(4), process: process(4) }]);
         assert_eq!(recovered.adopted.len(), 1);
@@ -291,7 +298,7 @@ mod tests {
 
     #[test]
     fn an_intent_without_a_process_is_acted_on_again_and_once_only() {
-        let unfinished = vec![UnfinishedLaunch { launch: id(3), notice: notice("a") }];
+        let unfinished = vec![UnfinishedLaunch { launch: id(3), notice: notice("a"), fingerprint: None }];
         let kept = vec![notice("a"), notice("b")];
         let recovered = settle(Replay { unfinished, kept, ..replay() }, &Even);
         assert!(matches!(&recovered.entries[..], [Entry::Kept { .. }, Entry::Failed { .. }]));

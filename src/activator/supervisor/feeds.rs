@@ -40,6 +40,7 @@ impl Supervisor {
                     launch.has_read_a_message = true;
                     self.apps[launch.app].policy.succeeded();
                 }
+                self.note_proof(launch);
             }
             FeedEvent::Finished { launch, needs_successor } => {
                 if let Some(launch) = self.launches.get_mut(&launch) {

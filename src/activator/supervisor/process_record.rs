@@ -44,6 +44,24 @@ pub enum ProcessRecord {
         /// Its process.
         pid: u32,
     },
+    /// A worker is ordered to finish its messages in flight and stop, because the configuration has changed.
+    Dismissed {
+        /// The launch.
+        launch: LaunchId,
+        /// The application.
+        app: String,
+        /// Its process.
+        pid: u32,
+        /// Why it is no longer wanted.
+        reason: &'static str,
+    },
+    /// Running processes ignore a changed configuration, until they exit or `activator restart` replaces them.
+    NeedsRestart {
+        /// The application.
+        app: String,
+        /// Why the activator does not replace them.
+        reason: &'static str,
+    },
     /// A process failed; nothing of its application is launched for a while.
     Pausing {
         /// The application.
@@ -95,10 +113,14 @@ impl ProcessRecord {
     #[must_use]
     pub fn level(&self) -> LogLevel {
         match self {
-            Self::InPause { .. } | Self::AtRate { .. } | Self::KeepingAlive { .. } => LogLevel::Info,
+            Self::InPause { .. }
+            | Self::AtRate { .. }
+            | Self::KeepingAlive { .. }
+            | Self::Dismissed { .. } => LogLevel::Info,
             Self::TimedOut { .. }
             | Self::Unfit { .. }
             | Self::NotAdopted { .. }
+            | Self::NeedsRestart { .. }
             | Self::Pausing { .. }
             | Self::IsGivenUp { .. } => LogLevel::Warn,
             Self::GaveUp { .. } => LogLevel::Error,
@@ -112,6 +134,8 @@ impl ProcessRecord {
             Self::TimedOut { app, .. }
             | Self::Unfit { app, .. }
             | Self::NotAdopted { app, .. }
+            | Self::Dismissed { app, .. }
+            | Self::NeedsRestart { app, .. }
             | Self::Pausing { app, .. }
             | Self::GaveUp { app, .. }
             | Self::InPause { app, .. }
@@ -127,6 +151,7 @@ impl ProcessRecord {
         match self {
             Self::TimedOut { launch, pid, .. }
             | Self::Unfit { launch, pid, .. }
+            | Self::Dismissed { launch, pid, .. }
             | Self::NotAdopted { launch, pid, .. } => Some((*launch, *pid)),
             _ => None,
         }
@@ -161,6 +186,15 @@ impl ProcessRecord {
                     "stopping {app} process {pid} ({launch}), a feed-mode handler of an earlier activator"
                 )
             }
+            Self::Dismissed { launch, app, pid, reason } => {
+                write!(f, "{app} process {pid} ({launch}) stops after its message in flight: {reason}")
+            }
+            Self::NeedsRestart { app, reason } => write!(
+                f,
+                "the change has not reached every process of {app}, because {reason}; if the configuration is \
+                 correct, apply it with `{}`",
+                line(commands::restart_app(app))
+            ),
             Self::Pausing { app, failures, delay } => {
                 let times = counted(failures, "time");
                 write!(

@@ -34,6 +34,8 @@ impl Supervisor {
         for launch in self.ids_of_launches() {
             self.count_by_queue(launch);
         }
+        self.begin_rollouts(now);
+
         // An application that failed and is the same as before keeps its pause.
         self.act_on_waiting(now, out);
     }

@@ -112,7 +112,8 @@ fn an_adopted_process_counts_under_any_name_and_its_successor_gets_the_servers_n
     for name in ["app0", "earlier"] {
         let mut bench = Bench::new(&["args = [\"%sqlserver%\"]"]);
         let (app, service, target) = (name.to_owned(), "//n".to_owned(), Target::from(&notice("S", "q0")));
-        bench.supervisor.handle(Event::Adopted { launch: id(9), app, pid: 44, service, target }, bench.now);
+        let adopted = Event::Adopted { launch: id(9), app, pid: 44, service, target, fingerprint: None };
+        bench.supervisor.handle(adopted, bench.now);
         assert_eq!(bench.supervisor.running(0), 1);
 
         let actions = bench.handle(Event::Exited { launch: id(9), outcome: Outcome::Unknown });

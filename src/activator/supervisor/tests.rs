@@ -107,7 +107,7 @@ pub(super) fn remembers(actions: &[Action]) -> bool {
 /// The adoption of a process that was launched for the queue of its application, such as `q0` for `app0`.
 pub(super) fn adopted(launch: LaunchId, app: &str, pid: u32) -> Event {
     let target = Target::from(&notice("S", &app.replace("app", "q")));
-    Event::Adopted { launch, app: app.to_owned(), pid, service: "//n".to_owned(), target }
+    Event::Adopted { launch, app: app.to_owned(), pid, service: "//n".to_owned(), target, fingerprint: None }
 }
 
 pub(super) fn id(value: u128) -> LaunchId {

@@ -12,7 +12,8 @@ use std::time::Duration;
 const SECOND: Duration = Duration::from_secs(1);
 const POLL: Duration = Duration::from_millis(500);
 
-const STARTED: Progress = Progress { has_called: false, has_handled: false, workers: None };
+const STARTED: Progress =
+    Progress { has_called: false, has_handled: false, is_retrying: None, workers: None };
 const CALLED: Progress = Progress { has_called: true, ..STARTED };
 const HANDLED: Progress = Progress { has_handled: true, ..STARTED };
 

@@ -26,6 +26,7 @@ enum Request {
     CheckLive,
     Status,
     Restart,
+    RestartApp(String),
     History(String),
     Kick(String),
     Pause(String),
@@ -46,6 +47,10 @@ pub(crate) fn status() -> ActivatorCommand {
 
 pub(crate) fn restart() -> ActivatorCommand {
     ActivatorCommand::new(Request::Restart)
+}
+
+pub(crate) fn restart_app(app: &str) -> ActivatorCommand {
+    ActivatorCommand::new(Request::RestartApp(app.to_owned()))
 }
 
 pub(crate) fn history(app: &str) -> ActivatorCommand {
@@ -99,6 +104,7 @@ impl ActivatorCommand {
             Request::CheckLive => shell_command("activator check", &[], &format!("--live {options}")),
             Request::Status => shell_command("activator status", &[], options),
             Request::Restart => shell_command("activator restart", &[], options),
+            Request::RestartApp(app) => shell_command("activator restart", &[app], options),
             Request::History(app) => {
                 shell_command("activator status", &[], &format!("{} {options}", shell_option("history", app)))
             }

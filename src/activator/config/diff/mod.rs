@@ -57,12 +57,12 @@ pub enum Change {
     AppEnabled {
         /// Its name.
         app: String,
-        /// Whether it is enabled now. The feeds of a disabled application stop after their message in flight, and
-        /// other handlers continue until they exit.
+        /// Whether it is enabled now. The feeds and Rust workers of a disabled application stop after their message in
+        /// flight, and other handlers continue until they exit.
         enabled: bool,
     },
-    /// An application has new concurrency limits. Feeds above a lower `max` stop after their message in flight, and
-    /// other handlers continue until they exit.
+    /// An application has new concurrency limits. Feeds and Rust workers above a lower `max` stop after their message in
+    /// flight, and other handlers continue until they exit.
     AppResized {
         /// Its name.
         app: String,
@@ -157,7 +157,7 @@ impl fmt::Display for Change {
             Self::AppEnabled { app, enabled: false } => {
                 write!(
                     f,
-                    "application {app} is disabled; a feed stops after its message in flight, and other handlers continue"
+                    "application {app} is disabled; a feed or a Rust worker stops after its message in flight, and other handlers continue"
                 )
             }
             Self::AppResized { app, from, to } => write!(

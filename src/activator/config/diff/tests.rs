@@ -53,7 +53,9 @@ fn applications_come_go_and_change() {
     assert_eq!(app_changes("", "max = 3"), ["application a has min 1 and max 3 instead of 1 and 1"]);
     assert_eq!(
         app_changes("", "enabled = false"),
-        ["application a is disabled; a feed stops after its message in flight, and other handlers continue"]
+        [
+            "application a is disabled; a feed or a Rust worker stops after its message in flight, and other handlers continue"
+        ]
     );
     assert_eq!(app_changes("enabled = false", ""), ["application a is enabled"]);
     assert_eq!(

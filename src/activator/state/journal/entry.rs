@@ -2,7 +2,7 @@
 //!
 //! The format outlives a version of the program: fields are only added, and unknown fields are ignored.
 
-use crate::activator::launch::{LaunchId, Outcome, Process, Target};
+use crate::activator::launch::{Fingerprint, LaunchId, Outcome, Process, Target};
 use serde::{Deserialize, Serialize};
 
 /// One line of the journal.
@@ -19,6 +19,9 @@ pub enum Entry {
         service: String,
         /// The queue.
         target: Target,
+        /// The configuration that the process gets. Versions up to 0.14.0 have none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        fingerprint: Option<Fingerprint>,
     },
     /// The process runs.
     Started {

@@ -3,7 +3,7 @@
 //! Pure: bytes in, state out. The same rules serve a journal that is read and one that is being written.
 
 use super::entry::Entry;
-use crate::activator::launch::{LaunchId, Process, Target};
+use crate::activator::launch::{Fingerprint, LaunchId, Process, Target};
 use std::collections::BTreeMap;
 
 /// The contents of a journal at the time it is opened.
@@ -28,6 +28,8 @@ pub struct RunningLaunch {
     pub launch: LaunchId,
     /// The notification it was for.
     pub notice: KeptNotice,
+    /// The configuration that it has got, if that is known.
+    pub fingerprint: Option<Fingerprint>,
     /// Its process, to be compared with the process that has this id now.
     pub process: Process,
 }
@@ -39,6 +41,8 @@ pub struct UnfinishedLaunch {
     pub launch: LaunchId,
     /// The notification it was for.
     pub notice: KeptNotice,
+    /// The configuration that it has got, if that is known.
+    pub fingerprint: Option<Fingerprint>,
 }
 
 /// A notification that was consumed but not yet acted on.
@@ -64,7 +68,7 @@ pub struct DamagedLine {
 /// The open launches and pending notifications at some point in the journal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct State {
-    launches: BTreeMap<LaunchId, (KeptNotice, Option<Process>)>,
+    launches: BTreeMap<LaunchId, (KeptNotice, Option<Fingerprint>, Option<Process>)>,
     kept: BTreeMap<String, KeptNotice>,
 }
 
@@ -89,12 +93,12 @@ impl State {
     /// Applies one entry. An entry that contradicts the current state changes nothing.
     pub(super) fn apply(&mut self, entry: Entry) {
         match entry {
-            Entry::Intent { launch, app, service, target } => {
+            Entry::Intent { launch, app, service, target, fingerprint } => {
                 self.kept.remove(&app);
-                self.launches.insert(launch, (KeptNotice { app, service, target }, None));
+                self.launches.insert(launch, (KeptNotice { app, service, target }, fingerprint, None));
             }
             Entry::Started { launch, process } => {
-                if let Some((_, known)) = self.launches.get_mut(&launch) {
+                if let Some((.., known)) = self.launches.get_mut(&launch) {
                     *known = Some(process);
                 }
             }
@@ -114,9 +118,9 @@ impl State {
     /// them.
     pub(super) fn entries(&self) -> Vec<Entry> {
         let mut entries = Vec::new();
-        for (launch, (notice, process)) in &self.launches {
+        for (launch, (notice, fingerprint, process)) in &self.launches {
             let KeptNotice { app, service, target } = notice.clone();
-            entries.push(Entry::Intent { launch: *launch, app, service, target });
+            entries.push(Entry::Intent { launch: *launch, app, service, target, fingerprint: *fingerprint });
             if let Some(process) = process.clone() {
                 entries.push(Entry::Started { launch: *launch, process });
             }
@@ -131,12 +135,13 @@ impl State {
     pub(super) fn report(&self, damaged: Vec<DamagedLine>) -> Replay {
         let kept = self.kept.values().cloned().collect();
         let mut replay = Replay { running: Vec::new(), unfinished: Vec::new(), kept, damaged };
-        for (launch, (notice, process)) in &self.launches {
+        for (launch, (notice, fingerprint, process)) in &self.launches {
             let launch = *launch;
+            let fingerprint = *fingerprint;
             let notice = notice.clone();
             match process.clone() {
-                Some(process) => replay.running.push(RunningLaunch { launch, notice, process }),
-                None => replay.unfinished.push(UnfinishedLaunch { launch, notice }),
+                Some(process) => replay.running.push(RunningLaunch { launch, notice, fingerprint, process }),
+                None => replay.unfinished.push(UnfinishedLaunch { launch, notice, fingerprint }),
             }
         }
         replay

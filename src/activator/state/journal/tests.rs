@@ -27,7 +27,14 @@ fn secure(journal: &mut Journal) {
 }
 
 fn intent(launch: u128, app: &str) -> Entry {
-    Entry::Intent { launch: id(launch), app: app.to_owned(), service: "//n".to_owned(), target: target() }
+    let fingerprint = Some(crate::activator::launch::Fingerprint(7));
+    Entry::Intent {
+        launch: id(launch),
+        app: app.to_owned(),
+        service: "//n".to_owned(),
+        target: target(),
+        fingerprint,
+    }
 }
 
 fn started(launch: u128) -> Entry {
