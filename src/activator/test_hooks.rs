@@ -8,7 +8,7 @@ use super::config::Config;
 use super::inbox::NotHandled;
 use super::launch::Outcome;
 use super::monitoring::status::{AppStatus, Board, Status, Warning};
-use super::platform::Environment;
+use super::platform::{Environment, Program};
 use super::supervisor::Event;
 use super::{Activator, EventSender};
 use crate::client::{self, BrokerOptions, Launch};
@@ -19,11 +19,18 @@ use tokio_util::sync::CancellationToken;
 /// A launch whose process is a task.
 #[derive(Debug)]
 pub struct Task {
+    arguments: Vec<OsString>,
     environment: Environment,
     asked_to_end: CancellationToken,
 }
 
 impl Task {
+    /// The last word of its command line.
+    #[must_use]
+    pub fn last_argument(&self) -> Option<&OsStr> {
+        self.arguments.last().map(OsString::as_os_str)
+    }
+
     /// The value of one of its environment variables.
     #[must_use]
     pub fn variable(&self, name: &str) -> Option<OsString> {
@@ -44,8 +51,10 @@ pub fn launch_tasks<F>(mut main: impl FnMut(Task) -> F + 'static) -> SimulatedPr
 where
     F: Future<Output = Outcome> + Send + 'static,
 {
-    SimulatedProcesses::enter(Box::new(move |environment, asked_to_end| {
-        Box::pin(main(Task { environment, asked_to_end }))
+    SimulatedProcesses::enter(Box::new(move |program: &Program, asked_to_end| {
+        let arguments = program.arguments.clone();
+        let environment = program.environment.clone();
+        Box::pin(main(Task { arguments, environment, asked_to_end }))
     }))
 }
 

@@ -1,7 +1,7 @@
 //! Lets a simulation run tasks in place of processes. Without one, each function here only calls the system's.
 
 use super::trampoline::Surroundings;
-use super::{Environment, Program, Streams, system};
+use super::{Program, Streams, system};
 use crate::activator::launch::{LaunchId, Outcome, Process};
 use futures_util::future::BoxFuture;
 use std::cell::RefCell;
@@ -16,8 +16,8 @@ const FIRST_PID: u32 = 1 << 30;
 /// How a task ends that is killed.
 const KILLED: Outcome = Outcome::Signal(9);
 
-/// What every launch runs. It gets its variables, and a token that stands for SIGTERM.
-type Main = Box<dyn FnMut(Environment, CancellationToken) -> BoxFuture<'static, Outcome>>;
+/// What every launch runs. It gets its arguments and variables, and a token that stands for SIGTERM.
+type Main = Box<dyn FnMut(&Program, CancellationToken) -> BoxFuture<'static, Outcome>>;
 
 thread_local! {
     static MACHINE: RefCell<Option<Machine>> = const { RefCell::new(None) };
@@ -63,7 +63,7 @@ impl Machine {
         let task = Task::default();
         self.tasks.push(task.clone());
 
-        let main = (self.main)(program.environment.clone(), task.asked_to_end);
+        let main = (self.main)(program, task.asked_to_end);
         tokio::spawn(async move {
             let _ends = task.ended.drop_guard();
             let outcome = task.killed.run_until_cancelled(main).await;

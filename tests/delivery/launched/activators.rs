@@ -1,7 +1,7 @@
 //! Runs the activators of a plan, and follows their warnings.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ssbroker::activator::config::{self, Config, Resolver};
@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
-use super::plan::{Pause, Settings};
+use super::plan::{Command, Pause, Settings};
 use super::workers::{ACTIVATOR, Shop};
 use crate::support::PROGRAM;
 
@@ -26,12 +26,27 @@ pub(super) struct Alarm {
     pub(super) until: Option<Duration>,
 }
 
+/// What a reload can change.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Edition {
+    /// The value of a variable.
+    pub(super) release: usize,
+    pub(super) command: Command,
+    pub(super) max: usize,
+}
+
+impl Edition {
+    pub(super) fn first(shop: &Shop) -> Self {
+        Self { release: 1, command: Command::First, max: shop.plan.settings.max }
+    }
+}
+
 pub(super) struct Running {
+    number: usize,
+    folder: PathBuf,
     status: Box<dyn Fn() -> Option<Status>>,
     failed_runs: Box<dyn Fn() -> Option<u64>>,
     events: EventSender,
-    /// The configuration that a reload brings.
-    next_config: Config,
     shutdown: mpsc::Sender<()>,
     task: JoinHandle<Result<(), ActivatorError>>,
     alarms: Vec<Alarm>,
@@ -40,29 +55,35 @@ pub(super) struct Running {
 impl Running {
     /// Starts the activator with this number, whose state is below `folder`.
     pub(super) fn start(shop: &Shop, number: usize, folder: &Path) -> Self {
-        let config_of = |release| {
-            let text = configuration(shop, number, release);
-            config::parse("activator.toml".as_ref(), folder, text.as_bytes(), &NoSecrets).unwrap().config
-        };
-        let activator = Activator::new(config_of(1));
+        let activator = Activator::new(config_of(shop, number, folder, Edition::first(shop)));
 
         let (shutdown, requests) = mpsc::channel(1);
         Self {
+            number,
+            folder: folder.to_owned(),
             status: Box::new(status_reader(&activator)),
             failed_runs: Box::new(failed_runs_reader(&activator)),
             events: activator.event_sender(),
-            next_config: config_of(2),
             shutdown,
             task: tokio::spawn(activator.run(requests)),
             alarms: Vec::new(),
         }
     }
 
-    /// Returns a future that changes a variable of the application.
-    pub(super) fn reload(&self) -> impl Future<Output = ()> + use<> {
+    /// Returns a future that reloads the configuration, this long after the start of the activators.
+    pub(super) fn reload(
+        &self,
+        shop: &Shop,
+        at: Duration,
+        edition: Edition,
+    ) -> impl Future<Output = ()> + use<> {
         let events = self.events.clone();
-        let config = self.next_config.clone();
-        async move { reload(&events, config).await.unwrap() }
+        let config = config_of(shop, self.number, &self.folder, edition);
+        let time = shop.start + at;
+        async move {
+            sleep_until(time).await;
+            reload(&events, config).await.unwrap();
+        }
     }
 
     /// Returns a future that pauses the application, and resumes it. The times of `pause` count from `start`.
@@ -122,10 +143,17 @@ impl Running {
     }
 }
 
-/// The command only has to exist, because a task runs in its place.
-fn configuration(shop: &Shop, number: usize, release: usize) -> String {
+fn config_of(shop: &Shop, number: usize, folder: &Path, edition: Edition) -> Config {
+    let text = configuration(shop, number, edition);
+    config::parse("activator.toml".as_ref(), folder, text.as_bytes(), &NoSecrets).unwrap().config
+}
+
+/// The program only has to exist, because a task runs in its place.
+fn configuration(shop: &Shop, number: usize, Edition { release, command, max }: Edition) -> String {
     let settings = shop.plan.settings;
-    let Settings { min, max, is_resident, scales_by_backlog, ends_hangs, .. } = settings;
+    let Settings { is_resident, scales_by_backlog, ends_hangs, .. } = settings;
+    let min = settings.min.min(max);
+    let argument = command.argument();
     let kind = if is_resident { "resident" } else { "launch" };
     let scale = if scales_by_backlog { "scale = 'backlog'" } else { "" };
     let connection = shop.connection_string();
@@ -151,6 +179,7 @@ fn configuration(shop: &Shop, number: usize, release: usize) -> String {
         on = {{ schema = 'dbo', queue = 'Orders' }}
         kind = '{kind}'
         command = '{PROGRAM}'
+        args = ['{argument}']
         env = {{ {ACTIVATOR} = '{number}', RELEASE = '{release}' }}
         min = {min}
         max = {max}

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::plan::{Outage, Pause, Plan, SECOND, Symptom, Trouble};
+use super::plan::{CHANGED_AT, CORRECTED_AT, Change, Command, Outage, Pause, Plan, SECOND, Symptom, Trouble};
 use super::run::Outcome;
 use super::workers::{Call, Crash};
 
@@ -17,10 +17,14 @@ const MOST_CRASHES: u32 = 3;
 const COMMIT_TIME: Duration = Duration::from_millis(100);
 /// A worker notices a pause within this time.
 const PAUSE_NOTICED: Duration = Duration::from_millis(1_100);
+/// A reload has had its effect after this time, if a message takes two seconds.
+const CHANGE_APPLIED: Duration = Duration::from_secs(16);
+/// Under a backlog of such messages, the time between two calls is shorter than this.
+const BETWEEN_CALLS: Duration = Duration::from_secs(5);
 
 type Check = fn(&Plan, &Outcome) -> Vec<String>;
 
-const CHECKS: [Check; 17] = [
+const CHECKS: [Check; 19] = [
     every_message_is_in_one_place,
     every_message_is_finished,
     dialogs_keep_their_order,
@@ -38,6 +42,8 @@ const CHECKS: [Check; 17] = [
     a_pause_starts_no_call_and_repeats_none,
     a_rejected_dead_letter_is_warned,
     no_call_comes_before_its_delay_is_over,
+    a_change_reaches_busy_workers,
+    a_change_does_not_stop_the_queue,
 ];
 
 pub(super) fn violations(plan: &Plan, outcome: &Outcome) -> Vec<String> {
@@ -52,8 +58,12 @@ pub(super) fn good_dead_letters(plan: &Plan, outcome: &Outcome) -> usize {
 
 /// The longest time from the arrival of a good message to its success, unless a rejected dead letter holds it up.
 pub(super) fn longest_wait(plan: &Plan, outcome: &Outcome) -> Duration {
+    longest_wait_since(Plan::arrival, plan, outcome)
+}
+
+fn longest_wait_since(start: fn(&Plan, usize) -> Duration, plan: &Plan, outcome: &Outcome) -> Duration {
     let successes = outcome.facts.successes.iter().filter(|(number, _)| !plan.is_behind_rejection(**number));
-    let waits = successes.map(|(number, at)| at.saturating_sub(plan.arrival(*number)));
+    let waits = successes.map(|(number, at)| at.saturating_sub(start(plan, *number)));
     waits.max().unwrap_or_default()
 }
 
@@ -82,6 +92,7 @@ fn every_message_is_finished(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     outcome.left.iter().chain(unstored).map(|number| format!("message {number} is not finished")).collect()
 }
 
+/// A requeued message has been overtaken, unless no later one has succeeded before the requeue.
 fn dialogs_keep_their_order(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     if plan.jobs.is_some() {
         return Vec::new();
@@ -92,14 +103,16 @@ fn dialogs_keep_their_order(plan: &Plan, outcome: &Outcome) -> Vec<String> {
         let later = latest.insert(number % plan.dialogs, number).filter(|before| *before > number)?;
         Some(format!("message {later} overtook message {number}"))
     };
-    outcome.stored.iter().filter(|number| !outcome.requeued.contains(number)).filter_map(overtaken).collect()
+    let keeps_its_place =
+        |number: &&usize| plan.requeues_during_pause() || !outcome.requeued.contains(number);
+    outcome.stored.iter().filter(keeps_its_place).filter_map(overtaken).collect()
 }
 
 /// Not even that does, if the handler announces it, if no handler is called, or if jobs fail with errors.
 fn only_an_outage_makes_good_dead_letters(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     let is_excused = plan.outage.is_some_and(|outage| match outage.symptom {
         Symptom::Error | Symptom::LostTransaction => plan.jobs.is_none(),
-        Symptom::Crash => true,
+        Symptom::Crash | Symptom::Rejects => true,
         Symptom::RetryAfter(_) | Symptom::UncountedAttempts | Symptom::FailedStart => false,
     });
     if is_excused || good_dead_letters(plan, outcome) == 0 {
@@ -117,7 +130,7 @@ fn processes_stay_within_max_and_do_not_fail(plan: &Plan, outcome: &Outcome) -> 
 
 /// A hanging message holds up others for as long as the application's limits allow.
 fn good_messages_do_not_wait_long(plan: &Plan, outcome: &Outcome) -> Vec<String> {
-    let wait = longest_wait(plan, outcome);
+    let wait = longest_wait_since(Plan::start_of_wait, plan, outcome);
     let has_outage = plan.outage.is_some() || plan.resembles_outage();
     let is_excused = has_outage || plan.has_long_run_of_crashes() || plan.has_hangs();
     if is_excused || wait < LONGEST_WAIT {
@@ -196,7 +209,8 @@ fn a_healthy_run_raises_no_warning(plan: &Plan, outcome: &Outcome) -> Vec<String
         Trouble::Long(time) => time <= 20 * SECOND,
         other => other == Trouble::Postponed,
     };
-    if plan.outage.is_some() || !plan.troubles.iter().all(|(_, trouble)| is_harmless(*trouble)) {
+    let is_broken = plan.outage.is_some() || plan.change == Some(Change::BrokenCommand);
+    if is_broken || !plan.troubles.iter().all(|(_, trouble)| is_harmless(*trouble)) {
         return Vec::new();
     }
     outcome.alarms.iter().map(|alarm| format!("{alarm:?} was raised")).collect()
@@ -271,11 +285,12 @@ fn crashes_and_hangs_are_bounded(plan: &Plan, outcome: &Outcome) -> Vec<String> 
 }
 
 fn a_pause_starts_no_call_and_repeats_none(plan: &Plan, outcome: &Outcome) -> Vec<String> {
-    let Some(Pause { from, until }) = plan.pause else { return Vec::new() };
+    let Some(Pause { from, until, .. }) = plan.pause else { return Vec::new() };
     let started = outcome.facts.calls.iter().filter(|call| (from + PAUSE_NOTICED..until).contains(&call.at));
     let started = started.map(|call| format!("{call:?} was made during the pause"));
 
-    let repeated = (0..plan.messages()).filter(|number| calls_of(outcome, *number) > 1);
+    let expected = |number: &usize| 1 + u32::from(outcome.requeued.contains(number));
+    let repeated = (0..plan.messages()).filter(|number| calls_of(outcome, *number) > expected(number));
     started.chain(repeated.map(|number| format!("message {number} was called again"))).collect()
 }
 
@@ -292,4 +307,26 @@ fn no_call_comes_before_its_delay_is_over(_plan: &Plan, outcome: &Outcome) -> Ve
     // The server rounds its times to milliseconds.
     let is_early = |call: &&Call| call.due.is_some_and(|due| call.at + Duration::from_millis(1) < due);
     outcome.facts.calls.iter().find(is_early).map(|call| format!("{call:?} was early")).into_iter().collect()
+}
+
+fn a_change_reaches_busy_workers(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    let ignores_change = |call: &&Call| match plan.change {
+        Some(Change::LowerMax(max)) => call.processes > max,
+        Some(Change::GoodCommand) => call.command != Command::Good,
+        Some(Change::BrokenCommand) | None => false,
+    };
+
+    let mut later = outcome.facts.calls.iter().filter(|call| call.at >= CHANGED_AT + CHANGE_APPLIED);
+    later.find(ignores_change).map(|call| format!("{call:?} ignores the change")).into_iter().collect()
+}
+
+/// After a broken command, only the workers that ran before can go on.
+fn a_change_does_not_stop_the_queue(plan: &Plan, outcome: &Outcome) -> Vec<String> {
+    if plan.change.is_none() {
+        return Vec::new();
+    }
+
+    let pairs = outcome.facts.calls.windows(2).filter(|pair| pair[0].at < CORRECTED_AT);
+    let gaps = pairs.filter(|pair| pair[1].at >= pair[0].at + BETWEEN_CALLS);
+    gaps.map(|pair| format!("no handler was called between {:?} and {:?}", pair[0].at, pair[1].at)).collect()
 }

@@ -1,15 +1,16 @@
 //! Draws the plan of a seed.
 //!
 //! The seeds tell the stories in turn. In their first round, every choice is the first of its list, which is the usual or the
-//! hardest one. So the default seeds meet the conditions of every check.
+//! hardest one. So the default seeds meet the conditions of every check. The stories of deliberate changes have seeds of
+//! their own.
 
 use std::time::Duration;
 
 use fastrand::Rng;
 
 use super::plan::{
-    JobSetting, OLD, Outage, Pause, Plan, Policy, Program, Rejection, SECOND, Settings, Symptom, Trouble,
-    Work,
+    Change, JobSetting, OLD, Outage, Pause, Plan, Policy, Program, Rejection, SECOND, Settings, Symptom,
+    Trouble, Work,
 };
 
 /// Changes a plan in which all is well.
@@ -54,8 +55,11 @@ const STORIES: [Story; 34] = [
     postponements_within_a_backlog,
 ];
 
+const CHANGES: [Story; 4] = [lower_max, good_command, broken_command, requeue_during_a_pause];
+
 /// How many seeds the first round has.
 pub(super) const FIRST_ROUND: u64 = STORIES.len() as u64;
+pub(super) const FIRST_ROUND_OF_CHANGES: u64 = CHANGES.len() as u64;
 
 /// A `hang.after` that a run can exceed.
 const HANG_AFTER: Duration = Duration::from_secs(30);
@@ -72,9 +76,17 @@ impl Dice {
 }
 
 pub(super) fn plan_of(seed: u64) -> Plan {
-    let mut dice = Dice { random: Rng::with_seed(seed), is_first_round: seed < FIRST_ROUND };
+    draw(&STORIES, seed)
+}
+
+pub(super) fn plan_with_change(seed: u64) -> Plan {
+    draw(&CHANGES, seed)
+}
+
+fn draw(stories: &[Story], seed: u64) -> Plan {
+    let mut dice = Dice { random: Rng::with_seed(seed), is_first_round: seed < stories.len() as u64 };
     let mut plan = without_trouble(&mut dice);
-    STORIES[seed as usize % STORIES.len()](&mut plan, &mut dice);
+    stories[seed as usize % stories.len()](&mut plan, &mut dice);
     plan
 }
 
@@ -96,6 +108,7 @@ fn without_trouble(dice: &mut Dice) -> Plan {
         work_time: SECOND / 2,
         is_restricted: dice.pick(&[false, false, true]),
         reloads: dice.pick(&[false, false, true]),
+        change: None,
         requeues: dice.pick(&[false, true]),
         dialogs: dice.pick(&[16, 16, 16, 4, 1]),
         backlog: dice.pick(&[0, 0, 10, 40]),
@@ -402,7 +415,8 @@ fn hang_in_lasting_traffic(plan: &mut Plan, dice: &mut Dice) {
 /// The first message takes longer than a shutdown would allow.
 fn paused_application(plan: &mut Plan, dice: &mut Dice) {
     let from = dice.random.u32(3..8) * SECOND;
-    plan.pause = Some(Pause { from, until: from + dice.pick(&[60 * SECOND, 10 * SECOND, SECOND / 2]) });
+    let until = from + dice.pick(&[60 * SECOND, 10 * SECOND, SECOND / 2]);
+    plan.pause = Some(Pause { from, until, requeues: false });
     plan.program.outlives_worker = dice.pick(&[false, false, true]);
     plan.troubles.push((0, Trouble::Long(45 * SECOND)));
 }
@@ -416,7 +430,7 @@ fn paused_resident_program(plan: &mut Plan, dice: &mut Dice) {
     plan.work = Work::Slow;
     plan.backlog = 40;
     plan.traffic = 0;
-    plan.pause = Some(Pause { from: 2 * SECOND, until: dice.pick(&[20, 60]) * SECOND });
+    plan.pause = Some(Pause { from: 2 * SECOND, until: dice.pick(&[20, 60]) * SECOND, requeues: false });
 }
 
 fn denied_dead_letter(plan: &mut Plan, dice: &mut Dice) {
@@ -499,4 +513,49 @@ fn postponements_within_a_backlog(plan: &mut Plan, dice: &mut Dice) {
     quick_backlog(plan, dice);
     let count = dice.pick(&[2, 1, 3]);
     scatter_late(plan, dice, Trouble::Postponed, count);
+}
+
+/// A backlog keeps every process busy for half a minute, so none exits by itself.
+fn change_under_a_backlog(plan: &mut Plan, dice: &mut Dice, change: Change) {
+    let max = dice.pick(&[4, 3, 2]);
+    plan.settings.max = max;
+    plan.settings.min = dice.pick(&[max, max, 1]);
+    plan.change = Some(change);
+    plan.reloads = false;
+
+    plan.jobs = plan.jobs.map(|_| 1);
+    plan.readers = 1;
+    plan.work = Work::Slow;
+    plan.work_time = 2 * SECOND;
+    plan.backlog = 16 * max;
+    plan.traffic = 0;
+}
+
+fn lower_max(plan: &mut Plan, dice: &mut Dice) {
+    let max = dice.pick(&[1, 2]);
+    change_under_a_backlog(plan, dice, Change::LowerMax(max));
+}
+
+fn good_command(plan: &mut Plan, dice: &mut Dice) {
+    change_under_a_backlog(plan, dice, Change::GoodCommand);
+}
+
+fn broken_command(plan: &mut Plan, dice: &mut Dice) {
+    change_under_a_backlog(plan, dice, Change::BrokenCommand);
+    plan.program.hides_crashes = dice.pick(&[false, true]);
+}
+
+/// A careful rollback: the operator pauses a release that rejects everything, replaces it, requeues and resumes.
+fn requeue_during_a_pause(plan: &mut Plan, dice: &mut Dice) {
+    let from = dice.random.u32(4..8) * SECOND;
+    let until = from + 12 * SECOND;
+    plan.pause = Some(Pause { from, until, requeues: true });
+    plan.outage =
+        Some(Outage { symptom: Symptom::Rejects, from: Duration::ZERO, length: until, percent: 100 });
+
+    plan.settings.min = dice.pick(&[plan.settings.max, plan.settings.min]);
+    plan.jobs = None;
+    plan.dialogs = dice.pick(&[4, 1, 16]);
+    plan.backlog = dice.pick(&[16, 4, 40]);
+    plan.gap = SECOND;
 }

@@ -8,6 +8,7 @@
 //!    requeue then gets it stored. A message that hangs becomes a dead letter through `timeout` or `hang.end`.
 //! 3. With at most five crashing messages in a row, no outage and no hang, no good message waits three minutes. After a
 //!    longer run of them, messages may be left at the end. Five bad messages that hold up every dialog count as an outage.
+//!    Behind a bad message, the three minutes begin when that message is old.
 //! 4. An outage of 16 busy dialogs is warned within two minutes. From the fourth crash of a broken release, a warning
 //!    lasts while messages wait, on any number of dialogs.
 //! 5. Two minutes after all is well, no warning that blocks work remains, unless the worker is resident. After a job
@@ -20,6 +21,8 @@
 //!    discarded for that.
 //! 10. No handler is called during a pause, or before the end of a delay that it has asked for.
 //! 11. A dead letter that the server rejects holds up only its dialog, and is warned.
+//! 12. A lower `max` and a new command reach busy workers, and even a broken command does not stop the queue.
+//! 13. Letters that are requeued during a pause stay ahead of the waiting messages of their dialogs.
 //!
 //! The tests with a fixed plan check the rules of "A launched worker" in `docs/reference/outages.md`.
 
@@ -36,7 +39,7 @@ use std::time::Duration;
 use super::jobs::simulate;
 use super::runtime::on_virtual_time;
 use checks::{good_dead_letters, longest_wait, violations};
-use draw::{FIRST_ROUND, plan_of};
+use draw::{FIRST_ROUND, FIRST_ROUND_OF_CHANGES, plan_of, plan_with_change};
 use plan::{OLD, Outage, Plan, SECOND, Symptom, Trouble};
 use run::{Outcome, play};
 
@@ -44,8 +47,12 @@ use run::{Outcome, play};
 const DEFAULT_SEEDS: u64 = FIRST_ROUND + 2;
 
 fn play_seeds(seeds: Range<u64>) {
+    play_drawn(plan_of, seeds);
+}
+
+fn play_drawn(draw: fn(u64) -> Plan, seeds: Range<u64>) {
     simulate(seeds, &["launched workers"], async |seed, _, server| {
-        let plan = plan_of(seed);
+        let plan = draw(seed);
         let outcome = play(&plan, seed, server).await;
         println!("seed {seed}: {}", describe(&plan, &outcome));
         violations(&plan, &outcome)
@@ -111,6 +118,17 @@ fn random_plans_lose_no_message_and_warn_truly() {
 #[ignore = "slow"]
 fn further_seeds_lose_no_message_and_warn_truly() {
     play_seeds(DEFAULT_SEEDS..DEFAULT_SEEDS + 500);
+}
+
+#[test]
+fn deliberate_changes_apply_and_keep_the_order() {
+    play_drawn(plan_with_change, 0..FIRST_ROUND_OF_CHANGES);
+}
+
+#[test]
+#[ignore = "slow"]
+fn further_seeds_of_deliberate_changes_apply_and_keep_the_order() {
+    play_drawn(plan_with_change, FIRST_ROUND_OF_CHANGES..FIRST_ROUND_OF_CHANGES + 80);
 }
 
 fn play_fixed(plan: &Plan, seed: u64) -> Outcome {

@@ -6,6 +6,8 @@ pub(super) const SECOND: Duration = Duration::from_secs(1);
 /// From this age on, a message no longer waits for an outage to show.
 pub(super) const OLD: Duration = Duration::from_secs(120);
 pub(super) const REJECTED_FOR: Duration = Duration::from_secs(240);
+pub(super) const CHANGED_AT: Duration = Duration::from_secs(8);
+pub(super) const CORRECTED_AT: Duration = Duration::from_secs(28);
 
 /// How a handler stores a good message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,6 +50,8 @@ pub(super) enum Symptom {
     Crash,
     /// A broken release exits before it connects.
     FailedStart,
+    /// A broken release rejects every message.
+    Rejects,
 }
 
 /// A time in which good messages fail too.
@@ -82,6 +86,39 @@ pub(super) struct Pause {
     /// The time since the start of the activators.
     pub(super) from: Duration,
     pub(super) until: Duration,
+    /// Whether the operator requeues all dead letters in the middle of it.
+    pub(super) requeues: bool,
+}
+
+/// The command of the application.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Command {
+    First,
+    Good,
+    /// It exits before it connects.
+    Broken,
+}
+
+impl Command {
+    pub(super) const ALL: [Self; 3] = [Self::First, Self::Good, Self::Broken];
+
+    /// The argument by which a process knows its command.
+    pub(super) fn argument(self) -> &'static str {
+        match self {
+            Self::First => "first",
+            Self::Good => "good",
+            Self::Broken => "broken",
+        }
+    }
+}
+
+/// What an operator changes on all activators, at [`CHANGED_AT`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Change {
+    LowerMax(usize),
+    GoodCommand,
+    /// The first command returns at [`CORRECTED_AT`].
+    BrokenCommand,
 }
 
 /// How the server rejects dead letters, for the first [`REJECTED_FOR`] of a run.
@@ -143,6 +180,7 @@ pub(super) struct Plan {
     pub(super) is_restricted: bool,
     /// Whether the application's configuration changes: at the end of the outage, or else in the middle of the traffic.
     pub(super) reloads: bool,
+    pub(super) change: Option<Change>,
     /// Whether an operator finally requeues the good dead letters.
     pub(super) requeues: bool,
     /// Message `n` is on dialog `n % dialogs`.
@@ -177,6 +215,7 @@ impl Plan {
             work_time: SECOND / 2,
             is_restricted: false,
             reloads: false,
+            change: None,
             requeues: false,
             dialogs: 16,
             backlog: messages,
@@ -205,6 +244,17 @@ impl Plan {
         self.gap * (number + 1).saturating_sub(self.backlog) as u32
     }
 
+    /// When a message has arrived, and no worker is patient any more with a bad one before it on its dialog.
+    pub(super) fn start_of_wait(&self, number: usize) -> Duration {
+        let earlier = (number % self.dialogs..number).step_by(self.dialogs);
+        let bad = earlier.filter(|each| self.jobs.is_none() && self.trouble_of(*each) == Some(Trouble::Bad));
+        bad.map(|each| self.end_of_patience(each)).fold(self.arrival(number), Duration::max)
+    }
+
+    fn end_of_patience(&self, number: usize) -> Duration {
+        if number < self.backlog { OLD.saturating_sub(self.age) } else { self.arrival(number) + OLD }
+    }
+
     /// When the last message has arrived, and the outage, the pause and the rejection of dead letters are over.
     pub(super) fn end(&self) -> Duration {
         let last_arrival = self.arrival(self.messages() - 1);
@@ -231,6 +281,10 @@ impl Plan {
     pub(super) fn is_behind_rejection(&self, number: usize) -> bool {
         let mut earlier = (number % self.dialogs..number).step_by(self.dialogs);
         self.rejection.is_some() && self.jobs.is_none() && earlier.any(|each| !self.is_good(each))
+    }
+
+    pub(super) fn requeues_during_pause(&self) -> bool {
+        self.pause.is_some_and(|pause| pause.requeues)
     }
 
     pub(super) fn has_hangs(&self) -> bool {

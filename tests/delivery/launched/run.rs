@@ -9,8 +9,11 @@ use ssbroker::client::Table;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until};
 
-use super::activators::{Alarm, Running};
-use super::plan::{JobSetting, Outage, Plan, REJECTED_FOR, Rejection, SECOND, Symptom, Work};
+use super::activators::{Alarm, Edition, Running};
+use super::plan::{
+    CHANGED_AT, CORRECTED_AT, Change, Command, JobSetting, Outage, Plan, REJECTED_FOR, Rejection, SECOND,
+    Symptom, Work,
+};
 use super::workers::{self, Facts, Shop, USER};
 use crate::delivery::logins::{create_user, run_printed_grants};
 use crate::delivery::seeds::Selection;
@@ -103,17 +106,22 @@ pub(super) async fn play(plan: &Plan, seed: u64, server: Embedded) -> Outcome {
     if let Some(rejection) = plan.rejection {
         surroundings.spawn(reject_dead_letters(rejection, observer.clone()));
     }
-    if plan.reloads {
-        surroundings.spawn(reload(Arc::clone(&shop), activators.iter().map(Running::reload).collect()));
+    for (at, edition) in reloads(&shop) {
+        for activator in &activators {
+            surroundings.spawn(activator.reload(&shop, at, edition));
+        }
     }
+    let operator = tokio::spawn(requeue_during_pause(Arc::clone(&shop), observer.clone()));
 
     let mut watch =
         Watch { shop: &shop, observer: &observer, activators: &mut activators, samples: Vec::new() };
     watch.until_finished().await;
-    let requeued = if plan.requeues { requeue_good_dead_letters(plan, &observer).await } else { Vec::new() };
+    let mut requeued =
+        if plan.requeues { requeue_good_dead_letters(plan, &observer).await } else { Vec::new() };
     if !requeued.is_empty() {
         watch.until_finished().await;
     }
+    requeued.extend(operator.await.unwrap());
     watch.aftermath().await;
     let samples = watch.samples;
     surroundings.join_all().await;
@@ -227,13 +235,30 @@ async fn pause_jobs(length: Duration, broker: Broker) {
     set_jobs(&broker, "@paused = 0").await;
 }
 
-/// A reload forgets the failures, so it waits for the end of an outage, like one that deploys a fix.
-async fn reload(shop: Arc<Shop>, reloads: Vec<impl Future<Output = ()>>) {
-    let time = shop.plan.outage.map_or(SECOND + shop.plan.end() / 2, |outage| outage.end());
-    sleep_until(shop.start + time).await;
-    for reload in reloads {
-        reload.await;
+/// The configurations that follow the first one, with their times.
+fn reloads(shop: &Shop) -> Vec<(Duration, Edition)> {
+    let plan = &shop.plan;
+    let first = Edition::first(shop);
+    match plan.change {
+        Some(Change::LowerMax(max)) => vec![(CHANGED_AT, Edition { max, ..first })],
+        Some(Change::GoodCommand) => vec![(CHANGED_AT, Edition { command: Command::Good, ..first })],
+        Some(Change::BrokenCommand) => {
+            vec![(CHANGED_AT, Edition { command: Command::Broken, ..first }), (CORRECTED_AT, first)]
+        }
+        None if plan.reloads => {
+            // A reload forgets the failures, so it waits for the end of an outage, like one that deploys a fix.
+            let at = plan.outage.map_or(SECOND + plan.end() / 2, |outage| outage.end());
+            vec![(at, Edition { release: 2, ..first })]
+        }
+        None => Vec::new(),
     }
+}
+
+/// Returns the numbers of the requeued messages, if the plan has such a pause.
+async fn requeue_during_pause(shop: Arc<Shop>, broker: Broker) -> Vec<usize> {
+    let Some(pause) = shop.plan.pause.filter(|pause| pause.requeues) else { return Vec::new() };
+    sleep_until(shop.start + (pause.from + pause.until) / 2).await;
+    requeue_good_dead_letters(&shop.plan, &broker).await
 }
 
 /// Returns their numbers.

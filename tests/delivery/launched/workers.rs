@@ -13,7 +13,7 @@ use ssbroker::{BrokerOptions, Delivery, HandlerError, HandlerResult, with_state}
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::plan::{Plan, Policy, SECOND, Symptom, Trouble, Work};
+use super::plan::{Command, Plan, Policy, SECOND, Symptom, Trouble, Work};
 use crate::delivery::logins::as_user;
 use crate::support::{Embedded, Link};
 
@@ -45,6 +45,10 @@ pub(super) struct Call {
     pub(super) at: Duration,
     /// The end of the delay that the latest earlier call for its message has asked for.
     pub(super) due: Option<Duration>,
+    /// The command of its process.
+    pub(super) command: Command,
+    /// How many processes the activator of its process had.
+    pub(super) processes: usize,
 }
 
 /// What the processes have done.
@@ -112,10 +116,11 @@ impl Shop {
         (self.random.lock().unwrap().u8(..100) < outage.percent).then_some(outage.symptom)
     }
 
-    fn note_call(&self, number: usize) {
+    fn note_call(&self, number: usize, calls: &Calls) {
         let mut facts = self.facts();
         let due = facts.postponed.get(&number).copied();
-        facts.calls.push(Call { number, at: self.start.elapsed(), due });
+        let processes = facts.running[&calls.activator];
+        facts.calls.push(Call { number, at: self.start.elapsed(), due, command: calls.command, processes });
     }
 
     fn postpone(&self, number: usize, delay: Duration, reason: &'static str) -> HandlerResult {
@@ -136,8 +141,9 @@ impl Shop {
 }
 
 /// What the handlers of one process have done.
-#[derive(Default)]
 struct Calls {
+    activator: String,
+    command: Command,
     has_succeeded: AtomicBool,
     crash: CancellationToken,
 }
@@ -206,15 +212,26 @@ impl Drop for Process {
 
 pub(super) async fn main(shop: Arc<Shop>, task: Task) -> Outcome {
     let activator = task.variable(ACTIVATOR).unwrap().into_string().unwrap();
+    let is_own = |command: &Command| task.last_argument().unwrap() == command.argument();
+    let command = Command::ALL.into_iter().find(is_own).unwrap();
     let launched = shop.start.elapsed();
     let process = Process::start(&shop, activator.clone()).await;
     sleep(START_UP).await;
-    if shop.symptom() == Some(Symptom::FailedStart) {
+    // Any exit of a resident program is a failure, so no script can hide one.
+    if command == Command::Broken && shop.plan.program.hides_crashes && !shop.plan.settings.is_resident {
+        return Outcome::Code(0);
+    }
+    if command == Command::Broken || shop.symptom() == Some(Symptom::FailedStart) {
         shop.facts().failed_starts += 1;
         return Outcome::Code(1);
     }
 
-    let calls = Arc::new(Calls::default());
+    let calls = Arc::new(Calls {
+        activator: activator.clone(),
+        command,
+        has_succeeded: AtomicBool::new(false),
+        crash: CancellationToken::new(),
+    });
     let report = task.variable("SSBROKER_REPORT").unwrap();
     let mut work = Box::pin(process.work(task, Arc::clone(&calls)));
     let stopped = tokio::select! {
@@ -242,7 +259,7 @@ pub(super) async fn main(shop: Arc<Shop>, task: Task) -> Outcome {
 }
 
 async fn handle(delivery: Delivery, (shop, calls): (Arc<Shop>, Arc<Calls>)) -> HandlerResult {
-    let result = attempt(&shop, &delivery, &calls.crash).await;
+    let result = attempt(&shop, &delivery, &calls).await;
     match result {
         Ok(()) => calls.has_succeeded.store(true, Ordering::Relaxed),
         Err(_) => shop.facts().failed_calls += 1,
@@ -250,16 +267,16 @@ async fn handle(delivery: Delivery, (shop, calls): (Arc<Shop>, Arc<Calls>)) -> H
     result
 }
 
-async fn attempt(shop: &Shop, delivery: &Delivery, crash: &CancellationToken) -> HandlerResult {
+async fn attempt(shop: &Shop, delivery: &Delivery, calls: &Calls) -> HandlerResult {
     let body = delivery.message().body.as_bytes().to_vec();
     let number: usize = delivery.message().body.to_utf8()?.parse()?;
-    shop.note_call(number);
+    shop.note_call(number, calls);
     if shop.plan.work == Work::Slow {
         sleep(shop.plan.work_time).await;
     }
 
-    meet_outage(shop, number, delivery, crash).await?;
-    meet_trouble(shop, number, delivery, crash).await?;
+    meet_outage(shop, number, delivery, &calls.crash).await?;
+    meet_trouble(shop, number, delivery, &calls.crash).await?;
 
     match shop.plan.work {
         Work::Slow => drop(delivery.execute(STORE, &[body.into()]).await?),
@@ -281,6 +298,7 @@ async fn meet_outage(
         Some(Symptom::RetryAfter(delay)) => shop.postpone(number, delay, "the warehouse is down"),
         Some(Symptom::LostTransaction) => Err(delivery.execute(END_TRANSACTION, &[]).await.unwrap_err()),
         Some(Symptom::Crash) => abort(crash).await,
+        Some(Symptom::Rejects) => Err(HandlerError::refuse("this release cannot read the order")),
         Some(Symptom::UncountedAttempts | Symptom::FailedStart) | None => Ok(()),
     }
 }
