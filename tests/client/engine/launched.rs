@@ -58,9 +58,9 @@ async fn obey(delivery: Delivery) -> HandlerResult {
 }
 
 /// Sends a message every 20 seconds while the handlers run the failing `sql`, and expects all to be stored afterwards.
-async fn outlast(processes: usize, messages: u32, sql: &'static str) {
+async fn outlast(processes: usize, messages: u32, sql: &'static str, clock_error: f64) {
     let shop = shop_without_poison_handling().await;
-    let _clock = clock_ahead_by(&shop, 0.01).await;
+    let _clock = clock_ahead_by(&shop, clock_error).await;
     let end = Instant::now() + messages * 20 * SECOND;
     let handler = move |delivery: Delivery| async move {
         if Instant::now() < end {
@@ -76,29 +76,33 @@ async fn outlast(processes: usize, messages: u32, sql: &'static str) {
     }
     sleep(35 * SECOND).await;
     let outcome = (shop.rows("dead_letters").await, shop.stored().await.len());
-    assert_eq!(outcome, (0, messages as usize), "{processes} processes, {sql}");
+    assert_eq!(outcome, (0, messages as usize), "{processes} processes, {sql}, {clock_error} s ahead");
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outage_of_a_quiet_queue_makes_no_dead_letter() {
-    outlast(2, 2, ROLLBACK).await;
+async fn an_outage_of_a_quiet_queue_makes_no_dead_letter_even_if_the_clock_is_wrong() {
+    for clock_error in [-10.0, 3600.0] {
+        outlast(2, 2, ROLLBACK, clock_error).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn an_outage_of_ten_minutes_makes_no_dead_letter() {
     for (processes, sql) in [(1, ROLLBACK), (4, ROLLBACK), (4, "RAISERROR (N'x', 16, 1)")] {
-        outlast(processes, 30, sql).await;
+        outlast(processes, 30, sql, 0.0).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_process_that_starts_late_in_an_outage_pauses_before_it_counts_an_attempt() {
     let shop = shop_without_poison_handling().await;
-    let _clock = clock_ahead_by(&shop, 3600.0).await;
+    let _clock = clock_ahead_by(&shop, 0.0).await;
     for text in ["before", "1", "2", "3", "4", "5"] {
         shop.begin_with(&[text]).await;
     }
+    sleep(3600 * SECOND).await;
+
     let end = Instant::now() + 60 * SECOND;
     let handler = move |delivery: Delivery| async move {
         if Instant::now() < end && text_of(&delivery) != "before" {
@@ -107,7 +111,7 @@ async fn a_process_that_starts_late_in_an_outage_pauses_before_it_counts_an_atte
         store(&delivery).await
     };
 
-    // All messages look old, so each waits only once in each process.
+    // All messages are old, so each waits only once in each process.
     let _first = launch(&shop, 1, handler, with_launch_defaults).await;
     sleep(10 * SECOND).await;
     let _late = launch(&shop, 1, handler, with_launch_defaults).await;
@@ -118,12 +122,14 @@ async fn a_process_that_starts_late_in_an_outage_pauses_before_it_counts_an_atte
 #[tokio::test(start_paused = true)]
 #[ignore = "slow, portable"]
 async fn an_outage_with_slow_failures_makes_no_dead_letter() {
-    for (processes, age, seconds) in [(1, 0.01, 10), (1, 0.01, 40), (1, 3600.0, 10), (3, 3600.0, 40)] {
+    for (processes, age, seconds) in [(1, 0, 10), (1, 0, 40), (1, 3600, 10), (3, 3600, 40)] {
         let shop = shop_without_poison_handling().await;
-        let _clock = clock_ahead_by(&shop, age).await;
+        let _clock = clock_ahead_by(&shop, 0.0).await;
         for _ in 0..8 {
             shop.begin_with(&["order"]).await;
         }
+        sleep(age * SECOND).await;
+
         let end = Instant::now() + 300 * SECOND;
         let handler = move |delivery: Delivery| async move {
             if Instant::now() < end {
@@ -143,8 +149,8 @@ async fn an_outage_with_slow_failures_makes_no_dead_letter() {
 #[tokio::test(start_paused = true)]
 async fn processes_with_a_short_life_dead_letter_an_old_bad_message() {
     let shop = shop_without_poison_handling().await;
-    let _clock = clock_ahead_by(&shop, 3600.0).await;
     shop.begin_with(&["bad", "behind"]).await;
+    sleep(3600 * SECOND).await;
 
     for _ in 0..5 {
         let worker = with_launch_defaults(shop.broker.worker(shop.queue(), obey));
@@ -153,9 +159,11 @@ async fn processes_with_a_short_life_dead_letter_an_old_bad_message() {
     assert_eq!((shop.rows("dead_letters").await, shop.stored().await), (1, vec!["behind".to_owned()]));
 }
 
-/// Sends a bad message, and returns for how many seconds it keeps this worker running.
-async fn seconds_until_dead(shop: &Objects, worker: Worker<impl Handler>) -> u64 {
+/// Sends a bad message, lets it reach this age, and returns for how many seconds it then keeps this worker running.
+async fn seconds_until_dead(shop: &Objects, worker: Worker<impl Handler>, age: Duration) -> u64 {
     shop.begin_with(&["bad"]).await;
+    sleep(age).await;
+
     let start = Instant::now();
     worker.drain_then_exit(SECOND / 10).run_until(sleep(300 * SECOND)).await.unwrap();
 
@@ -165,14 +173,14 @@ async fn seconds_until_dead(shop: &Objects, worker: Worker<impl Handler>) -> u64
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lone_bad_message_waits_until_it_looks_two_minutes_old_unless_it_is_from_the_future() {
-    for (ahead, expected) in
-        [(0.01, 126..157), (-3.0, 123..154), (100.0, 36..38), (3600.0, 6..8), (-3600.0, 6..8)]
+async fn a_lone_bad_message_waits_until_it_is_two_minutes_old_by_the_servers_clock() {
+    for (age, ahead, expected) in
+        [(0, -3600.0, 126..158), (0, 3600.0, 126..158), (100, -10.0, 36..38), (3600, -7200.0, 6..8)]
     {
         let shop = virtual_shop(DEAD_LETTERS).await;
         let _clock = clock_ahead_by(&shop, ahead).await;
-        let took =
-            seconds_until_dead(&shop, with_launch_defaults(shop.broker.worker(shop.queue(), obey))).await;
+        let worker = with_launch_defaults(shop.broker.worker(shop.queue(), obey));
+        let took = seconds_until_dead(&shop, worker, age * SECOND).await;
         assert!(expected.contains(&took), "{took} s with a clock that is {ahead} s ahead");
     }
 }
@@ -201,7 +209,7 @@ async fn an_explicit_policy_and_jobs_keep_their_own_rules() {
     let shop = virtual_shop(ALL_TABLES).await;
     let _clock = clock_ahead_by(&shop, 0.01).await;
     let worker = || with_launch_defaults(shop.broker.worker(shop.queue(), obey));
-    assert_eq!(seconds_until_dead(&shop, worker().poison(PoisonPolicy::default())).await, 6);
+    assert_eq!(seconds_until_dead(&shop, worker().poison(PoisonPolicy::default()), Duration::ZERO).await, 6);
 
     shop.begin_with(&["bad"]).await;
     worker().jobs(1).run_until(sleep(20 * SECOND)).await.unwrap();

@@ -85,7 +85,7 @@ impl BatchRun<'_> {
         let report = FailureReport {
             message,
             location: self.location,
-            age: message.known_age(),
+            age: self.engine.clock.age_of(message),
             attempt: &attempt,
             attempt_id: self.attempt_ids.get(position).copied().unwrap_or_default(),
             rollback,

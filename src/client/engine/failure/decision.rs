@@ -68,7 +68,7 @@ pub(crate) struct Facts {
     pub(crate) uncounted: u32,
     /// How often the message has been moved to the retries.
     pub(crate) retries: u32,
-    /// The time since the message was enqueued, unless that time is unknown or in the future.
+    /// The time since the message was enqueued, unless that time is unknown.
     pub(crate) age: Option<Duration>,
     /// Whether this process has handled nothing since it first failed the message. Only a launched worker tracks that.
     pub(crate) has_no_success_since: bool,

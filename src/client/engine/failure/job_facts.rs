@@ -22,7 +22,7 @@ pub(crate) struct JobHistory {
     pub(crate) attempts: u32,
     /// The time since its first failure.
     pub(crate) failing_for: Duration,
-    /// The time since it was enqueued, unless that time is unknown or in the future.
+    /// The time since it was enqueued, unless that time is unknown.
     pub(crate) age: Option<Duration>,
 }
 

@@ -6,15 +6,12 @@
 mod columns;
 mod error_body;
 
-use std::time::Duration;
-
 use super::body::Body;
 use super::ids::{ConversationGroup, ConversationHandle};
 use super::names::MessageTypeName;
 use super::rows::Row;
 use super::sql::{SqlDateTime, SqlValue};
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::system_time;
 
 pub(crate) use columns::MessageColumns;
 pub use error_body::ErrorBody;
@@ -157,18 +154,6 @@ impl Message {
             }
             _ => error,
         })
-    }
-
-    /// How long ago it was put on the queue, comparing this machine's clock with the server's timestamp. Zero if the
-    /// timestamp is unknown or in the future.
-    pub(crate) fn age(&self) -> Duration {
-        self.known_age().unwrap_or_default()
-    }
-
-    /// Like [`age`](Self::age), but `None` if the timestamp is unknown or in the future.
-    pub(crate) fn known_age(&self) -> Option<Duration> {
-        let enqueued = self.enqueued_at.and_then(SqlDateTime::to_system_time);
-        enqueued.and_then(|at| system_time().duration_since(at).ok())
     }
 
     /// Whether it is a requeued dead letter. Only those have lost their enqueue time.

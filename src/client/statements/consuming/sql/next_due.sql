@@ -25,4 +25,5 @@ $(find_letters)
 -- An ordered consumer records in ssbroker.job_queues that the queue is no longer one of jobs. Doing so each time outlasts
 -- a consumer of jobs that stops later.
 $(clear_consumer)
-SELECT @retry AS retry, @requeued AS requeued, @job AS job, @has_letters AS has_letters;
+SELECT @retry AS retry, @requeued AS requeued, @job AS job, @has_letters AS has_letters,
+    SYSUTCDATETIME() AS server_time;

@@ -30,5 +30,6 @@ SELECT
     END AS may_count,
     @record_error AS record_error,
     @awaits_reading AS awaits_reading,
+    SYSUTCDATETIME() AS server_time,
     -- sql/is_outdated.sql in the parent folder
     $(is_outdated) AS is_outdated;
