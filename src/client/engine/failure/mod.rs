@@ -52,7 +52,6 @@ pub(super) use attempt_rows::{Counted, LedgerEntry};
 pub(crate) use circuit::{Admission, Circuit};
 pub(crate) use decision::FailureKind;
 pub(super) use decision::{Decision, Disposal, Verdict};
-pub(super) use deferrals::LONGEST_DEFERRAL;
 pub(crate) use failed_messages::{Blocker, MAX_REMEMBERED};
 pub use handler_error::{HandlerContext, HandlerError};
 pub(super) use job_facts::JobHistory;

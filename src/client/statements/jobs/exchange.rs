@@ -9,7 +9,9 @@ use super::super::receiving::{HEADER_COLUMNS, RECEIVED_TABLE};
 use super::super::template::template;
 use super::super::{Argument, Statement, packed, quoted_text, rollback_to};
 use super::control::record_finished;
-use super::{HOLDER, JobSchema, LeaseKey, bit, insert_leased, last_types, millis, waits_for_conversation};
+use super::{
+    HOLDER, JobSchema, LeaseKey, bit, insert_leased, last_types, split_delay, waits_for_conversation,
+};
 use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName, SqlValue};
 
 /// A job that has lost this many leases may be killing its process.
@@ -224,7 +226,9 @@ fn pack(changes: &[(LeaseKey, Change)]) -> Vec<u8> {
                 reason,
             }) => {
                 data.push(2);
-                let numbers = [millis(*delay), int(*attempts), int(*lost_leases), i32::from(*is_postponed)];
+                let [seconds, milliseconds] = split_delay(*delay);
+                let numbers =
+                    [seconds, milliseconds, int(*attempts), int(*lost_leases), i32::from(*is_postponed)];
                 data.extend(numbers.into_iter().flat_map(i32::to_be_bytes));
                 data.push(u8::from(*is_due_to_deployment));
                 let units = reason.iter().flat_map(|reason| reason.encode_utf16());

@@ -48,8 +48,14 @@ pub(crate) static FORGET_JOB_IDS: &Template = template!("sql/forget_job_ids.sql"
 
 impl Statement<'_> {
     /// Binds a duration in milliseconds, capped at about 24 days.
-    pub(super) fn bind_millis(self, name: &'static str, span: Duration) -> Self {
+    fn bind_millis(self, name: &'static str, span: Duration) -> Self {
         self.bind_int(name, millis(span))
+    }
+
+    /// Binds a delay of any usual length as `@seconds` and `@milliseconds`.
+    pub(super) fn bind_delay(self, delay: Duration) -> Self {
+        let [seconds, milliseconds] = split_delay(delay);
+        self.bind_int("@seconds", seconds).bind_int("@milliseconds", milliseconds)
     }
 
     pub(super) fn bind_lease(self, id: i64, lease: Uuid) -> Self {
@@ -71,6 +77,11 @@ fn bit(is_set: bool) -> &'static str {
 
 fn millis(span: Duration) -> i32 {
     i32::try_from(span.as_millis()).unwrap_or(i32::MAX)
+}
+
+/// The whole seconds, capped at 68 years, and the remaining milliseconds. DATEADD takes no `bigint`.
+fn split_delay(delay: Duration) -> [i32; 2] {
+    [i32::try_from(delay.as_secs()).unwrap_or(i32::MAX), delay.subsec_millis().cast_signed()]
 }
 
 /// The types of the messages that end a conversation, as a list for IN.
@@ -150,7 +161,7 @@ pub(crate) fn release_work_item(
 ) -> Statement<'static> {
     Statement::new(template!("sql/release_item.sql").text())
         .bind_lease(id, lease)
-        .bind_millis("@delay", delay)
+        .bind_delay(delay)
         .bind_int("@uncounted", i32::from(!counts))
         .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }

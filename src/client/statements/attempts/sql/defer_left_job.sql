@@ -1,6 +1,7 @@
--- Records that an ordered consumer has tried the job (@handle, @sequence), which is due again in @delay milliseconds.
+-- Records that an ordered consumer has tried the job (@handle, @sequence), which is due again in
+-- @seconds and @milliseconds.
 UPDATE w
-SET due = DATEADD(millisecond, @delay, SYSUTCDATETIME()),
+SET due = DATEADD(second, @seconds, DATEADD(millisecond, @milliseconds, SYSUTCDATETIME())),
     attempts = @attempts,
     last_reason = @reason,
     lease = NULL,

@@ -1,6 +1,7 @@
--- Records another failure of the message (@handle, @sequence), which stays in the retries for @delay milliseconds.
+-- Records another failure of the message (@handle, @sequence), which stays in the retries for
+-- @seconds and @milliseconds.
 UPDATE [ssbroker].[retries]
-SET due = DATEADD(millisecond, @delay, SYSUTCDATETIME()),
+SET due = DATEADD(second, @seconds, DATEADD(millisecond, @milliseconds, SYSUTCDATETIME())),
     attempts = @attempts,
     retries = @retries,
     last_reason = @reason

@@ -3,7 +3,8 @@
 --
 -- @is_counted: 0 to take the attempt back.
 -- @most: the highest count that may remain.
--- @wait: the milliseconds for which the handler has postponed the message, or 0. last_attempt is then the end of that time.
+-- @seconds, @milliseconds: for how long the handler has postponed the message, or 0. last_attempt is then the end of
+--     that time.
 -- $(name_queue) is a file in this folder.
 $(name_queue)
 UPDATE [ssbroker].[attempts]
@@ -15,7 +16,8 @@ SET attempts = CASE
     last_reason = @reason,
     -- As in update_attempts.sql, a failure that is not counted must not restart the delay of a counted one.
     last_attempt = CASE
-        WHEN @wait > 0 THEN DATEADD(millisecond, @wait, SYSUTCDATETIME())
+        WHEN @seconds > 0 OR @milliseconds > 0
+            THEN DATEADD(second, @seconds, DATEADD(millisecond, @milliseconds, SYSUTCDATETIME()))
         WHEN @is_counted = 1 OR attempts <= 1 THEN SYSUTCDATETIME()
         ELSE last_attempt
     END

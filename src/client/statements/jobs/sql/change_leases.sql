@@ -3,9 +3,9 @@
 -- @data has the changes. Each begins with the id (8 bytes), the lease (16) and the kind (1):
 --   0  deletes the row.
 --   1  renews the lease. The count of interrupted attempts follows (4).
---   2  releases the row. The delay in milliseconds, the attempts, the lost leases and the postponements to add follow
---      (4 bytes each). Then come 1 for a failure due to a deployment (1), the length of the reason (4) and the reason
---      in UTF-16.
+--   2  releases the row. The seconds and the milliseconds of the delay, the attempts, the lost leases and the
+--      postponements to add follow (4 bytes each). Then come 1 for a failure due to a deployment (1), the length of the
+--      reason (4) and the reason in UTF-16.
 -- @missed gets five bytes for each change that was not made: its position, and 1 if the row still has the lease.
 DECLARE @at int = 1, @id bigint, @held uniqueidentifier, @kind tinyint, @interrupted int,
     @due datetime2(3), @attempts int, @lost_leases int, @postponed int, @is_excused tinyint,
@@ -24,14 +24,15 @@ BEGIN
     END
     ELSE IF @kind = 2
     BEGIN
-        SELECT @due = DATEADD(millisecond, CAST(SUBSTRING(@data, @at + 25, 4) AS int), @now),
-            @attempts = CAST(SUBSTRING(@data, @at + 29, 4) AS int),
-            @lost_leases = CAST(SUBSTRING(@data, @at + 33, 4) AS int),
-            @postponed = CAST(SUBSTRING(@data, @at + 37, 4) AS int),
-            @is_excused = CAST(SUBSTRING(@data, @at + 41, 1) AS tinyint),
-            @length = CAST(SUBSTRING(@data, @at + 42, 4) AS int);
-        SET @reason = CASE WHEN @length > 0 THEN CAST(SUBSTRING(@data, @at + 46, @length) AS nvarchar(2000)) END;
-        SET @at += 21 + @length;
+        SELECT @due = DATEADD(second, CAST(SUBSTRING(@data, @at + 25, 4) AS int),
+                DATEADD(millisecond, CAST(SUBSTRING(@data, @at + 29, 4) AS int), @now)),
+            @attempts = CAST(SUBSTRING(@data, @at + 33, 4) AS int),
+            @lost_leases = CAST(SUBSTRING(@data, @at + 37, 4) AS int),
+            @postponed = CAST(SUBSTRING(@data, @at + 41, 4) AS int),
+            @is_excused = CAST(SUBSTRING(@data, @at + 45, 1) AS tinyint),
+            @length = CAST(SUBSTRING(@data, @at + 46, 4) AS int);
+        SET @reason = CASE WHEN @length > 0 THEN CAST(SUBSTRING(@data, @at + 50, @length) AS nvarchar(2000)) END;
+        SET @at += 25 + @length;
     END;
 
     -- The procedure has to do the same as the other branches. Each of its placeholders is 0 or 1.

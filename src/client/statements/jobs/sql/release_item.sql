@@ -3,7 +3,7 @@
 UPDATE w
 SET lease = NULL,
     leased_until = NULL,
-    due = DATEADD(millisecond, @delay, SYSUTCDATETIME()),
+    due = DATEADD(second, @seconds, DATEADD(millisecond, @milliseconds, SYSUTCDATETIME())),
     last_reason = @reason,
     attempts = CASE WHEN attempts > @uncounted THEN attempts - @uncounted ELSE 0 END
 FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)

@@ -31,14 +31,15 @@ BEGIN TRY
         END
         ELSE IF @kind = 2
         BEGIN
-            SELECT @due = DATEADD(millisecond, CAST(SUBSTRING(@data, @at + 25, 4) AS int), @now),
-                @attempts = CAST(SUBSTRING(@data, @at + 29, 4) AS int),
-                @lost_leases = CAST(SUBSTRING(@data, @at + 33, 4) AS int),
-                @postponed = CAST(SUBSTRING(@data, @at + 37, 4) AS int),
-                @is_excused = CAST(SUBSTRING(@data, @at + 41, 1) AS tinyint),
-                @length = CAST(SUBSTRING(@data, @at + 42, 4) AS int);
-            SET @reason = CASE WHEN @length > 0 THEN CAST(SUBSTRING(@data, @at + 46, @length) AS nvarchar(2000)) END;
-            SET @at += 21 + @length;
+            SELECT @due = DATEADD(second, CAST(SUBSTRING(@data, @at + 25, 4) AS int),
+                DATEADD(millisecond, CAST(SUBSTRING(@data, @at + 29, 4) AS int), @now)),
+                @attempts = CAST(SUBSTRING(@data, @at + 33, 4) AS int),
+                @lost_leases = CAST(SUBSTRING(@data, @at + 37, 4) AS int),
+                @postponed = CAST(SUBSTRING(@data, @at + 41, 4) AS int),
+                @is_excused = CAST(SUBSTRING(@data, @at + 45, 1) AS tinyint),
+                @length = CAST(SUBSTRING(@data, @at + 46, 4) AS int);
+            SET @reason = CASE WHEN @length > 0 THEN CAST(SUBSTRING(@data, @at + 50, @length) AS nvarchar(2000)) END;
+            SET @at += 25 + @length;
         END;
         IF @uses_procedure = 1
             EXEC [ssbroker].[change_lease] @id, @held, @kind, 1, @got OUTPUT, @is_locked OUTPUT, 1, @due,
