@@ -3,7 +3,7 @@
 //! `worker.rs` starts the readers, `reader.rs` runs each of them on the delivery engine, and `running.rs` holds their
 //! shared state. `handlers.rs` calls the handler that `routes.rs` picks for a message. `handler.rs` has the trait that
 //! a program implements, and `delivery.rs` has the value that its handlers receive. `long_worker` is for handlers that
-//! run too long for an open transaction.
+//! run too long for an open transaction. `repairing.rs` looks after the dialogs on which handlers send.
 //!
 //! A launched worker reports to the activator: `heartbeat.rs` that it runs, `reported_calls.rs` its calls, and
 //! `counting.rs` its counts.
@@ -26,6 +26,7 @@ mod heartbeat;
 mod long_worker;
 mod needed_tables;
 mod reader;
+mod repairing;
 mod reported_calls;
 mod routes;
 mod running;

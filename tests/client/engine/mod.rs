@@ -4,6 +4,7 @@
 mod batches;
 mod endings;
 mod fatal_statements;
+mod forwarding;
 mod health;
 mod idle_exit;
 mod isolation;
@@ -13,6 +14,7 @@ mod ledger;
 mod locks;
 mod outages;
 mod poison;
+mod postponing;
 mod replicas;
 mod requests;
 mod requeued;

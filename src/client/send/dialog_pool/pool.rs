@@ -1,10 +1,12 @@
 //! What the clones of a pool share.
 
 use std::any::Any;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
+use super::DialogPool;
 use super::closing::Presence;
 use super::destination::{PoolOptions, Route};
 use super::state::State;
@@ -31,6 +33,8 @@ pub(crate) struct Pool {
     pub(super) pacing: tokio::sync::Mutex<()>,
     /// The running trials of a message type. Each returns the error of a wrong type as a value.
     pub(super) prechecks: SharedTasks<(Route, MessageTypeName), Result<Option<Error>>>,
+    /// Whether a check for abandoned dialogs has waited for a lock in vain.
+    pub(super) has_met_locked_endpoint: AtomicBool,
     /// Notified when the peer has ended a dialog.
     pub(super) ended: Notify,
     pub(super) attachment: Attachment,
@@ -49,6 +53,7 @@ impl Pool {
             forgetting: tokio::sync::Mutex::default(),
             pacing: tokio::sync::Mutex::default(),
             prechecks: SharedTasks::default(),
+            has_met_locked_endpoint: AtomicBool::new(false),
             ended: Notify::new(),
             attachment,
         }
@@ -57,6 +62,17 @@ impl Pool {
     /// Do not call it again while the guard lives, for example within the same expression.
     pub(super) fn state(&self) -> MutexGuard<'_, State> {
         held(&self.state)
+    }
+}
+
+impl DialogPool {
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.inner, &other.inner)
+    }
+
+    /// Whether anything else still holds this pool.
+    pub(crate) fn has_clones(&self) -> bool {
+        Arc::strong_count(&self.inner) > 1
     }
 }
 

@@ -205,7 +205,8 @@ fn spawn_tasks(worker: &Arc<Running>, handler: Arc<dyn AnyLongHandler>) -> Tasks
     let mut tasks = Tasks::default();
     tasks.readers.spawn(read_queue(Arc::clone(worker), Box::new(Storer(Arc::clone(worker)))));
     for _ in 0..worker.settings.readers {
-        tasks.helpers.spawn(read_queue(Arc::clone(worker), Box::new(ItemWorker::new(worker, &handler))));
+        let items = read_queue(Arc::clone(worker), Box::new(ItemWorker::new(worker, &handler)));
+        tasks.helpers.spawn(tasks.pools.record(items));
     }
     tasks.cleanups.spawn(Arc::clone(worker).clean_up());
     tasks.cleanups.spawn(Arc::clone(worker).report_hanging_handlers());

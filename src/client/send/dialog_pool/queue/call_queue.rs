@@ -18,6 +18,7 @@ use crate::client::runtime::{Continuation, Instant, random_below};
 use crate::client::send::dialog_pool::destination::{Destination, Route};
 use crate::client::send::dialog_pool::pool::{Pool, held};
 use crate::client::send::dialog_pool::slots::slot_of_key;
+use crate::client::send::{DialogPool, UsedPools};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
 /// Controls the task in which a send continues.
@@ -113,6 +114,8 @@ pub(crate) async fn admit(
     messages: &[OutgoingMessage],
     continuation: &SendContinuation,
 ) -> Result<Admission> {
+    UsedPools::note(&DialogPool { inner: Arc::clone(pool) });
+
     let queue = pool.state().routes.queue(&destination.route, is_separate);
     let width = pool.options.slots();
     // A single dialog keeps all calls in order, with or without a key.

@@ -8,6 +8,7 @@ use futures_util::FutureExt as _;
 
 use crate::client::conversation::{self, validation};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
+use crate::client::send::UsedPools;
 use crate::client::send::dialog_pool::DialogPool;
 use crate::client::send::dialog_pool::destination::Destination;
 use crate::client::values::{MessageTypeName, OutgoingMessage};
@@ -34,6 +35,8 @@ impl DialogPool {
         destination: &Destination,
         message: &OutgoingMessage,
     ) -> Result<Option<Error>> {
+        UsedPools::note(self);
+
         let inner = &self.inner;
         let route = &destination.route;
         let message_type = &message.message_type;

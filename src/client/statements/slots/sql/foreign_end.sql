@@ -24,7 +24,13 @@ BEGIN
     IF @learns = 1 AND HAS_PERMS_BY_NAME(N'ssbroker_internal.learn_from_pool', N'OBJECT', N'EXECUTE') = 1
     BEGIN
         SET @is_learned = 1;
-        EXEC [ssbroker_internal].[learn_from_pool] @handle, @from, @to, @may_have_lost OUTPUT;
+        -- This makes a lock timeout end the request. Otherwise each further dialog would wait for the same lock.
+        BEGIN TRY
+            EXEC [ssbroker_internal].[learn_from_pool] @handle, @from, @to, @may_have_lost OUTPUT;
+        END TRY
+        BEGIN CATCH
+            THROW;
+        END CATCH;
         -- The sender now stops using its other dialogs, and would never notice their end.
         IF @may_have_lost = 0
             SELECT @may_have_lost = COUNT(*)
