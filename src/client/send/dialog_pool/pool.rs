@@ -33,7 +33,7 @@ pub(crate) struct Pool {
     pub(super) pacing: tokio::sync::Mutex<()>,
     /// The running trials of a message type. Each returns the error of a wrong type as a value.
     pub(super) prechecks: SharedTasks<(Route, MessageTypeName), Result<Option<Error>>>,
-    /// Whether a check for abandoned dialogs has waited for a lock in vain.
+    /// Whether a check for abandoned dialogs has run into its lock timeout.
     pub(super) has_met_locked_endpoint: AtomicBool,
     /// Notified when the peer has ended a dialog.
     pub(super) ended: Notify,
