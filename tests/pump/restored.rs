@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ssbroker::client::Body;
+use ssbroker::diagnosis::{Focus, judge};
 use ssbroker::{Delivery, HandlerResult};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -111,6 +112,121 @@ async fn dialogs_with_an_unread_reply_or_a_pending_message_are_listed_and_kept()
     stage.sql("CREATE SERVICE later ON QUEUE dbo.Inbox ([DEFAULT]);").await;
     assert_eq!(stage.receive("dbo.Inbox", 1).await, ["pending"]);
     restore(&stage, &[]).await;
+}
+
+/// The target has replied to one message of a Rust sender, and has received a second one without replying.
+async fn with_missing_reply() -> Stage {
+    let stage = Stage::start().await;
+    let sender = stage.broker.sender("web", "orders").key("k");
+    for reply in ["SEND ON CONVERSATION @h (N'answer');", ""] {
+        sender.send("DEFAULT", "question").await.unwrap();
+        stage
+            .sql(&format!(
+                "DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Inbox; {reply}"
+            ))
+            .await;
+    }
+    stage.receive("dbo.Replies", 1).await;
+    stage
+}
+
+async fn assert_listed(stage: &Stage, reason: &str) {
+    let output = restored(stage, &[]).await;
+    assert!(
+        !output.status.success() && String::from_utf8_lossy(&output.stdout).contains(reason),
+        "{output:?}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dialog_with_a_missing_reply_is_retired_once_nothing_can_reply() {
+    let stage = with_missing_reply().await;
+    let open = "sys.conversation_endpoints WHERE far_service = N'orders' AND state = 'CO'";
+    let message = "queue_name, service_name, service_contract_name, message_type_name, conversation_handle,
+        conversation_group_id, message_sequence_number, attempts";
+    let values = "N'[dbo].[Inbox]', N'orders', N'DEFAULT', N'DEFAULT', conversation_handle, NEWID(), 1, 1";
+
+    for (table, columns, more, reason) in [
+        ("retries", "due, retries, validation, priority", "'20990101', 0, N'N', 5", "awaits its reply"),
+        (
+            "work_items",
+            "stored, due, validation, priority",
+            "'20200101', '20990101', N'N', 5",
+            "awaits its reply",
+        ),
+        ("dead_letters", "parked, cause, reason", "'20200101', N'refused', N''", "requeue or purge"),
+    ] {
+        let target = "sys.conversation_endpoints WHERE far_service = N'web'";
+        stage
+            .sql(&format!(
+                "INSERT ssbroker.{table} ({message}, {columns}) SELECT {values}, {more} FROM {target};"
+            ))
+            .await;
+        assert_listed(&stage, reason).await;
+        assert_eq!(stage.count(open).await, 1);
+        stage.sql(&format!("DELETE FROM ssbroker.{table};")).await;
+    }
+
+    restore(&stage, &[]).await;
+    assert_eq!(stage.count(open).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backlog_keeps_even_a_dialog_that_has_had_no_reply_yet() {
+    let stage = with_missing_reply().await;
+    stage.sql("CREATE SERVICE shop ON QUEUE dbo.Replies;").await;
+    stage.broker.sender("shop", "orders").send("DEFAULT", "question").await.unwrap();
+
+    for _ in 0..2 {
+        assert_listed(&stage, "awaits its reply").await;
+    }
+
+    let reply = "DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Inbox; SEND ON CONVERSATION @h (N'late');";
+    stage.sql(reply).await;
+    assert_eq!(stage.receive("dbo.Replies", 1).await, ["late"]);
+    restore(&stage, &[]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_target_in_another_database_is_awaited_until_the_user_says_that_it_has_finished() {
+    let stage = Stage::start().await;
+    stage.sql("CREATE DATABASE Far; ALTER DATABASE Far SET TRUSTWORTHY ON; ALTER DATABASE Shop SET TRUSTWORTHY ON;").await;
+    let in_far = |sql: &str| format!("EXEC (N'USE Far; {sql}');");
+    stage.sql(&in_far("CREATE QUEUE Inbox; CREATE SERVICE far ON QUEUE Inbox ([DEFAULT]);")).await;
+    stage.sql("EXEC ssbroker.set_target N'far', N'shared';").await;
+    let sender = stage.broker.sender("web", "far").key("k");
+    for _ in 0..2 {
+        sender.send("DEFAULT", "question").await.unwrap();
+    }
+    stage.has(2, "Far.dbo.Inbox").await;
+    stage.sql(&in_far("DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM Inbox; SEND ON CONVERSATION @h;")).await;
+    stage.receive("dbo.Replies", 1).await;
+
+    assert_listed(&stage, "set @remote_has_finished = 1").await;
+
+    let script =
+        stage.succeed(&["setup", "print", "restored"]).await.replace("finished bit = 0", "finished bit = 1");
+    let output = stage.run_with(&["setup", "run", "-"], &script).await;
+    assert!(String::from_utf8_lossy(&output.stdout).contains("retired in Shop: 1"), "{output:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn doctor_prints_the_repair_of_a_copys_event_notifications() {
+    let mut stage = Stage::start().await;
+    let activation = stage.succeed(&["setup", "print", "activation", "--to-queue", "dbo.Inbox"]).await;
+    crate::support::run_script(&stage.broker, &activation).await;
+    restore(&stage, COPY).await;
+    stage.set("NEW_BROKER").await;
+
+    let stale = judge(&stage.broker.snapshot(None).await.unwrap(), &Focus::default()).findings;
+    assert_eq!(stale.iter().filter(|it| it.id == "notification-broker-unknown").count(), 2, "{stale:?}");
+    for finding in stale.iter().filter(|it| it.id == "notification-broker-unknown") {
+        stage.sql(&finding.cure).await;
+    }
+
+    assert!(stage.finding_ids().await.iter().all(|id| !id.starts_with("notification")));
+    stage.sql(&send("new", "")).await;
+    stage.has(1, "dbo.NotificationQueue WHERE message_type_name LIKE N'%/EventNotification'").await;
 }
 
 /// The number of rows in each table that can hold a body. Schedules are paused instead of deleted.

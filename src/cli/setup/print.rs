@@ -182,7 +182,16 @@ fn values(arguments: &Arguments, topology: &Topology) -> Value {
 
 /// Writes a script for sqlcmd or `setup run`.
 pub(in crate::cli) fn render(template: &str, values: Value) -> Result<String, Error> {
-    let script = fill(template, values)?;
+    render_with(&[], template, values)
+}
+
+/// Like [`render`], for a template that includes these parts, each by its name.
+pub(in crate::cli) fn render_with(
+    parts: &[(&str, &str)],
+    template: &str,
+    values: Value,
+) -> Result<String, Error> {
+    let script = fill(parts, template, values)?;
     Ok(match script.contains(ESCAPED_DOLLAR) {
         true => DOLLAR_VARIABLE.to_owned() + &script.replace(ESCAPED_DOLLAR, "$(SsbrokerDollar)"),
         false => script,
@@ -191,10 +200,10 @@ pub(in crate::cli) fn render(template: &str, values: Value) -> Result<String, Er
 
 /// Writes one batch that goes to the server as it is.
 pub(in crate::cli) fn render_batch(template: &str, values: Value) -> Result<String, Error> {
-    Ok(fill(template, values)?.replace(ESCAPED_DOLLAR, "$"))
+    Ok(fill(&[], template, values)?.replace(ESCAPED_DOLLAR, "$"))
 }
 
-fn fill(template: &str, values: Value) -> Result<String, Error> {
+fn fill(parts: &[(&str, &str)], template: &str, values: Value) -> Result<String, Error> {
     let mut environment = Environment::new();
     let mut syntax = SyntaxConfig::builder();
     environment.set_syntax(syntax.trim_blocks(true).lstrip_blocks(true).build()?);
@@ -217,9 +226,14 @@ fn fill(template: &str, values: Value) -> Result<String, Error> {
     environment.set_undefined_behavior(minijinja::UndefinedBehavior::Strict);
 
     environment.add_template("shared", include_str!("templates/shared.sql"))?;
+    environment.add_template("awaited-replies", include_str!("templates/awaited-replies.sql"))?;
     environment.add_template("binding", include_str!("templates/binding.sql"))?;
     environment.add_template("pooled", include_str!("templates/pooled.sql"))?;
+    environment.add_template("removing", include_str!("templates/removing.sql"))?;
     environment.add_template("retire", include_str!("templates/retire.sql"))?;
+    for &(name, part) in parts {
+        environment.add_template(name, part)?;
+    }
     environment.add_template("script", template)?;
 
     // Blocks of templates leave empty lines behind.

@@ -34,14 +34,25 @@ BEGIN TRY
         -- The timer locks the conversation group. That lock outlives the rollback, which returns the reply to its queue.
         SAVE TRANSACTION before_check;
         BEGIN CONVERSATION TIMER (@handle) TIMEOUT = 1;
+{% if is_restored is defined %}
+        -- The target comes first, so that the RECEIVE finds a reply which it has just committed.
+{% filter indent(8, true)|word %}
+{% include "awaited-replies" %}
+{% endfilter %}
+
+{% endif %}
         IF @queue IS NOT NULL EXEC sp_executesql @receive, N'@handle uniqueidentifier, @reply uniqueidentifier OUTPUT', @handle, @reply OUTPUT;
         ROLLBACK TRANSACTION before_check;
         SELECT @outcome = CASE
             WHEN @queue IS NULL THEN 'disabled'
             WHEN @reply IS NOT NULL THEN 'unread'
-{% if not resends %}
+{% if is_restored is defined %}
+            WHEN @awaited IS NOT NULL THEN @awaited
+{% elif not resends %}
             -- Its target replies, and has not replied to every message yet.
             WHEN receive_sequence BETWEEN 1 AND send_sequence - 1 THEN 'busy'
+{% endif %}
+{% if not resends %}
             WHEN EXISTS (SELECT 1 FROM sys.transmission_queue WHERE conversation_handle = @handle) THEN 'busy'
 {% endif %}
             ELSE 'retired' END
@@ -88,9 +99,7 @@ BEGIN TRY
             IF OBJECT_ID(N'ssbroker_internal.announce_end', N'P') IS NOT NULL EXEC [ssbroker_internal].[announce_end] @handle;
 {% if is_restored is defined %}
             -- A target in this database went back in time too. It gets the end after its unread messages.
-            IF EXISTS (SELECT 1 FROM sys.conversation_endpoints AS i WITH (NOLOCK) JOIN sys.conversation_endpoints AS t WITH (NOLOCK)
-                ON t.conversation_id = i.conversation_id AND t.is_initiator = 0 WHERE i.conversation_handle = @handle)
-                END CONVERSATION @handle;
+            IF @target IS NOT NULL END CONVERSATION @handle;
             -- Any other target would ignore the end as a duplicate.
             ELSE END CONVERSATION @handle WITH CLEANUP;
 {% else %}

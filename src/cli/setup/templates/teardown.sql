@@ -1,4 +1,4 @@
-{% from "shared" import explain_timeout %}
+{% from "removing" import all_or_nothing, print_errors %}
 -- Removes what the other scripts made, in the order the server enforces. It is one batch and one transaction, so it changes
 -- everything or nothing.
 --
@@ -32,18 +32,7 @@
     IF @messages > 0 AND @delete_messages = 0 THROW 50000, @error, 1;
     IF OBJECT_ID({{ side.queue|queue|text }}, N'SQ') IS NOT NULL
     BEGIN
-        DECLARE errors CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-            SELECT conversation_handle, CAST(message_body AS nvarchar(max)) FROM {{ side.queue|queue }}
-            WHERE status NOT IN (0, 3) AND message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error';
-        OPEN errors;
-        WHILE 1 = 1
-        BEGIN
-            FETCH NEXT FROM errors INTO @handle, @body;
-            IF @@FETCH_STATUS <> 0 BREAK;
-            PRINT CONCAT(N'Deleting the Error message of conversation ', @handle, N': ',
-                REPLACE(SUBSTRING(@body, CHARINDEX(N'<Code>', @body), 3500), N'</Error>', N''));
-        END;
-        DEALLOCATE errors;
+{{ print_errors(side.queue|queue) }}
     END;
 {% call drop_each() %}SELECT TOP (1) N'DROP EVENT NOTIFICATION ' + QUOTENAME(name) + {{ (" ON QUEUE " ~ side.queue|queue|plain)|text }}
             FROM sys.event_notifications WHERE parent_id = OBJECT_ID({{ side.queue|queue|text }}){% endcall %}
@@ -67,12 +56,8 @@
 {% endif %}
 {% endfor %}
 {% endmacro %}
-DECLARE @delete_messages bit = 0; -- Set it to 1 to delete the messages too.
-DECLARE @messages bigint, @error nvarchar(1000), @statement nvarchar(max), @handle uniqueidentifier, @body nvarchar(max);
-SET XACT_ABORT ON;
-SET LOCK_TIMEOUT 5000;
-BEGIN TRY
-    BEGIN TRANSACTION;
+DECLARE @messages bigint, @error nvarchar(1000);
+{% call all_or_nothing() %}
 {% if at_from %}
 {{ removed(from, to) }}
 {% if not (at_to and one_database) %}
@@ -86,13 +71,5 @@ BEGIN TRY
 {{ removed(to, from) }}
 {{ language() }}
 {% endif %}
-    COMMIT;
-END TRY
-BEGIN CATCH
-    IF @@TRANCOUNT > 0 ROLLBACK;
-    SET LOCK_TIMEOUT -1;
-    IF ERROR_NUMBER() <> 1222 THROW;
-{{ explain_timeout("the queues and services") }}
-END CATCH;
-SET LOCK_TIMEOUT -1;
+{% endcall %}
 GO
