@@ -235,6 +235,11 @@ BEGIN TRY
     IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//ssbroker/pump') DROP SERVICE [//ssbroker/pump];
     DECLARE @drops TABLE (position int NOT NULL, step nvarchar(max) NOT NULL);
     INSERT INTO @drops SELECT position, CONCAT(N'DROP ', kind, N' ', quoted) FROM @ours;
+    -- The empty triggers of a watch that was removed by hand would keep rejecting each DELETE with OUTPUT.
+    INSERT INTO @drops
+    SELECT 0, N'DROP TRIGGER ' + QUOTENAME(OBJECT_SCHEMA_NAME(object_id)) + N'.' + QUOTENAME(name)
+    FROM sys.triggers
+    WHERE name LIKE N'ssbroker[_]cascade[_][0-9]%' AND parent_class = 1;
     INSERT INTO @drops
     SELECT 10, CASE USER_NAME(role_principal_id) WHEN N'ssbroker_capture' THEN N'DROP USER '
         ELSE N'ALTER ROLE ' + QUOTENAME(USER_NAME(role_principal_id)) + N' DROP MEMBER ' END + QUOTENAME(USER_NAME(member_principal_id))
