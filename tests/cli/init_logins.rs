@@ -23,7 +23,7 @@ impl Project {
         project
     }
 
-    async fn owner_of(&self, service: &str) -> String {
+    pub(super) async fn owner_of(&self, service: &str) -> String {
         let query = format!("SELECT USER_NAME(principal_id) FROM sys.services WHERE name = N'{service}'");
         self.server.batch(&query).await.first_row().unwrap().get(0).unwrap()
     }
@@ -39,8 +39,12 @@ async fn each_program_owns_its_service_and_a_second_run_changes_nothing() {
         let project = Project::with_worker_login(&format!("--kind {kind} {THREE}")).await;
         let grants = project.number_of_grants().await;
 
-        assert_eq!(project.run("setup run setup.sql", 0).await, "", "{kind}");
+        let printed = project.run("setup run setup.sql", 0).await;
 
+        assert!(
+            printed.starts_with("Nothing was changed") && printed.lines().count() == 1,
+            "{kind}: {printed}"
+        );
         assert_eq!(project.number_of_grants().await, grants, "{kind}");
         assert_eq!(project.owner_of("//orders/service").await, "w");
         assert_eq!(project.owner_of("//orders/client").await, "shop");
@@ -85,6 +89,9 @@ async fn an_application_with_one_login_can_get_another_and_then_three() {
     project.server.batch(&format!("CREATE LOGIN w WITH PASSWORD = N'{PASSWORD}';")).await;
     for login in ["shop", "ea"] {
         project.run(&format!("init orders --force --kind worker --login {login} -- sh"), 0).await;
+        if login == "ea" {
+            project.consent(&project.run("setup run setup.sql", 1).await).await;
+        }
         project.run("setup run setup.sql", 0).await;
         assert_eq!(project.owner_of("//orders/service").await, login);
     }
@@ -116,12 +123,33 @@ async fn an_existing_service_keeps_its_owner_and_the_script_recommends_the_worke
 }
 
 #[tokio::test]
+async fn the_sender_to_an_existing_queue_can_send_from_its_own_service() {
+    let project = Project::with_worker_login(&format!("--kind worker --queue Old {THREE}")).await;
+    assert!(project.run("setup run setup.sql", 0).await.contains("the user shop owns no service"));
+    let objects = "CREATE MESSAGE TYPE bill; CREATE CONTRACT billing (bill SENT BY INITIATOR);
+        CREATE SERVICE bills ON QUEUE Old (billing);
+        CREATE QUEUE Web; CREATE SERVICE web AUTHORIZATION shop ON QUEUE Web;";
+    project.server.batch(objects).await;
+
+    let printed = project.run("setup run setup.sql", 0).await;
+
+    assert!(
+        printed.contains("Changed the permissions of shop.") && !printed.contains("owns no"),
+        "{printed}"
+    );
+    project.run_as("shop", "send web old teapot", 0).await;
+    project.run_as("shop", "send web bills cup --contract billing --type bill", 0).await;
+    assert_eq!(project.count("dbo.Old").await, 2);
+    assert_eq!(project.owner_of("old").await, "dbo");
+    project.run_as("shop", "peek dbo.Old", 4).await;
+}
+
+#[tokio::test]
 async fn a_login_for_a_program_that_the_application_lacks_is_rejected() {
     let project = Project::new().await;
     for (options, expected) in [
         ("--worker-login w -- sh", "--kind worker"),
         ("--worker-login w --url http://127.0.0.1:9/", "--kind worker"),
-        ("--sender-login s --queue Old --kind worker -- sh", "setup print grants"),
         ("--sender-login s --watch Orders --kind worker -- sh", "--watch"),
         ("--worker-login 'w\nGO' --kind worker -- sh", "not a valid name"),
     ] {

@@ -29,6 +29,8 @@ mod incomplete_answers;
 mod init;
 mod init_again;
 mod init_logins;
+mod init_owners;
+mod init_removal;
 mod inspect;
 mod job_ids;
 mod jobs;

@@ -38,7 +38,8 @@ async fn a_job_and_its_reply_arrive_after_every_script_and_every_fix() {
         apply_fixes(&servers).await;
     }
     // On the sender, `init` creates a namesake of the target service, as one schema on both servers would.
-    for (server, words) in [(EAST, "--dir a"), (EAST, "--dir b --login ea"), (WEST, "--dir c")] {
+    for (server, words) in [(EAST, "--dir a"), (EAST, "--dir a --add --force --login ea"), (WEST, "--dir c")]
+    {
         servers.succeed(server, &format!("activator init mail --jobs --language python {words}")).await;
         servers.succeed(server, &format!("setup run {}/setup.sql", &words[6..7])).await;
         assert_works(&servers, words).await;
@@ -79,6 +80,9 @@ async fn a_script_that_would_break_the_pair_stops_and_says_why() {
     }
 
     servers.succeed(EAST, "activator init mail --jobs --language python --login other").await;
+    let (_, said) = servers.attempt(EAST, "setup run setup.sql").await;
+    let consent = said.split_once("this script again:").unwrap().1;
+    servers.databases[EAST].batch(&consent[..=consent.rfind("];").unwrap()]).await.unwrap();
     let (is_success, said) = servers.attempt(EAST, "setup run setup.sql").await;
     assert!(!is_success, "{said}");
     assert_works(&servers, "init with another login").await;

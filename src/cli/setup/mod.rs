@@ -15,7 +15,7 @@ mod upgrade;
 
 pub(super) use installation::Installation;
 pub(super) use lock::{SetupLock, with_lock};
-pub(super) use print::{HAS_LOGIN_PROBLEM, render, render_batch};
+pub(super) use print::{HAS_LOGIN_PROBLEM, render, render_batch, render_with};
 pub(super) use topology::{check_address, check_name};
 pub(super) use upgrade::run as upgrade;
 

@@ -37,6 +37,13 @@ async fn three_logins_lead_from_an_empty_database_to_the_replies() {
     assert!(printed.contains("parcel 1 has its label") && !printed.contains("WARN"), "{printed}");
     until_number(&desk.broker, "SELECT COUNT(*) FROM dbo.Parcels WHERE is_labelled = 1", |count| count == 3)
         .await;
+
+    page.next_is_module(include_str!("code/logins.rs"), "forwarder");
+    desk.build("labeller", "logins::forwarder");
+    let activator = desk.open_terminal(&format!("{set_server}\n{}", page.next("sh")));
+    let log = activator.expect("handling message").await;
+    assert!(!log.contains("WARN"), "{log}");
+    activator.interrupt();
     page.finish();
 
     let as_activator =

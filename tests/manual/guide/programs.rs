@@ -32,6 +32,7 @@ fn program() -> Result<(), Box<dyn std::error::Error>> {
         "workers::stopping" => serve_until_sigterm(),
         "launching::packer" => Ok(launching::packer::main()?),
         "logins::booking" => logins::booking::main(),
+        "logins::forwarder" => Ok(logins::forwarder::main()?),
         "logins::labeller" => Ok(logins::labeller::main()?),
         "logins::tracker" => logins::tracker::main(),
         "migration::order_worker" => Ok(migration::order_worker::main()?),

@@ -7,6 +7,7 @@ use toml::Value;
 use super::plan::{Handler, Plan, ProgramKind};
 use crate::activator::config::toml_string;
 use crate::cli::server::CONNECTION;
+use crate::client::WATCH_SCHEMA;
 
 /// The keys of `[app.http]` that an endpoint may require, but that may also be meant for one application only.
 const REQUEST_KEYS: [&str; 3] = ["headers", "ca", "format"];
@@ -27,6 +28,26 @@ impl Configured {
 
     pub(super) fn database(&self) -> Option<&str> {
         self.text(&["on", "database"])
+    }
+
+    /// The schema and the name of its queue.
+    pub(super) fn queue(&self) -> [&str; 2] {
+        ["schema", "queue"].map(|key| self.text(&["on", key]).unwrap_or_default())
+    }
+
+    /// An application that names no database may be in that of the other.
+    pub(super) fn has_queue_of(&self, other: &Self) -> bool {
+        let is_same = |own: &str, other: &str| own.to_lowercase() == other.to_lowercase();
+        let in_same_database =
+            self.database().zip(other.database()).is_none_or(|(own, other)| is_same(own, other));
+        in_same_database && is_same(&self.queue().join("."), &other.queue().join("."))
+    }
+
+    /// The name that `init` has got, if this is one of several applications for watches.
+    pub(super) fn watch_group(&self) -> Option<&str> {
+        let [schema, watch] = self.queue();
+        let group = self.name().strip_suffix(watch)?.strip_suffix('-')?;
+        schema.eq_ignore_ascii_case(WATCH_SCHEMA).then_some(group)
     }
 
     pub(super) fn reenables(&self) -> bool {
@@ -73,7 +94,7 @@ impl Configured {
         typed_url: Option<&str>,
     ) -> Option<String> {
         let (schema, queue) = plan.queue(watch);
-        let own_queue = ["schema", "queue"].map(|key| self.text(&["on", key]).unwrap_or_default()).join(".");
+        let own_queue = self.queue().join(".");
         if own_queue.to_lowercase() != format!("{schema}.{queue}").to_lowercase() {
             return Some(format!("serves the queue {own_queue}; check --queue and --watch"));
         }

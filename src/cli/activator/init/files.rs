@@ -64,12 +64,12 @@ pub(super) fn append(path: &Path, bytes: &[u8]) -> Result<(), CliError> {
     Ok(())
 }
 
-/// Replaces a file at once, because a handler can start at any moment. A symbolic link stays one.
-pub(super) fn replace_at_once(path: &Path, text: &str) -> io::Result<()> {
+/// Replaces a file at once, because a program can read it at any moment. A symbolic link stays one.
+pub(super) fn replace_at_once(path: &Path, bytes: &[u8]) -> io::Result<()> {
     back_up(path)?;
     let target = fs::canonicalize(path)?;
     let draft = with_suffix(&target, ".new");
-    write_like(&draft, text.as_bytes(), &target)?;
+    write_like(&draft, bytes, &target)?;
     fs::rename(draft, target)
 }
 

@@ -35,12 +35,6 @@ impl Logins {
                 "--sender-login cannot be used with --watch, because the database itself sends the changes; leave it out",
             ));
         }
-        if self.sender.is_some() && plan.existing_queue.is_some() {
-            return Err(CliError::usage(
-                "--sender-login cannot be used with --queue, because init does not know the sending service; the \
-                 script of `ssbroker setup print grants` has the grants for a sender",
-            ));
-        }
         Ok(())
     }
 }

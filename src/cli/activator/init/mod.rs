@@ -5,6 +5,7 @@
 //! `starter.rs` has the programs of `--language`, and `existing.rs` reads the configuration for `--add`.
 //! `configured.rs` describes the applications of that configuration, and `files.rs` writes the files.
 //! `runtime.rs` has the modules that those programs import, and `update.rs` replaces old copies of them.
+//! `removal.rs` has `--remove`, and `sections.rs` takes an application out of the configuration's text.
 
 mod configured;
 mod existing;
@@ -13,8 +14,10 @@ mod job_receiver;
 mod logins;
 mod objects;
 mod plan;
+mod removal;
 mod runtime;
 mod script;
+mod sections;
 mod starter;
 mod steps;
 pub(super) mod update;
@@ -53,15 +56,17 @@ const EXAMPLES: &str = "Examples:
   ssbroker init stock --kind worker --min 2 --max 8 --dir stock -- target/debug/worker
   ssbroker init pay --kind worker --login ea --worker-login w --sender-login s --dir pay -- ./pay
   ssbroker init shop --queue OrderQueue --kind launch --max 8 --dir shop -- ./order-reader
+  ssbroker init bills --remove --dir mail
   ssbroker init --update-runtime --dir mail";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 #[command(
     override_usage = "ssbroker init [OPTIONS] NAME (--language LANGUAGE | --url URL | -- COMMAND...)\n       \
+    ssbroker init NAME --remove [--dir DIR]\n       \
     ssbroker init --update-runtime [--dir DIR]"
 )]
-#[command(group = clap::ArgGroup::new("handler").args(["language", "url", "command", "update_runtime"]).required(true).multiple(true))]
+#[command(group = clap::ArgGroup::new("handler").args(["language", "url", "command", "remove", "update_runtime"]).required(true).multiple(true))]
 pub(in crate::cli) struct Arguments {
     /// Name of the application; its queues and services are named after it
     #[arg(value_parser = name, required_unless_present = "update_runtime")]
@@ -117,6 +122,12 @@ pub(in crate::cli) struct Arguments {
     /// that of a configured application
     #[arg(long)]
     force: bool,
+    /// Take the application out of activator.toml, and write the script NAME-removal.sql, which drops its database objects
+    #[arg(long, conflicts_with_all = [
+        "language", "url", "reply", "jobs", "kind", "min", "max", "watch", "queue", "database", "activator", "worker",
+        "sender", "minimal", "no_enable_broker", "add", "force", "update_runtime", "command",
+    ])]
+    remove: bool,
     /// Only replace the module ssbroker_runtime in --dir with this program's, and keep the old one as .bak
     #[arg(long, conflicts_with = "add")]
     update_runtime: bool,
@@ -139,6 +150,7 @@ enum Kind {
 
 pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     match &arguments.name {
+        Some(name) if arguments.remove => removal::run(name, &arguments.dir),
         Some(name) if !arguments.update_runtime => create(name, arguments, environment),
         _ => update::run(&arguments.dir, arguments.force),
     }
@@ -173,6 +185,7 @@ fn create(name: &str, arguments: &Arguments, environment: &Environment) -> Resul
         expects_204: false,
         existing,
         is_added: existing.is_some(),
+        is_known: is_in_folder(name, &arguments.dir),
         same_endpoint: None,
     };
     arguments.logins.check(&plan)?;
@@ -228,6 +241,11 @@ fn write_files(plan: &Plan<'_>, arguments: &Arguments) -> Result<(), CliError> {
     update::warn_of_old_modules(dir);
     // Last, because a running activator reloads it at once.
     if arguments.add { append(&path, &added) } else { write_with_backup(&path, &added, Access::Owner) }
+}
+
+/// Whether the configuration in this folder has the application, before `--force` replaces that file.
+fn is_in_folder(name: &str, dir: &Path) -> bool {
+    read_existing(&dir.join(CONFIGURATION)).is_ok_and(|existing| existing.application(name).is_some())
 }
 
 /// Whether the script of a configured application is `setup.sql`, which creates the notification service.
@@ -304,7 +322,7 @@ fn read_existing(path: &Path) -> Result<Existing, CliError> {
         )));
     }
     let bytes = input::read_within_fixed_limit(path, config::MAX_CONFIGURATION)?;
-    check(&bytes, &format!("cannot add to {}", path.display()), Fault::to_string)?;
+    check(&bytes, &format!("cannot change {}", path.display()), Fault::to_string)?;
     let script = input::read_within_fixed_limit(&path.with_file_name(plan::SCRIPT), input::TEXT_LIMIT);
     Existing::read(bytes, &script.unwrap_or_default())
 }

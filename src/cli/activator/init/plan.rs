@@ -59,8 +59,10 @@ pub(super) struct Plan<'a> {
     pub(super) expects_204: bool,
     /// The configuration of `--add`.
     pub(super) existing: Option<&'a Existing>,
-    /// Whether the script is that of a further application, which creates no notification service.
+    /// Whether the files are those of a further application.
     pub(super) is_added: bool,
+    /// Whether the folder's configuration had an application of this name before.
+    pub(super) is_known: bool,
     /// The application of that configuration whose endpoint this one shares.
     pub(super) same_endpoint: Option<&'a Configured>,
 }
@@ -268,6 +270,15 @@ impl Plan<'_> {
         self.existing.map_or_else(|| vec![self.notifications()], |existing| existing.services.clone())
     }
 
+    /// Whether the script creates the notification service. It leaves that to the application that has given the
+    /// service its name, for as long as the configuration has that one.
+    pub(super) fn creates_notifications(&self) -> bool {
+        let notifications = self.notifications();
+        let is_configured =
+            |name: &str| self.existing.is_some_and(|existing| !existing.named(name).is_empty());
+        first_application(&notifications).is_some_and(|first| first == self.name || !is_configured(first))
+    }
+
     /// The files of an added application must not replace those of the first.
     fn own_file(&self, name: &str) -> String {
         if self.is_added { added_file(self.name, name) } else { name.to_owned() }
@@ -289,6 +300,21 @@ pub(super) fn application_name(name: &str, watches: &[String], watch: Option<&st
 /// The notification service that the first application of a configuration creates.
 pub(super) fn own_notifications(name: &str) -> String {
     format!("//{name}/notifications")
+}
+
+/// The reverse of [`own_notifications`].
+fn first_application(notifications: &str) -> Option<&str> {
+    notifications.strip_prefix("//")?.strip_suffix("/notifications").filter(|name| JobNames::is_valid(name))
+}
+
+/// The quoted queue of a notification service, unless `init` has not named that service.
+pub(super) fn notification_queue(notifications: &str) -> Option<String> {
+    first_application(notifications).map(|name| format!("[{name}_notifications]"))
+}
+
+/// The user who owns the sending service if the sender has no login of its own.
+pub(super) fn client_owner(name: &str) -> String {
+    format!("{name}_client_owner")
 }
 
 pub(super) fn added_file(name: &str, file: &str) -> String {

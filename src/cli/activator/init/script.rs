@@ -1,13 +1,15 @@
 //! The SQL script of `init`: a summary for its reviewer, ssbroker's own objects, and those of the applications. Pure.
 
+use std::collections::BTreeSet;
+
 use minijinja::{Value, context};
 
 use super::configured::Configured;
 use super::objects::Objects;
-use super::plan::{Handler, Plan, ProgramKind, REPLY_TYPE, sources};
+use super::plan::{Handler, Plan, ProgramKind, REPLY_TYPE, client_owner, notification_queue, sources};
 use crate::cli::exit::CliError;
-use crate::cli::setup::{HAS_LOGIN_PROBLEM, check_name, render};
-use crate::client::statements::setup_tables::{REQUIRE_OWNER, SKIP_UNLESS_OWNER};
+use crate::cli::setup::{HAS_LOGIN_PROBLEM, check_name, render_with};
+use crate::client::statements::setup_tables::{REQUIRE_OWNER, SKIP_UNLESS_OWNER, installed_versions};
 use crate::client::{JobNames, WATCH_SCHEMA, quote};
 use crate::printable::{shell_command, shell_option};
 
@@ -16,9 +18,15 @@ const TABLES: &str = "\n-- (tables)\n";
 /// The line of the template after which the statements are those of the application.
 const OWN_STATEMENTS: &str = "-- The application's own statements begin here.";
 /// Whether the connection names no database, or the wrong one, as in sqlcmd without `-d`.
-const IN_SYSTEM_DATABASE: &str = "DB_NAME() IN (N'master', N'model', N'msdb', N'tempdb')";
+pub(super) const IN_SYSTEM_DATABASE: &str = "DB_NAME() IN (N'master', N'model', N'msdb', N'tempdb')";
 /// Ends the part that one of ssbroker's scripts skips.
 const END_OF_SKIP: &str = "\nSET NOEXEC OFF;\n";
+/// The templates that those of `init` include.
+const PARTS: [(&str, &str); 3] = [
+    ("changes", include_str!("changes.sql")),
+    ("owners", include_str!("owners.sql")),
+    ("sender", include_str!("sender.sql")),
+];
 
 impl Plan<'_> {
     /// The text of the SQL script.
@@ -41,7 +49,7 @@ impl Plan<'_> {
                 last_table_line => own_length + lines_before_tables + tables.lines().count(),
                 has_tables => self.objects != Objects::None,
                 has_pump_user => self.objects.has_pump_user(),
-                queues => sources(self.watches).map(|watch| self.quoted_queue(watch)).collect::<Vec<_>>(),
+                queues => self.quoted_queues(),
                 app => self.values(sources(self.watches).next().flatten()),
             };
             write(include_str!("summary.sql"), values)
@@ -82,6 +90,15 @@ impl Plan<'_> {
         format!("{}.{}", quote(schema), quote(&queue))
     }
 
+    fn quoted_queues(&self) -> Vec<String> {
+        sources(self.watches).map(|watch| self.quoted_queue(watch)).collect()
+    }
+
+    /// The users that the script may create.
+    fn users(&self) -> BTreeSet<String> {
+        self.logins.all().map(str::to_owned).chain([client_owner(self.name)]).collect()
+    }
+
     /// Queues and services alone need fewer permissions.
     fn needs_owner(&self) -> bool {
         !matches!(self.objects, Objects::None | Objects::ForLaunches) || self.logins.all().next().is_some()
@@ -105,7 +122,12 @@ impl Plan<'_> {
             database => self.database.as_deref(),
             wrong_database => self.avoids_system_databases().then_some(IN_SYSTEM_DATABASE),
             require_owner => self.needs_owner().then_some(REQUIRE_OWNER),
-            client_owner => format!("{}_client_owner", self.name),
+            installed_versions => installed_versions(None),
+            is_first => self.watches.first().map(String::as_str) == watch,
+            is_last => self.watches.last().map(String::as_str) == watch,
+            queues => self.quoted_queues(),
+            users => Vec::from_iter(self.users()),
+            client_owner => client_owner(self.name),
             enables_broker => self.enables_broker,
             has_optional_tables => self.objects == Objects::ForLaunches && !self.needs_owner(),
             is_watch => watch.is_some(),
@@ -118,9 +140,9 @@ impl Plan<'_> {
             service => names.service,
             client_queue => quote(&names.reply_queue),
             client => names.client,
-            notification_queue => format!("[{}_notifications]", self.name),
+            notification_queue => notification_queue(&self.notifications()).filter(|_| self.creates_notifications()),
             notifications => self.notifications(),
-            is_added => self.is_added,
+            is_known => self.is_known,
             is_configured => configured.is_some(),
             has_pair => self.existing.is_some_and(|existing| existing.has_pair),
             has_history_table => self.existing.is_some_and(|existing| existing.has_history_table),
@@ -147,6 +169,7 @@ impl Plan<'_> {
     }
 }
 
-fn write(template: &str, values: Value) -> Result<String, CliError> {
-    render(template, values).map_err(|error| CliError::usage("the script cannot be written").because(error))
+pub(super) fn write(template: &str, values: Value) -> Result<String, CliError> {
+    render_with(&PARTS, template, values)
+        .map_err(|error| CliError::usage("the script cannot be written").because(error))
 }

@@ -177,7 +177,7 @@ impl Plan<'_> {
 }
 
 /// A path in `dir` as a word for the shell.
-fn path_word(dir: &Path, path: &Path) -> String {
+pub(super) fn path_word(dir: &Path, path: &Path) -> String {
     let path = dir.join(path);
     shell_word(path.strip_prefix(".").unwrap_or(&path).display())
 }

@@ -11,7 +11,7 @@
 --   the service {{ app.service|name }} on the queue {{ app.queue|queue }}, which gets the messages;
 --   the service {{ app.client|name }} on the queue {{ app.client_queue|queue }}, which sends them and gets the replies;
 {% endif %}
-{% if not app.is_added %}
+{% if app.notification_queue %}
 --   the service {{ app.notifications|name }} on the queue {{ app.notification_queue|queue }}, on which the activator listens;
 {% endif %}
 {% if app.login %}

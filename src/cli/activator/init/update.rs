@@ -36,7 +36,7 @@ pub(super) fn run(dir: &Path, is_forced: bool) -> Result<ExitStatus, CliError> {
         } else if input::read_within_fixed_limit(&path, input::TEXT_LIMIT)? == text.as_bytes() {
             terminal::say(format_args!("{} is up to date", path.display()));
         } else {
-            replace_at_once(&path, &text).map_err(cannot_write(&path))?;
+            replace_at_once(&path, text.as_bytes()).map_err(cannot_write(&path))?;
             terminal::say(format_args!(
                 "replaced {0}, and kept the old one as {0}.bak; restart the programs that import it",
                 path.display()

@@ -34,7 +34,7 @@ pub(crate) mod labeller {
 
     #[tokio::main]
     pub(crate) async fn main() -> ssbroker::Result<()> {
-        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).init();
+        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).without_time().init();
         Launch::connect().await?.worker(label).run_forever().await?;
         Ok(())
     }
@@ -59,6 +59,27 @@ pub(crate) mod tracker {
         let broker = Broker::connect(&std::env::var("SSBROKER_CONNECTION")?).await?;
         let replies = broker.worker("dbo.parcels_replies", track);
         replies.drain_then_exit(Duration::from_secs(2)).run_forever().await?;
+        Ok(())
+    }
+}
+
+pub(crate) mod forwarder {
+    // src/bin/labeller.rs
+    use ssbroker::{Delivery, HandlerResult, Launch, Sender, with_state};
+
+    async fn label(delivery: Delivery, invoices: Sender) -> HandlerResult {
+        let id: i32 = delivery.message().body.to_text()?.parse()?;
+        delivery.execute("INSERT INTO dbo.Labels (parcel) VALUES (@P1)", &[id.into()]).await?;
+        delivery.send_to(&invoices, "DEFAULT", id.to_string()).await?;
+        delivery.reply("DEFAULT", id.to_string()).await
+    }
+
+    #[tokio::main]
+    pub(crate) async fn main() -> ssbroker::Result<()> {
+        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).without_time().init();
+        let launch = Launch::connect().await?;
+        let invoices = launch.broker().sender("//invoices/client", "//invoices/service");
+        launch.worker(with_state(invoices, label)).run_forever().await?;
         Ok(())
     }
 }
