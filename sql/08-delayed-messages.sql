@@ -27,6 +27,14 @@ GO
 IF COL_LENGTH(N'ssbroker.delayed_messages', N'requires_encryption') IS NULL
     ALTER TABLE [ssbroker].[delayed_messages] ADD requires_encryption bit NULL;
 GO
+-- The change of version 14. slot is the group id of the library's slot, without its owner, if the message keeps its
+-- order with that slot's other messages.
+IF COL_LENGTH(N'ssbroker.delayed_messages', N'slot') IS NULL
+    ALTER TABLE [ssbroker].[delayed_messages] ADD slot uniqueidentifier NULL;
+GO
+IF INDEXPROPERTY(OBJECT_ID(N'ssbroker.delayed_messages'), N'ix_delayed_messages_slot', 'IndexID') IS NULL
+    CREATE INDEX [ix_delayed_messages_slot] ON [ssbroker].[delayed_messages] (slot, due, id);
+GO
 -- This record outlives the table, so that a lost table is not mistaken for one that was never installed.
 IF OBJECT_ID(N'ssbroker.delayed_messages', N'U') IS NOT NULL AND HAS_PERMS_BY_NAME(N'ssbroker', N'SCHEMA', N'ALTER') = 1
     AND NOT EXISTS (SELECT 1 FROM sys.extended_properties WHERE class = 3 AND name = N'ssbroker.delayed_messages')

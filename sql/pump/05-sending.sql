@@ -25,6 +25,10 @@ BEGIN
     VALUES (@number, @route, @first_lane + CAST(SUBSTRING(@hash, 1, 1) AS int) % 16, @from, @to, @contract, @instance, @type, @body);
 END;
 GO
+-- SEND reports a missing message type as error 208, which only a TRY block in a calling procedure is sure to catch.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_message] @handle uniqueidentifier, @type nvarchar(256), @body varbinary(max) AS
+    SEND ON CONVERSATION @handle MESSAGE TYPE @type (@body);
+GO
 -- A recurring schedule has a route of its own, which does not follow from the services.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[begin_dialog]
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @lane int,

@@ -1,35 +1,37 @@
 -- Delays: releasing the messages whose time has come.
 
--- Moves up to 1,000 due messages to the log. Those of the library that have a key or require encryption get five more
--- seconds, in which a program that runs `run_delayed` sends them on its own dialogs. The pump's dialogs do not require
--- encryption.
+-- Releases the messages of slots, and moves up to 1,000 others to the log. Those of the library that have a key but no
+-- slot, or require encryption, get five more seconds, in which a program that runs `run_delayed` sends them on its own
+-- dialogs. The pump's dialogs do not require encryption.
 --
 -- The messages that become due within 100 ms of a release share the next one, unless that release was full. The caller
--- keeps that time in @not_before.
+-- keeps that time in @not_before. A message counts as due if its time has come at @now.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_due]
-    @next_due datetime2(3) OUTPUT, @not_before datetime2(3) = NULL OUTPUT
+    @next_due datetime2(3) OUTPUT, @not_before datetime2(3) = NULL OUTPUT, @now datetime2(3) = NULL
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @library_due datetime2(3), @keyed_due datetime2(3), @first bigint,
-        @count int;
+    DECLARE @library_due datetime2(3), @keyed_due datetime2(3), @first bigint, @count int, @has_more bit = 0;
+    SET @now = ISNULL(@now, SYSUTCDATETIME());
 
     SELECT @next_due = (
             SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
         @library_due = (
             SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
-    -- The search for a message without a key can read many rows. So it runs only during those five seconds, and only
-    -- that far.
+    -- The search for a message that does not wait can read many rows. So it runs only during those five seconds, and
+    -- only that far.
     IF @library_due BETWEEN DATEADD(second, -5, @now) AND @now
     BEGIN
         SET @keyed_due = DATEADD(second, 5, @library_due);
         SELECT @library_due = ISNULL(MIN(due), @keyed_due)
         FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        WHERE due < @keyed_due AND order_key IS NULL AND ISNULL(requires_encryption, 0) = 0;
+        WHERE due < @keyed_due AND (slot IS NOT NULL OR order_key IS NULL AND ISNULL(requires_encryption, 0) = 0);
     END;
     IF @next_due IS NULL OR @library_due < @next_due SET @next_due = @library_due;
     IF @next_due < @not_before SET @next_due = @not_before;
     IF @next_due IS NULL OR @next_due > @now RETURN;
+
+    IF @library_due <= @now EXEC [ssbroker_internal].[release_slots] @now, @has_more OUTPUT;
 
     DECLARE @due TABLE (due datetime2(3) NOT NULL, number bigint NOT NULL, is_of_library bit NOT NULL);
     INSERT INTO @due
@@ -42,10 +44,12 @@ BEGIN
         SELECT due, id, 1
         FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         WHERE due <= @now
+            AND slot IS NULL
             AND (order_key IS NULL AND ISNULL(requires_encryption, 0) = 0 OR due <= DATEADD(second, -5, @now))
     ) AS due_now (due, number, is_of_library)
     ORDER BY due, number;
     SET @count = @@ROWCOUNT;
+    IF @count < 1000 AND @has_more = 0 SET @not_before = DATEADD(millisecond, 100, @now);
     IF @count = 0 RETURN;
 
     -- Another session may have taken or changed a row since then, so only the deleted rows move on.
@@ -113,7 +117,5 @@ BEGIN
     CROSS JOIN [ssbroker_internal].[codes] AS c
     WHERE t.problem IS NULL;
     COMMIT;
-
-    IF @count < 1000 SET @not_before = DATEADD(millisecond, 100, @now);
 END;
 GO

@@ -34,6 +34,7 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker.sent_messages", "ix_sent_messages_sent", Plain, "(sent)"),
     ("ssbroker.delayed_messages", "pk_delayed_messages", PrimaryKey, "(id)"),
     ("ssbroker.delayed_messages", "uq_delayed_messages_due", Unique, "(due, id)"),
+    ("ssbroker.delayed_messages", "ix_delayed_messages_slot", Plain, "(slot, due, id)"),
     ("ssbroker.waiters", "pk_waiters", PrimaryKey, "(conversation_handle)"),
     ("ssbroker.waiters", "ix_waiters_requester", Plain, "(requester, created)"),
     ("ssbroker.waiters", "ix_waiters_deadline", Plain, "(deadline)"),
@@ -94,6 +95,7 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
     ("ssbroker_internal.schedules", "pk_schedules", PrimaryKey, "(name_hash)"),
     ("ssbroker_internal.schedules", "ix_schedules_attempt", Plain, "(is_paused, attempt_at)"),
     ("ssbroker_internal.schedules", "ix_schedules_cron", Plain, "(cron)"),
+    ("ssbroker_internal.schedules", "ix_schedules_slot", Plain, "(slot)"),
     ("ssbroker_internal.watches", "pk_watches", PrimaryKey, "(name)"),
     ("ssbroker_internal.watched_columns", "pk_watched_columns", PrimaryKey, "(watch_name, column_name)"),
     ("ssbroker_internal.removed_watches", "pk_removed_watches", PrimaryKey, "(name)"),
@@ -102,8 +104,16 @@ const INDEXES: &[(&str, &str, Kind, &str)] = &[
 ];
 
 /// The indexes that a schema version has added to an older table, which works without them.
-const ADDED_IN: [(&str, i32); 3] =
-    [("ix_dead_letters_cause", 6), ("ix_unsent_conversation", 7), ("ix_rejections_conversation", 9)];
+const ADDED_IN: [(&str, i32); 5] = [
+    ("ix_dead_letters_cause", 6),
+    ("ix_unsent_conversation", 7),
+    ("ix_rejections_conversation", 9),
+    ("ix_delayed_messages_slot", 14),
+    ("ix_schedules_slot", 14),
+];
+
+/// Those of them whose column an older table lacks too.
+const ON_ADDED_COLUMNS: [&str; 2] = ["ix_delayed_messages_slot", "ix_schedules_slot"];
 
 /// Beside those of the pump, the tables in which delivery demands a seek. Without an index, the others are only slower.
 const SOUGHT: [&str; 4] =
@@ -116,6 +126,8 @@ pub(crate) struct DamagedIndex {
     can_stop_delivery: bool,
     /// The statement that creates or rebuilds it.
     pub(crate) repair: String,
+    /// Whether an upgrade leaves it to the script of its table, which may have to add its column first.
+    pub(crate) is_left_to_script: bool,
 }
 
 /// The damaged indexes of the tables that exist and that the login can see, in the order in which to repair them.
@@ -137,12 +149,14 @@ pub(crate) fn damaged_indexes(seen: &Snapshot) -> Vec<DamagedIndex> {
                 // A disabled clustered index makes its table unreadable.
                 can_stop_delivery: is_sought || it.is_clustered(),
                 repair: format!("ALTER INDEX {} ON {table} REBUILD;", quote(&it.name)),
+                is_left_to_script: false,
             }),
             None if !present.is_empty() => damaged.push(DamagedIndex {
                 name,
                 description: format!("the index {name} of {table} is missing"),
-                can_stop_delivery: is_sought,
+                can_stop_delivery: is_sought && !ON_ADDED_COLUMNS.contains(&name),
                 repair: create(table, name, kind, columns),
+                is_left_to_script: ON_ADDED_COLUMNS.contains(&name),
             }),
             _ => {}
         }
@@ -177,7 +191,7 @@ pub(super) fn unusable(facts: &Facts<'_>, found: &mut Sightings) {
             "sys.indexes",
             fix::with_note(
                 &facts.sql(&it.repair),
-                "Or run ssbroker setup upgrade --yes, which repairs all indexes.",
+                fix::with_commands("Or run `ssbroker setup upgrade --yes`, which repairs all indexes."),
             ),
         );
     }

@@ -72,6 +72,7 @@ fn the_script_of_the_pump_consists_of_its_parts() {
 fn the_formatted_procedures_stay_within_120_columns() {
     const FORMATTED: &str = "check_dialog close_separate close_unread_error end_initiator follow_run is_expected_in_sweep
         list_unnamed note_last_targets pause_sweep_until plan_lanes pump release_due run_schedules send_lanes send_rows store_targets
+        lock_slot take_over_slot plan_slot release_slot release_slots confirm_slots count_lost release_once
         sweep_dialogs sweep_separate sweep_unread_errors unread_error_state";
     let scripts = ["sql/15-pump.sql", "sql/17-schedules.sql"]
         .map(|path| fs::read_to_string(root().join(path)).unwrap());

@@ -35,10 +35,9 @@ impl Installation {
                 "{name} has version {version}, and this program installs version {SCHEMA_VERSION}; use a newer ssbroker"
             )));
         }
-        Ok(Self {
-            inventory,
-            index_repairs: damaged_indexes(&seen).into_iter().map(|it| it.repair).collect(),
-        })
+
+        let damaged = damaged_indexes(&seen).into_iter().filter(|it| !it.is_left_to_script);
+        Ok(Self { inventory, index_repairs: damaged.map(|it| it.repair).collect() })
     }
 
     /// Whether the objects that all watches share exist in the current version.
