@@ -179,20 +179,16 @@ async fn a_queue_or_a_stored_row_keeps_its_own_name() {
 }
 
 #[tokio::test]
-async fn each_run_has_the_weekday_of_its_zone_and_numbers_from_quartz_get_a_remark() {
+async fn each_run_has_the_weekday_of_its_zone() {
     let project = with_mail().await;
-    for (when, weekday, runs, is_like_quartz) in [
-        ("--cron '0 30 6 ? * 2'", "Tuesday", 3, true),
-        ("--cron '0 30 6 ? * 6L'", "Saturday", 3, true),
-        ("--cron '0 30 6 ? * FRI#2'", "Friday", 3, false),
-        ("--cron '30 0 * * 1' --time-zone Europe/Berlin", "Monday", 3, false),
-        ("--at 2090-01-01T09:00:00Z", "Sunday", 1, false),
+    for (when, weekday, runs) in [
+        ("--cron '0 30 6 * * 2'", "Tuesday", 3),
+        ("--cron '0 30 6 * * 6L'", "Saturday", 3),
+        ("--cron '0 30 6 ? * FRI#2'", "Friday", 3),
+        ("--cron '30 0 * * 1' --time-zone Europe/Berlin", "Monday", 3),
+        ("--at 2090-01-01T09:00:00Z", "Sunday", 1),
     ] {
         let ended = project.run_as("shop", &format!("schedule add {weekday} --queue mail {when}"), 0).await;
-        assert_eq!(
-            (ended.out.matches(weekday).count(), ended.err.contains("Quartz")),
-            (runs, is_like_quartz),
-            "{ended:?}"
-        );
+        assert_eq!(ended.out.matches(weekday).count(), runs, "{ended:?}");
     }
 }

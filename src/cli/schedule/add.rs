@@ -127,12 +127,6 @@ async fn save(
     if let Some(warning) = schedule.zone_warning() {
         terminal::remark(warning);
     }
-    if arguments.cron.as_deref().is_some_and(may_count_days_like_quartz) {
-        terminal::remark(
-            "Sunday is weekday 0 here, but 1 in Quartz, so an expression from Quartz runs one day late; names such as \
-             MON-FRI mean the same in both",
-        );
-    }
 
     let subject = Subject { from, name: &arguments.name, to: Some(to) };
     match previous::read(broker, &[subject]).await {
@@ -167,15 +161,6 @@ impl Arguments {
             (None, None) => schedule.after(self.delay.unwrap_or_default()),
         }
     }
-}
-
-/// Whether an expression has Quartz's `?` or its six fields, and gives a weekday as a number.
-fn may_count_days_like_quartz(cron: &str) -> bool {
-    let fields: Vec<&str> = cron.split_whitespace().collect();
-    let weekdays = fields.last().copied().unwrap_or_default();
-    // The number after `#` or `/` is not a weekday.
-    let mut days = weekdays.split(',').filter_map(|part| part.split(['#', '/']).next());
-    (fields.len() == 6 || cron.contains('?')) && days.any(|day| day.contains(|it: char| it.is_ascii_digit()))
 }
 
 /// The server's clock decides, because the pump follows it.

@@ -147,3 +147,38 @@ async fn a_login_that_may_execute_everything_gets_no_body_of_a_delayed_message()
         assert_eq!(body.is_some(), has_body);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_time_or_a_weekday_with_two_meanings_is_an_error() {
+    let stage = Stage::start().await;
+    let variables = "DECLARE @naive datetime2 = '2090-01-31T09:00:00', @old datetime = '2090-01-31T09:00:00';
+        DECLARE @berlin datetimeoffset = @naive AT TIME ZONE 'W. Europe Standard Time';";
+
+    for (when, cause) in [
+        ("@at = @naive", "AT TIME ZONE 'UTC'"),
+        ("@at = @old", "AT TIME ZONE 'UTC'"),
+        ("@at = '2090-01-31'", "has no offset"),
+        ("@at = 'tomorrow +01:00'", "is no time"),
+        ("@cron = '0 0 9 ? * 2-6'", "Quartz"),
+        ("@cron = '0 9 ? * MON,3'", "Quartz"),
+        ("@cron = '0 0 9 ? * 6L'", "Quartz"),
+    ] {
+        let error =
+            stage.broker.batch(&format!("{variables} {}", schedule("n", "x", when))).await.unwrap_err();
+        assert_eq!(error.server_number(), Some(50_000), "{when}");
+        assert!(error.to_string().contains(cause), "{when}: {error}");
+    }
+    assert_eq!(stage.count("ssbroker.schedules").await, 0);
+
+    for when in ["@at = @berlin", "@at = '2090-01-31T03:00:00-05:00'", "@at = '2090-01-31T08:00:00Z'"] {
+        stage.sql(&format!("{variables} {}", schedule("n", "x", when))).await;
+        assert_eq!(
+            stage.count("ssbroker_internal.schedules WHERE due = '2090-01-31T08:00:00'").await,
+            1,
+            "{when}"
+        );
+    }
+    for cron in ["0 0 9 ? * FRI#2", "0 0 9 15 * ?", "0 0 9 * * 2-6"] {
+        stage.sql(&schedule("n", "x", &format!("@cron = '{cron}'"))).await;
+    }
+}
