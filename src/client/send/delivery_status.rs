@@ -149,6 +149,8 @@ pub(crate) struct UnsentRows {
     pub(crate) is_delivered: bool,
     pub(crate) count: u64,
     pub(crate) last_id: i64,
+    /// How many others its target has discarded.
+    pub(crate) lost: u64,
 }
 
 /// The unsent messages of each of these dialogs. It finds none if this login cannot count them.
@@ -165,6 +167,7 @@ pub(crate) async fn count_unsent(
                 is_delivered: row.get("is_delivered")?,
                 count: row.get::<i64>("unsent")?.unsigned_abs(),
                 last_id: row.get("last_unsent")?,
+                lost: row.get::<i64>("lost")?.unsigned_abs(),
             });
         }
     }

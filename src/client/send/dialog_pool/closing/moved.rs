@@ -128,8 +128,11 @@ impl<'a> MovedSearch<'a> {
         let state = &mut *self.pool.state();
         let counted_by_route = state.routes.first_unsent_by_number();
         let mut out_of_sight = OutOfSight::default();
-        for &UnsentRows { dialog, is_open, is_delivered, count, last_id } in found {
+        for &UnsentRows { dialog, is_open, is_delivered, count, last_id, lost } in found {
             let Some(route) = state.unsent.route_of(dialog) else { continue };
+            let newly_lost = state.unsent.note_lost(dialog, lost);
+            state.reports.add(route, newly_lost, |counts| &mut counts.lost);
+
             if counted_by_route.get(&route).is_none_or(|first| last_id <= *first) {
                 let new = state.unsent.note_rows(dialog, count);
                 state.reports.add(route, new, |counts| &mut counts.of_dialogs);

@@ -68,7 +68,7 @@ impl Undelivered {
     /// An error with the counts, unless everything was delivered.
     pub(crate) fn into_result(self, timeout: Duration) -> Result<()> {
         let Self { waiting, with_pump, hidden, stuck, .. } = self;
-        let MovedMessages { known: unsent, possible } = self.unsent;
+        let MovedMessages { known: unsent, possible, lost } = self.unsent;
 
         let reason = if self.reason.is_empty() { String::new() } else { format!(" ({})", self.reason) };
         let still_waiting = format!("still in the transmission queue after {timeout:?}{reason}");
@@ -80,6 +80,13 @@ impl Undelivered {
         let stay = if stuck == 1 { "of a failed dialog stays" } else { "of failed dialogs stay" };
 
         let parts = [
+            (
+                lost,
+                format!(
+                    "the target has discarded {}, because other code had ended its side of the dialog, as on a disabled queue",
+                    counted(lost, "message")
+                ),
+            ),
             (waiting, format!("{} {are} {still_waiting}", counted(waiting, "message"))),
             (
                 with_pump,
@@ -115,8 +122,11 @@ impl Undelivered {
             return unconfirmed(self.unknown, self.forgotten);
         }
 
-        let kind =
-            if unsent + possible + stuck > 0 { ErrorKind::MessageRefused } else { ErrorKind::Transient };
+        let kind = if lost + unsent + possible + stuck > 0 {
+            ErrorKind::MessageRefused
+        } else {
+            ErrorKind::Transient
+        };
         Err(Error::new(kind, format!("not every message was delivered: {}", parts.join("; "))))
     }
 }

@@ -21,12 +21,15 @@ pub(crate) struct FlushReport {
     pub(crate) forgotten: u64,
 }
 
-/// How many messages have moved to `ssbroker.unsent`.
+/// How many messages have left their dialogs without being delivered.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct MovedMessages {
+    /// Those in `ssbroker.unsent`.
     pub(crate) known: u64,
     /// Other messages to the same destinations, which may be ours that another process has sent again.
     pub(crate) possible: u64,
+    /// Those that their target has discarded.
+    pub(crate) lost: u64,
 }
 
 /// The unsent messages of one route, by how they were found.
@@ -39,6 +42,8 @@ pub(crate) struct Counts {
     pub(crate) of_dialogs: u64,
     /// The count for an unconfirmed dialog. That covers the whole route too, and can include all of the above.
     pub(crate) possible: u64,
+    /// Not unsent, but discarded by a target that had ended its side.
+    pub(crate) lost: u64,
 }
 
 #[derive(Debug, Default)]
@@ -65,6 +70,7 @@ impl MovedMessages {
     fn add(&mut self, counts: &Counts) {
         self.known += counts.known();
         self.possible += counts.possible.saturating_sub(counts.known());
+        self.lost += counts.lost;
     }
 }
 

@@ -35,6 +35,8 @@ struct UsedDialog {
     position: usize,
     /// How many of its unsent messages have been counted.
     counted: u64,
+    /// Whether the messages that its target has discarded have been counted.
+    has_counted_lost: bool,
     last_send: SendNumber,
     /// Until a check has confirmed it: the id in `ssbroker.unsent` after which its messages may appear.
     unconfirmed_after: Option<i64>,
@@ -139,6 +141,17 @@ impl Unsent {
         let new = rows.saturating_sub(used.counted);
         used.counted += new;
         new
+    }
+
+    /// Records how many messages of a dialog its target has discarded, and returns that number only the first time.
+    pub(crate) fn note_lost(&mut self, dialog: ConversationHandle, lost: u64) -> u64 {
+        match self.dialogs.get_mut(&dialog) {
+            Some(used) if lost > 0 && !used.has_counted_lost => {
+                used.has_counted_lost = true;
+                lost
+            }
+            _ => 0,
+        }
     }
 }
 
