@@ -3,6 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use tracing::Instrument as _;
+use uuid::Uuid;
 
 use super::executor::Executor;
 use super::sender::Sender;
@@ -122,6 +123,7 @@ impl Schedule {
             self.sender.destination()?.order_key().into(),
         ];
         values.extend(time);
+        values.push(self.prepare_slot().await?.into());
 
         let saved = executor.execute(SCHEDULE, &values).instrument(span.clone()).await;
         saved
@@ -157,7 +159,17 @@ impl Schedule {
         ))
     }
 
-    /// The parameters of the statement from `@P8` on.
+    /// The slot whose order the message keeps. The runs of a recurring schedule have a dialog of their own.
+    async fn prepare_slot(&self) -> Result<Option<Uuid>> {
+        if matches!(self.when, Some(When::Cron(_))) {
+            return Ok(None);
+        }
+        let destination = self.sender.destination()?;
+        Box::pin(self.sender.pool().prepare_for_later(destination)).await;
+        Ok(self.sender.pool().slot_for_later(destination))
+    }
+
+    /// The parameters `@P8` to `@P13` of the statement.
     fn time_arguments(&self) -> Result<[SqlValue; 6]> {
         let (moment, delay, cron) = match &self.when {
             Some(When::At(moment)) => (Some(*moment), None, None),

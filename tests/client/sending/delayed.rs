@@ -194,14 +194,12 @@ async fn a_pool_that_requires_encryption_stores_only_messages_that_it_sends_itse
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_pump_sends_a_message_without_a_key_on_time_and_leaves_a_key_to_run_delayed_first() {
+async fn the_pump_sends_a_message_on_time_with_or_without_a_key() {
     let shop = Shop::start(&[Table::SendProcedure]).await;
     let (sender, second) = (shop.admin.sender("web", "orders"), Duration::from_secs(1));
     sender.delay(second).key("k").send("DEFAULT", "keyed").await.unwrap();
     sender.delay(2 * second).send("DEFAULT", "plain").await.unwrap();
-    for (pause, expected) in
-        [(second, &[][..]), (5 * second / 2, &["plain"]), (4 * second, &["plain", "keyed"])]
-    {
+    for (pause, expected) in [(second / 2, &[][..]), (second, &["keyed"]), (second, &["keyed", "plain"])] {
         tokio::time::sleep(pause).await;
         assert_eq!(shop.queued("Orders").await, expected);
     }

@@ -6,7 +6,7 @@ use ssbroker::client::server_codes;
 use ssbroker::{Broker, ErrorKind, Result, Sender};
 use ssbroker_emulator::{Fault, Trigger};
 
-use super::{INSERT, fail_dialogs, number, orders, place, pools, queued, shop, stored};
+use super::{INSERT, fail_dialogs, number, orders, place, pools, queued, received, shop, stored};
 
 const ADD: &str = "INSERT INTO dbo.Counted VALUES (@P1)";
 const COUNTED: &str = "CREATE TABLE dbo.Counted (item nvarchar(max))";
@@ -131,7 +131,7 @@ async fn a_commit_that_needs_several_requests_runs_no_statement_twice() {
         }
     }
     assert_eq!(number(&shop, "SELECT COUNT(*) FROM dbo.Counted").await, 4);
-    assert_eq!(queued(&shop, "Incoming").await.len(), 4);
+    assert_eq!(received(&shop, "Incoming", 4).await.len(), 4);
 }
 
 #[tokio::test(start_paused = true)]

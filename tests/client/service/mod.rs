@@ -79,6 +79,27 @@ async fn queued(broker: &Broker, queue: &str) -> Vec<String> {
     broker.execute(&sql, &[]).await.unwrap().deserialize().unwrap()
 }
 
+/// Receives this many orders. The successor of a failed dialog waits until its backlog has been received.
+async fn received(broker: &Broker, queue: &str, count: usize) -> Vec<String> {
+    let sql = format!(
+        "WAITFOR (RECEIVE message_type_name, CAST(message_body AS varchar(50)) FROM {queue}), TIMEOUT 60000"
+    );
+    let mut orders = Vec::new();
+    while orders.len() < count {
+        let rows = broker.execute(&sql, &[]).await.unwrap().into_rows();
+        assert!(!rows.is_empty(), "only {orders:?} have arrived");
+        let of_orders = rows.iter().filter(|row| row.get::<String>(0).unwrap() == "order");
+        orders.extend(of_orders.map(|row| row.get::<String>(1).unwrap()));
+    }
+    orders
+}
+
+/// Leaves the delayed messages to `send_due`.
+async fn stop_pump(broker: &Broker) {
+    broker.batch("ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (STATUS = OFF)").await.unwrap();
+    tokio::time::sleep(std::time::Duration::from_secs(5)).await;
+}
+
 async fn number(broker: &Broker, sql: &str) -> i64 {
     broker.execute(sql, &[]).await.unwrap().scalar().unwrap()
 }

@@ -8,7 +8,7 @@ use ssbroker::testing::{Decision, TestBroker};
 use ssbroker::{Batch, Broker, Delivery, ErrorKind, OutgoingMessage, Receiver, Sender};
 use tokio::time::{Instant, timeout};
 
-use super::{INSERT, number, orders, place, pools, queued, shop};
+use super::{INSERT, number, orders, place, pools, queued, shop, stop_pump};
 use crate::client::sending::delayed::DUE_AT_ONCE;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -89,6 +89,7 @@ async fn messages_without_a_key_avoid_a_locked_dialog() {
 #[tokio::test(start_paused = true)]
 async fn a_delayed_message_for_a_locked_dialog_holds_back_no_other_key() {
     let shop = shop().await;
+    stop_pump(&shop).await;
     let pool = orders(&shop).pool().clone();
     let (_receiver, lock) = lock_dialog_of(&shop, &orders(&shop).key(0)).await;
     // More than one page of due messages waits for the locked dialog.

@@ -31,7 +31,6 @@ async fn a_delayed_message_is_stored_with_its_transaction_and_sent_when_it_is_du
     assert_eq!(later.pool().send_due().await.unwrap().sent, 0);
     assert_eq!(queued(&shop, "Incoming").await, ["now"]);
     tokio::time::sleep(MINUTE + Duration::from_secs(1)).await;
-    assert_eq!(later.pool().send_due().await.unwrap().sent, 3);
     assert_eq!(queued(&shop, "Incoming").await, ["now", "plain", "transaction", "handler"]);
 }
 

@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use ssbroker::testing::Decision;
 use ssbroker::{Delivery, DeliveryRef, Handler, HandlerError, HandlerResult, Sender, with_state};
 
-use super::{INSERT, fail_dialogs, number, orders, pools, queued, shipments, shop, sorted, stored, work};
+use super::{
+    INSERT, fail_dialogs, number, orders, pools, queued, received, shipments, shop, sorted, stored, work,
+};
 use crate::support::until;
 
 #[tokio::test(start_paused = true)]
@@ -67,7 +69,7 @@ async fn a_borrowed_delivery_sends_too_and_gets_a_new_dialog_for_a_dead_one() {
         assert_eq!(shop.handle(handler, "orders", "order", "").await.unwrap().decision, Decision::Done);
         fail_dialogs(&shop).await;
     }
-    assert_eq!(queued(&shop, "Shipping").await, ["first", "second"]);
+    assert_eq!(received(&shop, "Shipping", 2).await, ["first", "second"]);
 }
 
 /// Puts a reply on the dialog of the sender's key, so that its handler holds the lock of that dialog.

@@ -8,7 +8,7 @@ use ssbroker::{Body, Broker, ErrorKind};
 use ssbroker_emulator::{Fault, Trigger};
 use tokio::time::timeout;
 
-use super::{INSERT, fail_dialogs, number, orders, place, pools, queued, shop, sorted, stored};
+use super::{INSERT, fail_dialogs, number, orders, place, pools, queued, received, shop, sorted, stored};
 
 #[tokio::test(start_paused = true)]
 async fn only_a_commit_stores_and_sends_with_every_kind_of_pool() {
@@ -142,7 +142,7 @@ async fn a_dead_dialog_is_replaced_and_its_pending_messages_go_first() {
         fail_dialogs(&shop).await;
         shop.batch("ALTER QUEUE Incoming WITH STATUS = ON").await.unwrap();
         place(&shop, &sender, &items[2]).await.unwrap();
-        assert_eq!(queued(&shop, "Incoming").await[3 * index..], items);
+        assert_eq!(received(&shop, "Incoming", 3).await, items);
     }
 }
 

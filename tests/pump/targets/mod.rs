@@ -8,6 +8,7 @@ mod ending_readers;
 mod flushing;
 mod handed_slots;
 mod healing;
+mod later;
 mod library;
 mod peers;
 mod receivers;

@@ -1,5 +1,7 @@
 //! The statements for delayed messages (`sql/08-delayed-messages.sql`).
 
+use uuid::Uuid;
+
 use super::template::template;
 use super::{Argument, DialogSpec, SEND_SIZES, Statement};
 use crate::client::values::{OutgoingMessage, SqlValue};
@@ -19,11 +21,13 @@ pub(crate) struct DelayedRow<'a> {
     pub(crate) due: Due,
     pub(crate) spec: DialogSpec,
     pub(crate) key: Option<&'a str>,
+    /// The id of the slot whose order it keeps.
+    pub(crate) slot: Option<Uuid>,
     pub(crate) message: &'a OutgoingMessage,
 }
 
-/// The parameters of one row of `sql/delay.sql`. A hundred rows have 1,000, and a request can have 2,100.
-const ROW_PARAMETERS: [(&str, &str); 10] = [
+/// The parameters of one row of `sql/delay.sql`. A hundred rows have 1,100, and a request can have 2,100.
+const ROW_PARAMETERS: [(&str, &str); 11] = [
     ("@seconds", "int"),
     ("@ms", "int"),
     ("@from", "nvarchar(256)"),
@@ -34,6 +38,7 @@ const ROW_PARAMETERS: [(&str, &str); 10] = [
     ("@type", "nvarchar(256)"),
     ("@body", BODY_TYPE),
     ("@encrypt", "bit"),
+    ("@slot", "uniqueidentifier"),
 ];
 const BODY_TYPE: &str = "varbinary(max)";
 const NULL: Argument<'static> = Argument::Value(SqlValue::Null);
@@ -41,7 +46,7 @@ const NULL: Argument<'static> = Argument::Value(SqlValue::Null);
 impl DelayedRow<'_> {
     /// The values of [`ROW_PARAMETERS`].
     fn arguments(&self) -> [Argument<'_>; ROW_PARAMETERS.len()] {
-        let Self { due, spec, key, message } = self;
+        let Self { due, spec, key, slot, message } = self;
         [
             Argument::Value(SqlValue::I32(due.seconds)),
             Argument::Value(SqlValue::I32(due.milliseconds)),
@@ -57,6 +62,7 @@ impl DelayedRow<'_> {
                 Argument::Bytes(message.body.as_bytes())
             },
             Argument::Value(SqlValue::Bool(spec.encryption)),
+            Argument::Value((*slot).into()),
         ]
     }
 }
@@ -67,7 +73,8 @@ pub(crate) fn delay<'a>(rows: &'a [DelayedRow<'_>]) -> Statement<'a> {
     let names = |position: usize| ROW_PARAMETERS.map(|(name, _)| format!("{name}{position}"));
     let values: Vec<String> =
         (0..size).map(|position| format!("({position}, {})", names(position).join(", "))).collect();
-    let text = template!("sql/delay.sql").fill(&[("rows", &values.join(", "))]);
+    let slot = if rows.iter().any(|row| row.slot.is_some()) { ", slot" } else { "" };
+    let text = template!("sql/delay.sql").fill(&[("rows", &values.join(", ")), ("slot", slot)]);
 
     let mut statement = Statement::new(text).bind_length(rows.len());
     for position in 0..size {
@@ -82,6 +89,10 @@ pub(crate) fn delay<'a>(rows: &'a [DelayedRow<'_>]) -> Statement<'a> {
     }
     statement
 }
+
+/// Returns a row if the table has the column `slot`.
+pub(crate) const HAS_SLOT_COLUMN: &str =
+    "SELECT 1 AS has_column WHERE COL_LENGTH(N'ssbroker.delayed_messages', N'slot') IS NOT NULL;";
 
 /// Returns one row: `has_pump`.
 pub(crate) fn delay_support() -> &'static str {

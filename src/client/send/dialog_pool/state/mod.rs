@@ -59,6 +59,8 @@ pub(crate) struct State {
     pub(crate) has_found_pump: bool,
     /// Whether this pool sends them itself.
     pub(crate) sends_delayed: bool,
+    /// Whether their table is known to have the column for a slot.
+    pub(crate) stores_slots: bool,
 }
 
 impl State {
