@@ -1,12 +1,14 @@
 //! What operators and deployments do never stops a sender.
 //!
 //! Three replicas send keys beside a worker that replies, and beside a reader of those replies that has no `repairs`. Each has a
-//! restricted login. The messages of one key come from all replicas in turn. A seed draws some incidents, and the run checks that:
+//! restricted login. The messages of one key come from all replicas in turn, some as delayed messages and schedules. A seed draws
+//! some incidents, and the run checks that:
 //!
 //! 1. No send fails, unless its connection was cut.
 //! 2. The messages of each key are handled once and in order, and none becomes unsent or stays pending.
 //! 3. A message is missing only if other code has ended its dialog.
 //! 4. After each incident, the target is shared again without an operator.
+//! 5. A deployment hands no slot to the pump.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -63,14 +65,24 @@ enum Incident {
     Restart(bool),
     /// Connections are cut around their commits during a clean-up.
     Cuts,
+    /// All replicas store messages for later and close. Those become due before their successors start.
+    Deployment,
+    /// All dialogs fail beside a backlog, and all connections are closed.
+    Failure,
 }
 
 impl Incident {
     /// The first seed is the shortest run that needs each part of the recovery.
     fn draw(seed: u64, random: &mut Rng) -> Vec<Self> {
-        use Incident::{CleanUp, Cuts, NewQueue, Restart, SenderCleanUp, Takeover};
+        use Incident::{CleanUp, Cuts, Deployment, Failure, NewQueue, Restart, SenderCleanUp, Takeover};
         if seed == 0 {
-            return vec![Restart(true), SenderCleanUp("WITH CLEANUP"), CleanUp("WITH CLEANUP")];
+            return vec![
+                Deployment,
+                Restart(true),
+                Failure,
+                SenderCleanUp("WITH CLEANUP"),
+                CleanUp("WITH CLEANUP"),
+            ];
         }
 
         let with_error = "WITH ERROR = 1 DESCRIPTION = N'by hand'";
@@ -86,9 +98,34 @@ impl Incident {
             Restart(false),
             Restart(true),
             Cuts,
+            Deployment,
+            Failure,
         ];
         random.shuffle(&mut all);
         all[..4].to_vec()
+    }
+}
+
+/// How a message is sent.
+#[derive(Clone, Copy, Debug)]
+enum Way {
+    Now,
+    InTransaction,
+    Once,
+    Delayed(Duration),
+    Scheduled(Duration),
+}
+
+impl Way {
+    fn draw(random: &mut Rng) -> Self {
+        let delay = Duration::from_millis(random.u64(1..50));
+        match random.u8(..10) {
+            0 | 1 => Self::InTransaction,
+            2 | 3 => Self::Once,
+            4 => Self::Delayed(delay),
+            5 => Self::Scheduled(delay),
+            _ => Self::Now,
+        }
     }
 }
 
@@ -217,25 +254,39 @@ impl World {
         }
     }
 
-    /// A body reads `KEY NUMBER`.
+    /// A stored message takes its place in the order when it is due, so the key's next one waits for that.
     async fn send(&self, key: usize) {
+        let way = Way::draw(&mut self.random.borrow_mut());
+        self.send_in(way, key).await;
+        if matches!(way, Way::Delayed(_) | Way::Scheduled(_)) {
+            self.wait_until_released(key).await;
+        }
+    }
+
+    async fn wait_until_released(&self, key: usize) {
+        // A due schedule becomes a delayed message, so it is counted first.
+        let stored = |table| format!("SELECT COUNT(*) FROM {table} WITH (NOLOCK) WHERE order_key = N'{key}'");
+        sleep(Duration::from_millis(200)).await;
+        self.wait_for(&stored("ssbroker_internal.schedules"), "0").await;
+        self.wait_for(&stored("ssbroker.delayed_messages"), "0").await;
+    }
+
+    /// A body reads `KEY NUMBER`.
+    async fn send_in(&self, way: Way, key: usize) {
         let number = self.next_number.replace(self.next_number.get() + 1);
         let text = format!("{key} {number:05}");
         let body = Body::utf16(&text);
-        let (replica, way) = {
-            let mut random = self.random.borrow_mut();
-            (&self.replicas[random.usize(..REPLICAS)], random.u8(..4))
-        };
+        let replica = &self.replicas[self.random.borrow_mut().usize(..REPLICAS)];
 
         let sender = replica.sender("web", "orders").key(key.to_string());
         let sending = async {
             match way {
-                0 => {
+                Way::InTransaction => {
                     let mut tx = replica.begin().await?;
                     tx.send(&sender, "DEFAULT", body).await?;
                     tx.commit().await
                 }
-                1 => {
+                Way::Once => {
                     let destination = Destination::new("web", "orders")?.key(key.to_string());
                     let message =
                         (Uuid::from_u64_pair(1, number), OutgoingMessage::new("DEFAULT".parse()?, body));
@@ -244,7 +295,11 @@ impl World {
                         _ => Ok(()),
                     }
                 }
-                _ => sender.send("DEFAULT", body).await,
+                Way::Now => sender.send("DEFAULT", body).await,
+                Way::Delayed(delay) => sender.delay(delay).send("DEFAULT", body).await,
+                Way::Scheduled(delay) => {
+                    sender.schedule(&text).after(delay).save(&mut replica.clone(), "DEFAULT", body).await
+                }
             }
         };
 
@@ -252,7 +307,7 @@ impl World {
             Ok(()) => self.accepted.borrow_mut().push(text),
             Err(error) => {
                 let is_cut = matches!(error.kind(), ErrorKind::CommitUnknown | ErrorKind::ConnectionLost);
-                assert!(is_cut && self.may_be_cut.get(), "{text} was rejected in way {way}: {error:?}");
+                assert!(is_cut && self.may_be_cut.get(), "{text} was rejected in way {way:?}: {error:?}");
             }
         }
     }
@@ -352,9 +407,7 @@ impl World {
             Incident::Restart(has_new_login) => {
                 self.stop_worker().await;
                 self.traffic(5, 10).await;
-                for replica in &self.replicas {
-                    replica.sender("web", "orders").close().await.unwrap();
-                }
+                self.close_replicas().await;
                 self.start_replicas(has_new_login).await;
                 self.traffic(2, 10).await;
                 self.start_worker().await;
@@ -368,7 +421,53 @@ impl World {
                 let _planned = [Fault::CutAfter, Fault::CutBefore].map(|fault| faults.plan(commit(), fault));
                 self.traffic(4, 50).await;
             }
+            Incident::Deployment => self.deploy().await,
+            Incident::Failure => self.fail_all_dialogs().await,
         }
+    }
+
+    async fn close_replicas(&self) {
+        for replica in &self.replicas {
+            replica.sender("web", "orders").close().await.unwrap();
+        }
+    }
+
+    /// The first restart ends the dialogs, so that the stored messages are the first of their slots.
+    async fn deploy(&mut self) {
+        self.wait_until_drained().await;
+        self.stop_worker().await;
+        self.close_replicas().await;
+        self.start_replicas(false).await;
+
+        let delay = Duration::from_secs(3);
+        for key in 0..KEYS {
+            self.send_in(if key % 2 == 0 { Way::Delayed(delay) } else { Way::Scheduled(delay) }, key).await;
+        }
+        self.close_replicas().await;
+        for key in 0..KEYS {
+            self.wait_until_released(key).await;
+        }
+
+        self.start_replicas(false).await;
+        self.traffic(2, 10).await;
+        let handed =
+            self.texts("SELECT CAST(slot AS nvarchar(36)) FROM ssbroker_internal.handed_slots;").await;
+        assert_eq!(handed, [""; 0], "a deployment has handed slots to the pump");
+        self.start_worker().await;
+    }
+
+    async fn fail_all_dialogs(&mut self) {
+        self.stop_worker().await;
+        self.reader_of_replies.take().unwrap().stop().await;
+        self.traffic(5, 10).await;
+
+        let fail = "ALTER DATABASE CURRENT SET ERROR_BROKER_CONVERSATIONS WITH ROLLBACK IMMEDIATE;";
+        self.admin.batch(fail).await.unwrap();
+        self.admin = Broker::connect(&self.server.emulator.connection_string("Shop")).await.unwrap();
+        self.start_replicas(false).await;
+        self.traffic(3, 10).await;
+        self.start_worker().await;
+        self.traffic(3, 30).await;
     }
 
     async fn wait_until_drained(&self) {
@@ -436,7 +535,7 @@ async fn play(seed: u64, server: Embedded) {
     world.traffic(2, 10).await;
     for incident in incidents {
         world.cause(incident).await;
-        if matches!(incident, Incident::Restart(_)) {
+        if matches!(incident, Incident::Restart(_) | Incident::Deployment) {
             world.wait_until_drained().await;
         } else {
             world.recover().await;
