@@ -62,6 +62,9 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
         else if (transactions.ArePending)
         {
             await RollBackAndFailAsync(http, transactions, failure, loggedKind).ConfigureAwait(false);
+            // This thread can still be inside the catch block of the handler's task. There, .NET 10.0.0 catches no exception
+            // from a finally block, so the middleware would end the process when it disposes its scope.
+            await Task.Yield();
         }
         else
         {
