@@ -4,6 +4,9 @@ use super::stage::{Stage, send};
 use crate::support::{Ended, without_server};
 
 const DRAIN: [&str; 3] = ["drain", "--queue", "dbo.Inbox"];
+const SEND_ON_NEW_DIALOG: &str = "DECLARE @h uniqueidentifier;
+    BEGIN DIALOG @h FROM SERVICE [web] TO SERVICE 'orders' WITH ENCRYPTION = OFF;
+    SEND ON CONVERSATION @h (N'one')";
 const PASSWORD: &str = "Secret-456";
 const OTHER_QUEUE: &str = "CREATE QUEUE dbo.Other; CREATE SERVICE [other] ON QUEUE dbo.Other ([DEFAULT]);";
 
@@ -71,7 +74,7 @@ async fn it_counts_every_place_and_only_names_what_is_not_due() {
 }
 
 #[tokio::test]
-async fn an_uncommitted_receive_or_delete_is_in_flight_even_with_row_versions() {
+async fn an_uncommitted_receive_delete_or_send_is_awaited_even_with_row_versions() {
     let mut stage = Stage::start().await;
     stage.set("READ_COMMITTED_SNAPSHOT ON").await;
 
@@ -83,10 +86,14 @@ async fn an_uncommitted_receive_or_delete_is_in_flight_even_with_row_versions() 
         stage.sql(&arrival).await;
         stage.has(1, place).await;
         let handler = stage.hold(handling).await;
-        is_left(&stage, "in flight").await;
+        is_left(&stage, "still has").await;
         handler.finish(&stage, true).await;
+        stage.succeed(&["drain", "--queue", "dbo.Inbox", "--wait", "1m"]).await;
     }
-    stage.succeed(&DRAIN).await;
+
+    let sender = stage.hold(SEND_ON_NEW_DIALOG).await;
+    is_left(&stage, "in flight").await;
+    sender.finish(&stage, false).await;
 }
 
 #[tokio::test]
@@ -149,10 +156,7 @@ async fn without_the_pump_only_an_owner_can_count_the_pending_messages() {
     stage.sql("CREATE QUEUE dbo.Inbox WITH RETENTION = ON; CREATE SERVICE [orders] ON QUEUE dbo.Inbox ([DEFAULT]);").await;
     add_user(&stage, "worker", "GRANT RECEIVE ON dbo.Inbox TO worker;").await;
     stage.sql("ALTER QUEUE dbo.Inbox WITH STATUS = OFF; CREATE QUEUE dbo.Replies; CREATE SERVICE [web] ON QUEUE dbo.Replies;").await;
-    let dialog = "DECLARE @h uniqueidentifier;
-        BEGIN DIALOG @h FROM SERVICE [web] TO SERVICE 'orders' WITH ENCRYPTION = OFF;
-        SEND ON CONVERSATION @h (N'one');";
-    stage.sql(dialog).await;
+    stage.sql(SEND_ON_NEW_DIALOG).await;
 
     is_left(&stage, "1 message (1 in the transmission queue)").await;
     let denied = run_as(&stage, "worker", &DRAIN).await;

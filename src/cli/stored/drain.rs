@@ -19,7 +19,7 @@ const STORED_MESSAGES: i64 = 10_000;
 
 const HELP: &str = "Examples:
   ssbroker drain --wait 30s && echo 'no message is pending'
-  ssbroker drain --queue dbo.OrderQueue --wait 10m && echo 'the orders are handled'
+  ssbroker drain --queue dbo.OrderQueue || echo 'some orders are not handled yet'
 
 Without --queue, it waits until the transmission queue and the pump are empty, and no delayed message
 is due. That needs db_owner. It does not check whether any message has been handled.
