@@ -210,7 +210,7 @@ fn of_database_objects() -> Vec<Check> {
 
     vec![
         shared("procedure", Procedure, |it| Box::pin(sending::procedure(it))),
-        shared("procedure-schema", Procedure, |it| Box::pin(validation::at_the_send(it))),
+        shared("xml-schema", Procedure, |it| Box::pin(validation::at_the_send(it))),
         shared("schedules", Procedure, |it| Box::pin(schedules::run(it))),
         of_areas("pump-idle-dialog", Area::PUMP, &Setup::SHARED, |it| Box::pin(pump_dialogs::idle(it))),
         of_areas("pump-timer", Area::PUMP, &Setup::SHARED, |it| Box::pin(pump_dialogs::timer(it))),
