@@ -170,8 +170,9 @@ OUTER APPLY (SELECT name FROM sys.columns WITH (NOLOCK) WHERE object_id = x.tabl
     AND (s.collation_name IS NULL OR s.collation_name = collation_name COLLATE DATABASE_DEFAULT)) AS c
 WHERE c.name IS NULL OR c.name COLLATE Latin1_General_BIN2 <> s.column_name;
 GO
--- The tables whose deletes make foreign keys update (u) or delete (d) rows of @table, as @operations selects. A disabled
--- key counts too, because it can be enabled at any time. The recursion ends, because SQL Server allows no cascade cycle.
+-- The tables whose deletes make foreign keys update (u) or delete (d) rows of @table, as @operations selects.
+-- A disabled key counts too, because it can be enabled at any time. SQL Server allows no cycle of cascades, so the
+-- recursion ends.
 --
 -- `causes` has each change that leads to those: the update of a column, or with column_id 0 the deletion of a row.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[cascading_tables] (@table int, @operations nvarchar(3)) RETURNS TABLE AS
@@ -208,9 +209,10 @@ SELECT t.object_id AS table_id, SCHEMA_NAME(t.schema_id) COLLATE DATABASE_DEFAUL
 FROM (SELECT DISTINCT table_id FROM causes WHERE column_id = 0 AND table_id <> @table) AS c
 JOIN sys.tables AS t WITH (NOLOCK) ON t.object_id = c.table_id;
 GO
--- A cascade fires no trigger if its DELETE has OUTPUT without INTO (measured by others on SQL Server 2025). So a trigger
--- watch puts a guard on each of its cascading_tables: an empty trigger, for which SQL Server rejects such a DELETE.
--- It is called ssbroker_cascade_NUMBER_WATCH. It is not intact if it was disabled for a time, altered or replaced.
+-- A cascade fires no trigger if its DELETE has OUTPUT without INTO (measured by others on SQL Server 2025).
+-- So a trigger watch puts a guard on each of its cascading_tables: an empty trigger, for which SQL Server rejects such
+-- a DELETE. A guard is called ssbroker_cascade_NUMBER_WATCH. It is not intact if it was disabled, even for a time, or
+-- if it was altered or replaced.
 CREATE OR ALTER VIEW [ssbroker_internal].[cascade_guards] AS
 SELECT w.name AS watch_name, t.object_id AS trigger_id, t.parent_id AS table_id, t.modify_date,
     CASE WHEN t.is_disabled = 0 AND t.modify_date <= w.guards_modified THEN 1 ELSE 0 END AS is_intact

@@ -1,7 +1,7 @@
 //! Names the tables whose deletes cascade to a watched table.
 //!
-//! A cascade fires no trigger if its DELETE has OUTPUT without INTO. So a trigger watch puts a guard on those tables: an
-//! empty trigger, for which SQL Server rejects such a DELETE. `ssbroker_internal.update_guards` creates the guards.
+//! A cascade fires no trigger if its DELETE has OUTPUT without INTO. So a trigger watch puts a guard on those tables:
+//! an empty trigger, for which SQL Server rejects such a DELETE. `ssbroker_internal.update_guards` creates the guards.
 
 use super::catalog::rows;
 use super::definition::{Capture, Watch, typed};
@@ -48,8 +48,8 @@ pub(super) async fn unguarded_tables(broker: &Broker, watch: &Watch) -> Result<V
 pub(super) fn note(tables: &[String]) -> String {
     format!(
         "note: the watch puts an empty trigger on each table whose deletes cascade to the watched one: {}. A DELETE \
-         with OUTPUT without INTO then fails there with error 334, because the watch would miss its cascade. In EF Core \
-         7 and later, declare a trigger with HasTrigger there too",
+         with OUTPUT without INTO then fails there with error 334, because the watch would miss its cascade. \
+         In EF Core 7 and later, declare a trigger with HasTrigger there too",
         tables.join(", ")
     )
 }
@@ -57,8 +57,9 @@ pub(super) fn note(tables: &[String]) -> String {
 /// An upgrade adds no guard, because that can break the application's deletes.
 pub(super) fn upgrade_warning(watch: &Watch, tables: &[String]) -> String {
     format!(
-        "it misses the cascade of a DELETE with OUTPUT without INTO on {}, and is stale until you run `{}`. Such a DELETE \
-         then fails with error 334, so in EF Core 7 and later, first declare a trigger with HasTrigger there",
+        "it misses the cascade of a DELETE with OUTPUT without INTO on {}, and is stale until you run `{}`. \
+         Such a DELETE then fails with error 334, so in EF Core 7 and later, first declare a trigger with \
+         HasTrigger there",
         tables.join(", "),
         shell_command("watch refresh", &[&watch.name], "--yes")
     )

@@ -113,8 +113,8 @@ BEGIN TRY
     -- The pump calls this procedure in a transaction.
     EXEC ({{ reader()|text }});
 {% if not is_upgrade %}
-    -- A trigger watch puts an empty trigger on each table whose deletes cascade to its own table. SQL Server then rejects
-    -- a DELETE with OUTPUT without INTO there, whose cascade the watch would miss.
+    -- A trigger watch puts an empty trigger on each table whose deletes cascade to its own table. SQL Server then
+    -- rejects a DELETE with OUTPUT without INTO there, whose cascade the watch would miss.
     EXEC [ssbroker_internal].[update_guards] @name, @id;
 {% endif %}
 {% if not is_tracking %}
