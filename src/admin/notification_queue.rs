@@ -22,7 +22,28 @@ pub(crate) struct Survey {
     pub(crate) took: Duration,
 }
 
+/// An event notification on a queue.
+#[derive(Debug)]
+pub(crate) struct QueueNotification {
+    pub(crate) name: String,
+    pub(crate) queue: QueueName,
+    /// The service that gets the events.
+    pub(crate) service: String,
+}
+
 impl Admin<'_> {
+    /// The event notifications on the queues of a database, as far as the login sees them.
+    pub(crate) async fn queue_notifications(self, database: &str) -> Result<Vec<QueueNotification>> {
+        let results = self.session().await?.execute(&texts::queue_notifications(database)).await?;
+        let notification = |row: &Row| -> Result<QueueNotification> {
+            let queue =
+                QueueName::in_schema(row.get::<String>("schema_name")?, row.get::<String>("queue_name")?)?;
+            let service = row.get::<Option<String>>("service")?.unwrap_or_default();
+            Ok(QueueNotification { name: row.get("name")?, queue, service })
+        };
+        results.into_rows().iter().map(notification).collect()
+    }
+
     /// Finds the event notifications for `services` and receives nothing. It needs SELECT on the queue, which RECEIVE
     /// covers.
     pub(crate) async fn survey_notifications(self, queue: &QueueName, services: &[String]) -> Result<Survey> {

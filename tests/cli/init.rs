@@ -73,6 +73,16 @@ impl Project {
     }
 }
 
+/// What a script has printed beside the list of its changes.
+fn warnings(printed: &str) -> String {
+    let is_change = |line: &&str| {
+        ["Installed ", "Added ", "Created ", "Changed ", "Nothing was changed"]
+            .iter()
+            .any(|it| line.starts_with(it))
+    };
+    printed.lines().filter(|line| !is_change(line)).collect()
+}
+
 #[tokio::test]
 async fn an_existing_queue_keeps_its_settings_and_the_advice_makes_it_work() {
     let project = Project::new().await;
@@ -93,7 +103,7 @@ async fn an_existing_queue_keeps_its_settings_and_the_advice_makes_it_work() {
     assert_eq!(project.count("sys.service_queues WHERE is_ms_shipped = 0").await, 2);
     assert_eq!(project.count("sys.services WHERE service_id > 65535 AND principal_id = 1").await, 3);
     assert_eq!(project.follow_advice(&printed).await, 4, "{printed}");
-    assert_eq!(project.init(options).await, "");
+    assert_eq!(warnings(&project.init(options).await), "");
     project.run_as("ea", "activator check --live", 0).await;
 }
 
@@ -362,7 +372,7 @@ async fn a_second_application_of_a_watch_is_led_to_a_subscription() {
             .await;
         project.run(&format!("setup run {name}/setup.sql"), code).await
     };
-    assert_eq!(set_up("labels", "--watch Parcels", 0).await, "");
+    assert_eq!(warnings(&set_up("labels", "--watch Parcels", 0).await), "");
     let again = set_up("labels", "--watch Parcels", 0).await;
     assert!(again.contains("only for a replica") && again.contains("-- Parcels SUBSCRIBER`"), "{again}");
 
@@ -383,7 +393,7 @@ async fn a_second_application_of_a_watch_is_led_to_a_subscription() {
     assert_eq!(project.count("sys.event_notifications").await, 1);
 
     project.run("watch subscribe Parcels bills --yes", 0).await;
-    assert_eq!(set_up("bills", "--watch Parcels_bills", 0).await, "");
+    assert_eq!(warnings(&set_up("bills", "--watch Parcels_bills", 0).await), "");
     let printed = set_up("third", "--watch Parcels_bills", 1).await;
     assert!(printed.contains("a subscriber of the watch Parcels."), "{printed}");
 
@@ -453,7 +463,7 @@ async fn the_paths_keep_the_name_of_a_linked_folder() {
 async fn the_script_names_another_queue_with_the_same_short_name() {
     let project = Project::new().await;
     project.server.batch("CREATE TABLE dbo.Mail (id int)").await;
-    assert_eq!(project.init("--minimal --jobs").await, "");
+    assert_eq!(warnings(&project.init("--minimal --jobs").await), "");
 
     project.server.batch("DROP TABLE dbo.Mail; CREATE QUEUE dbo.Mail").await;
     let printed = project.init("--minimal --jobs").await;
@@ -528,6 +538,60 @@ async fn the_next_commands_are_printed_and_a_skipped_script_is_named() {
         assert!(fix.contains("`ssbroker setup run setup.sql`"), "{said}");
     }
     assert!(!said.contains("GRANT"), "{said}");
+}
+
+#[tokio::test]
+async fn the_advice_for_a_renamed_queue_names_it_and_not_the_script() {
+    let project = Project::new().await;
+    project.run("init orders --minimal --kind launch --login ea -- sh", 0).await;
+    project.run("setup run setup.sql", 0).await;
+    project
+        .server
+        .batch("EXEC sp_rename N'dbo.orders_queue', N'Inbox'; CREATE QUEUE dbo.orders_queue2;")
+        .await;
+
+    let said = project.run_as("ea", "activator check --live", 1).await.out;
+
+    let fix = said.split_once("[queue-missing]").unwrap().1.lines().nth(1).unwrap();
+    assert!(fix.contains("the queue dbo.Inbox has") && !fix.contains("setup.sql"), "{said}");
+}
+
+#[tokio::test]
+async fn the_script_says_what_it_has_changed() {
+    let project = Project::new().await;
+    let printed = project.init("--minimal").await;
+    let created = "Created the queue [dbo].[mail_queue], the service //mail/service, the queue [dbo].[mail_replies], \
+        the service //mail/client, the queue [dbo].[mail_notifications], the service //mail/notifications, \
+        the event notification mail_activation, the event notification mail_disabled.";
+    assert_eq!(Vec::from_iter(printed.lines()), ["Installed the objects of ssbroker.", created]);
+
+    let unchanged = "Nothing was changed, because the application mail is already set up.";
+    assert_eq!(project.init("--minimal").await.trim(), unchanged);
+
+    let printed = project.init("--minimal --jobs --login ea --sender-login shop").await;
+    let owners = "Changed the owner of the service //mail/service from dbo to ea, \
+        and of the service //mail/client from dbo to shop.";
+    let expected =
+        ["Added or updated some objects of ssbroker.", "Created the user ea, the user shop.", owners];
+    assert_eq!(Vec::from_iter(printed.lines()), expected);
+
+    project.server.batch("REVOKE RECEIVE ON dbo.mail_replies FROM shop;").await;
+    assert_eq!(project.run("setup run setup.sql", 0).await.trim(), "Changed the permissions of shop.");
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_script_says_that_it_has_upgraded_ssbroker() {
+    let project = Project::new().await;
+    crate::support::run_script(
+        &project.server.owner,
+        include_str!("../released/v0_10_0/written/sql/tables.sql"),
+    )
+    .await;
+
+    let printed = project.init("").await;
+
+    assert!(printed.starts_with("Upgraded the objects of ssbroker from version "), "{printed}");
 }
 
 #[tokio::test]

@@ -19,7 +19,8 @@ use crate::client::{
     self, Broker, BrokerOptions, DatabaseState, Error, ErrorKind, QueueLocation, QueueName, QueueState,
     ServiceName, ServiceState, Table, Visible,
 };
-use crate::diagnosis::fix::{self, Fix, Purpose};
+use crate::diagnosis::fix::{self, Fix, Purpose, prose};
+use crate::diagnosis::recipes::create_tables;
 use crate::diagnosis::watching::Watcher;
 use serde::Serialize;
 use std::fmt;
@@ -318,7 +319,7 @@ impl Check<'_> {
         let Server { broker, here, sessions } = server;
         self.server_name(app, &here.server_name);
         if state.details == Visible::Known(None) {
-            let found = missing_queue(broker, app).await?;
+            let found = missing_queue(broker, self.config, app).await?;
             self.add(Severity::Fault, &app.name, found);
             return Ok(());
         }
@@ -450,7 +451,7 @@ impl Check<'_> {
         match client::verify_tables(broker.sessions(), &client::JOB_TABLES).await {
             Err(error) if error.kind() == ErrorKind::ObjectMissing => {
                 let text = format!("jobs cannot run in database {}: {error}", app.on.database);
-                let cure = format!("run {} there", client::CREATE_TABLES).into();
+                let cure = prose!["run ", create_tables(), " there"].into();
                 self.add(Severity::Fault, &app.name, NewWarning { id: WarningId::FeedTables, text, cure });
                 Ok(())
             }

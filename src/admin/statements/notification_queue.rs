@@ -2,10 +2,23 @@
 
 use crate::client::statements::inspect::EVENT_NOTIFICATIONS;
 use crate::client::statements::{Argument, Statement};
-use crate::client::values::QueueName;
+use crate::client::values::{QueueName, quote};
 
 /// The maximum number of conversations in one survey. The next survey finds the rest.
 const CONVERSATIONS: u32 = 100;
+
+/// One row for each event notification on a queue: `name`, `service`, `schema_name` and `queue_name`.
+pub(crate) fn queue_notifications(database: &str) -> Statement<'static> {
+    let database = quote(database);
+    Statement::look(format!(
+        "SELECT n.name AS name, n.service_name AS service, s.name AS schema_name, q.name AS queue_name \
+         FROM {database}.sys.event_notifications AS n WITH (NOLOCK) \
+         JOIN {database}.sys.service_queues AS q WITH (NOLOCK) ON q.object_id = n.parent_id \
+         JOIN {database}.sys.schemas AS s WITH (NOLOCK) ON s.schema_id = q.schema_id \
+         WHERE n.parent_class = 1 \
+         ORDER BY n.name;"
+    ))
+}
 
 /// Two result sets: the conversations that have a ready event notification for one of `services`, and the
 /// service and type of one other message, if there is any. `services` is not empty.

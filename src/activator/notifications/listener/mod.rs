@@ -177,7 +177,7 @@ impl Listener {
         let text = format!(
             "{}; {}; otherwise `ssbroker activator check --live` prints the fix",
             found.text,
-            findings::RUN_SCRIPT
+            findings::run_script()
         );
         Ok(Some(Error::new(ErrorKind::ObjectMissing, text)))
     }

@@ -11,28 +11,53 @@ use crate::activator::monitoring::status::{Property, WarningId};
 use crate::client::counted;
 use crate::client::inspect::Snapshot;
 use crate::client::{DatabaseState, QueueName, QueueState, ServiceState};
-use crate::diagnosis::fix::{self, Purpose, commands, prose};
+use crate::diagnosis::fix::{self, Purpose, commands, prose, with_commands};
 use crate::diagnosis::watching::Watcher;
 
 /// The exact name of the contract of event notifications.
 pub(crate) const CONTRACT: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
 
 /// The first fix for a missing queue or notification service, whose usual cause is a skipped step.
-pub(crate) const RUN_SCRIPT: &str =
-    "if `init` wrote this configuration, run its script with `ssbroker setup run setup.sql`";
+pub(crate) fn run_script() -> fix::Prose {
+    prose![
+        "if `init` wrote this configuration, ",
+        with_commands("run its script with `ssbroker setup run setup.sql`")
+    ]
+}
 
 /// A missing queue is reported only on a server that has its database.
 pub(crate) fn missing_queue(on: &QueueAddress, nearest: Option<&str>) -> NewWarning {
     let nearest = nearest.map(|name| format!(" (did you mean {name}?)")).unwrap_or_default();
     NewWarning {
         id: WarningId::QueueMissing,
-        text: format!("there is no queue {}.{} in database {}", on.schema, on.queue, on.database),
+        text: no_such_queue(on),
+        cure: prose![
+            run_script(),
+            ", or NAME-setup.sql for an application that it added; otherwise correct `on` in the configuration",
+            nearest,
+            ", or create the queue",
+        ]
+        .into(),
+    }
+}
+
+/// A missing queue whose event notification is on the queue `renamed`. The script of `init` would create an empty
+/// queue of the old name.
+pub(crate) fn renamed_queue(on: &QueueAddress, renamed: &QueueName, notification: &str) -> NewWarning {
+    let (schema, queue) = (renamed.schema().unwrap_or_default(), renamed.name());
+    NewWarning {
+        id: WarningId::QueueMissing,
+        text: no_such_queue(on),
         cure: format!(
-            "{RUN_SCRIPT}, or NAME-setup.sql for an application that it added; otherwise correct `on` in the \
-             configuration{nearest}, or create the queue"
+            "the queue {schema}.{queue} has this application's event notification {notification}, so it was probably \
+             renamed; correct `on` in the configuration, or give the queue its old name again"
         )
         .into(),
     }
+}
+
+fn no_such_queue(on: &QueueAddress) -> String {
+    format!("there is no queue {}.{} in database {}", on.schema, on.queue, on.database)
 }
 
 /// To a login that does not see all definitions, a hidden notification service looks like a missing one.
@@ -50,7 +75,7 @@ pub(crate) fn missing_service(service: &str, here: &DatabaseState, sees_definiti
         let grant = fix::sql(format!("GRANT VIEW DEFINITION ON SERVICE::{name} TO {login};"));
         fix::with_note(&grant, format!("or, if it is missing: {create}")).with_purpose(Purpose::Grant)
     };
-    let cure = fix::after_note(format!("{RUN_SCRIPT}; otherwise run this."), &statements);
+    let cure = fix::after_note(run_script().and("; otherwise run this."), &statements);
     NewWarning { id: WarningId::ServiceMissing, text, cure }
 }
 

@@ -28,6 +28,7 @@ mod group_counts;
 mod hanging;
 mod held;
 mod missing_handler;
+mod missing_queue;
 mod polled_queue;
 pub(crate) mod rights;
 mod scaling;
@@ -40,7 +41,7 @@ pub(crate) mod taken_watch;
 mod undrained;
 mod watch_guard;
 
-pub(crate) use polled_queue::missing_queue;
+pub(crate) use missing_queue::missing_queue;
 pub(crate) use set::Pollers;
 
 use crate::activator::config::Config;

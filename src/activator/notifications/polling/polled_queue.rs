@@ -5,6 +5,7 @@ use super::due_rows::NewRows;
 use super::hanging::{self, Backlog, Unread};
 use super::held::{Held, count_locked, handlers_are_idle};
 use super::missing_handler::{MissingHandler, SweepResult};
+use super::missing_queue::missing_queue;
 use super::scaling::Scaling;
 use super::stall::{QueueProgress, StallCheck};
 use super::switching::Switching;
@@ -20,7 +21,6 @@ use crate::activator::notifications::roster::{Addressee, PollRole};
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::clock;
 use crate::activator::text::errors;
-use crate::activator::text::nearest::nearest;
 use crate::admin::queue_snapshot::SessionsOfPoll;
 use crate::client::inspect::Snapshot;
 use crate::client::{
@@ -240,7 +240,8 @@ impl PolledQueue {
         self.availability.lose();
         self.report_to_supervisor(context).await;
 
-        let found = missing_queue(broker, &self.app).await?;
+        let config = context.config.borrow().clone();
+        let found = missing_queue(broker, &config, &self.app).await?;
         self.warned = vec![found.id];
         context.board.record_inspection(context.listener, &self.app.name, None, nothing(), vec![found]);
         Ok(())
@@ -534,15 +535,6 @@ impl PolledQueue {
         let id = details.map(|details| details.id).filter(|_| uses_monitor);
         self.monitor = id.map(|id| (state.database.database.clone(), id));
     }
-}
-
-/// Reports a queue that does not exist, with the name that may have been meant.
-pub(crate) async fn missing_queue(broker: &Broker, app: &Application) -> client::Result<NewWarning> {
-    let queues = broker.queues(Some(&app.on.database)).await?;
-    let name = |queue: &QueueName| format!("{}.{}", queue.schema().unwrap_or_default(), queue.name());
-    let names: Vec<String> = queues.iter().map(name).collect();
-    let wanted = format!("{}.{}", app.on.schema, app.on.queue);
-    Ok(findings::missing_queue(&app.on, nearest(&wanted, names.iter().map(String::as_str))))
 }
 
 /// The status of a queue, for the board.
