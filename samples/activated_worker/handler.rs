@@ -26,7 +26,8 @@ async fn run() -> ssbroker::Result<StopReason> {
 
 #[tokio::main]
 pub(crate) async fn main() -> ExitCode {
-    let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false);
+    // The activator puts the time before each line.
+    let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false).without_time();
     log.with_env_filter("info,ssbroker=warn,tiberius=off").init();
 
     match run().await {

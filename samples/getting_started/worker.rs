@@ -19,7 +19,7 @@ async fn ship(delivery: Delivery) -> HandlerResult {
 
 #[tokio::main]
 async fn main() -> ssbroker::Result<()> {
-    tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).init();
+    tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).without_time().init();
     Launch::connect().await?.worker(ship).run_forever().await?;
     Ok(())
 }

@@ -348,3 +348,18 @@ fn wrong_commands_are_found_however_they_are_written() {
         assert_eq!(failures(source, &program).len(), usize::from(is_wrong), "{source}");
     }
 }
+
+/// The activator puts the time before each line of a handler. The manual's programs are tested through their copies.
+#[test]
+fn a_launched_example_logs_no_time_of_its_own() {
+    let folders = ["samples", "tests/manual/guide/code"].map(|folder| super::root().join(folder));
+    let mut launched = 0;
+    for file in folders.iter().flat_map(|folder| super::rust_files(folder)) {
+        let text = fs::read_to_string(&file).unwrap();
+        if text.contains("Launch::connect") && text.contains("tracing_subscriber::fmt()") {
+            assert!(text.contains(".without_time()"), "{}", file.display());
+            launched += 1;
+        }
+    }
+    assert!(launched > 0);
+}

@@ -15,7 +15,7 @@ pub(crate) mod packer {
 
     #[tokio::main]
     pub(crate) async fn main() -> ssbroker::Result<()> {
-        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).init();
+        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).without_time().init();
         let launch = Launch::connect().await?;
         launch.worker(pack).handler_timeout(Duration::from_secs(20)).run_forever().await?;
         Ok(())

@@ -12,7 +12,7 @@ pub(crate) mod order_worker {
 
     #[tokio::main]
     pub(crate) async fn main() -> ssbroker::Result<()> {
-        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).init();
+        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).without_time().init();
         Launch::connect().await?.worker(handle).run_forever().await?;
         Ok(())
     }

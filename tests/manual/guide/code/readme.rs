@@ -31,7 +31,7 @@ pub(crate) mod worker {
 
     #[tokio::main]
     pub(crate) async fn main() -> ssbroker::Result<()> {
-        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).init();
+        tracing_subscriber::fmt().with_env_filter("ssbroker=warn").with_ansi(false).without_time().init();
         Launch::connect().await?.worker(ship).run_forever().await?;
         Ok(())
     }
