@@ -5,9 +5,10 @@
 
 /// Shorter words, such as `eu` and `us`, differ on purpose.
 const SHORTEST_WORD: usize = 3;
-/// Two typos are accepted only in a stretch of this many letters. Side by side they make another word, as in `import`
-/// and `export`.
-const ROOM_FOR_TWO_TYPOS: usize = 7;
+/// Two typos are accepted only in this many letters, and only if they lie apart. Side by side they make another word, as
+/// in `importer` and `exporter`.
+const LETTERS_FOR_TWO_TYPOS: usize = 8;
+const STRETCH_OF_TWO_TYPOS: usize = 5;
 
 /// The one candidate that differs from `typed` only in case, in separators or by a typo.
 ///
@@ -38,13 +39,14 @@ fn typos(one: &[String], other: &[String]) -> Option<usize> {
     let other_letters = Vec::from_iter(other.chars());
     let (one_stretch, other_stretch) = without_common_ends(&one_letters, &other_letters);
     let stretch = one_stretch.len().max(other_stretch.len());
-    let allowed = if stretch >= ROOM_FOR_TWO_TYPOS { 2 } else { 1 };
+    let length = one_letters.len().max(other_letters.len());
+    let allowed = if length >= LETTERS_FOR_TWO_TYPOS && stretch >= STRETCH_OF_TWO_TYPOS { 2 } else { 1 };
 
-    let is_short = one_letters.len().max(other_letters.len()) < SHORTEST_WORD;
     // Numbers tell versions, tenants and shards apart.
     let has_other_number = !one.matches(char::is_numeric).eq(other.matches(char::is_numeric));
     // Comparing the lengths first keeps a huge input from being slow.
-    if is_short || has_other_number || one_letters.len().abs_diff(other_letters.len()) > allowed {
+    if length < SHORTEST_WORD || has_other_number || one_letters.len().abs_diff(other_letters.len()) > allowed
+    {
         return None;
     }
     Some(strsim::osa_distance(&one, &other)).filter(|typos| *typos <= allowed)
