@@ -184,6 +184,11 @@ mod tests {
     }
 
     #[test]
+    fn the_lines_of_a_reason_are_joined_with_spaces() {
+        assert_eq!(super::readable_reason("no price\r\n\n  for \u{1b}tea\n"), r"no price for \u{1b}tea");
+    }
+
+    #[test]
     fn what_is_no_text_is_made_readable() {
         let now = Instant::now();
         let pieces = Lines::new(now).push(b"a\xff\tb\x1b[31m\n", now);

@@ -87,7 +87,7 @@ async fn a_stack_trace_is_stored_without_secrets_and_does_not_reach_the_sender()
     let frames = "\r\n  at send(secret-token)".repeat(200);
     for mode in MODES {
         let stage = stage().await;
-        let body = format!("KeyError: 'name'\r\nStack trace:{frames}");
+        let body = format!("KeyError: 'name'\r\nin line 2\r\nStack trace:{frames}");
         let endpoint = Endpoint::start(move |_| Answer::status(500).body(body.clone()));
         stage.send(&["ann"]).await;
         let settings = "http.attempts = 1\nhttp.notify_sender = true\nhttp.headers.x-key = \"secret-token\"";
@@ -97,7 +97,10 @@ async fn a_stack_trace_is_stored_without_secrets_and_does_not_reach_the_sender()
         daemon.stop().await;
         assert_eq!(stage.rows(&format!("{error} '%Stack trace%'")).await, 0, "{mode}");
         let [_, _, reason] = stage.dead_letters().await.remove(0);
-        assert!(reason.contains(": KeyError: 'name'\nStack trace:\n  at send((hidden))\n"), "{reason}");
+        assert!(
+            reason.contains(": KeyError: 'name'\nin line 2\nStack trace:\n  at send((hidden))\n"),
+            "{reason}"
+        );
         assert_eq!(reason.len(), 2_000);
     }
 }

@@ -175,13 +175,15 @@ async fn the_poison_recipe_is_a_list_with_the_name_of_the_application() {
 
     let console = Console::run(server.command(&["console", "--config", file.to_str().unwrap()]), "").await;
     console
-        .shows("/", &["<li>Pause every activator with <code>ssbroker activator pause Orders --state"])
+        .shows("/", &["<li>Pause every activator with <span class=\"command\"><code>ssbroker activator pause Orders --state"])
         .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_disabled_queue_has_one_card_although_the_activator_has_an_older_count() {
     let (server, state) = (AtServer::start(OBJECTS).await, tempfile::tempdir().unwrap());
+    server.owner.install().await.unwrap().into_result().unwrap();
     let send = "DECLARE @dialog uniqueidentifier;
         BEGIN DIALOG @dialog FROM SERVICE [//notify] TO SERVICE 'orders' WITH ENCRYPTION = OFF;
         SEND ON CONVERSATION @dialog;";

@@ -260,7 +260,7 @@ impl FeedTotals {
             };
         }
 
-        let queue = QueueName::in_schema(&*on.schema, &*on.queue).map_or("QUEUE".to_owned(), shell_word);
+        let queue_word = QueueName::in_schema(&*on.schema, &*on.queue).map_or("QUEUE".to_owned(), shell_word);
         let (state, handler) = match is_http {
             true => (format!("messages for the endpoint of {app} wait"), "endpoint"),
             false => {
@@ -273,7 +273,7 @@ impl FeedTotals {
             cure: Fix::from(prose![
                 format!("check the {handler} and the systems it depends on; "),
                 "the activator probes and resumes when a message succeeds; if the messages are bad, ",
-                code(format!("ssbroker dlq add {queue} --failing --yes")),
+                code(format!("ssbroker dlq add {queue_word} --failing --yes")),
                 " moves them to the dead letters; ",
                 WITHOUT_ORDER,
             ])

@@ -146,6 +146,26 @@ async fn a_caller_waits_for_the_acquire_timeout_and_learns_why() {
 }
 
 #[tokio::test]
+async fn a_short_wait_blames_the_pool_only_if_that_is_full() {
+    let limit = Duration::from_millis(50);
+    let server = ScriptedServer::start().await;
+    let pool = SessionPool::new(server.options());
+    let _taken = pool.get().await.unwrap();
+    assert_eq!(pool.get_within(limit).await.unwrap_err().kind(), ErrorKind::PoolExhausted);
+
+    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let closed = super::testing::closed_port();
+    for port in [silent.local_addr().unwrap().port(), closed.local_addr().unwrap().port()] {
+        let pool = SessionPool::new(BrokerOptions::new(&format!("127.0.0.1,{port}"), "u", "p").unwrap());
+        let error = pool.get_within(limit).await.unwrap_err();
+        assert!(
+            error.kind() == ErrorKind::Connect && error.to_string().starts_with("the server "),
+            "{error}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_commit_that_leaves_the_transaction_open_fails_and_rolls_back() {
     let mut session = ScriptedServer::start().await.session().await;
     session.begin().await.unwrap();
