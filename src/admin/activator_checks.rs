@@ -3,7 +3,7 @@
 use super::Admin;
 use super::statements::activator_checks as texts;
 use crate::client::error::Result;
-use crate::client::statements::{Statement, inspect};
+use crate::client::statements::{Statement, inspect, snapshot};
 use crate::client::values::{QueueLocation, QueueName, Row};
 use std::time::Duration;
 
@@ -43,6 +43,12 @@ pub(crate) struct Census {
 }
 
 impl Admin<'_> {
+    /// Whether a consumer of ssbroker is recorded as the reader of a queue in this database.
+    pub(crate) async fn has_consumer(self, database: &str, queue: &QueueName) -> Result<bool> {
+        let text = snapshot::queues_with_consumer(database, [queue.quoted().as_str()].into_iter());
+        Ok(!self.rows(&Statement::look(text)).await?.is_empty())
+    }
+
     /// Counting the rows of a queue stops at this number.
     pub(crate) const MOST_COUNTED: u32 = 100_000;
 

@@ -3,7 +3,7 @@
 use super::finding::NotVisible;
 use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::QUEUED_MESSAGES;
-use crate::client::inspect::snapshot::read::AT_MOST;
+use crate::client::inspect::snapshot::read::{AT_MOST, is_blockers_part};
 use crate::client::quote;
 
 /// The maximum number of queues and databases that are named. The rest are only counted.
@@ -92,7 +92,7 @@ fn role_for(part: &str) -> Option<&'static str> {
     match part {
         "pumps" | "outgoing" | "overdue" | "watches" | "targets" | "jobs" => Some("ssbroker_monitor"),
         "dead_letters" | "due_retries" => Some("ssbroker_consumer"),
-        _ => part.starts_with("failed messages in ").then_some("ssbroker_consumer"),
+        _ => is_blockers_part(part).then_some("ssbroker_consumer"),
     }
 }
 

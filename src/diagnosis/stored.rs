@@ -77,7 +77,9 @@ fn requeue_advice(facts: &Facts<'_>, queue: &str) -> Prose {
 
 /// Further sentences for a program that runs RECEIVE itself. There are none if a consumer is recorded for the queue.
 fn unless_consumed(facts: &Facts<'_>, queue: &str, sentences: &[&'static str]) -> Prose {
-    let _ = (facts, queue);
+    if facts.seen.queues_with_consumer.iter().any(|it| it == queue) {
+        return Prose::default();
+    }
     sentences.iter().fold(Prose::default(), |text, sentence| prose![text, " ", with_commands(sentence)])
 }
 

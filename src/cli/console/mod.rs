@@ -9,6 +9,7 @@ mod actions;
 mod body;
 mod counters;
 mod databases;
+mod delay;
 mod depths;
 mod ids;
 mod job_list;

@@ -11,6 +11,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::counters::{Counters, Start};
+use super::delay::{Party, Waits};
 use super::depths::Depths;
 use super::lock;
 use super::observation::{Observation, Reading};
@@ -53,6 +54,8 @@ pub(super) struct Polled {
     /// When that snapshot was taken.
     pub(super) observed: Instant,
     pub(super) failure: Option<Failure>,
+    /// Who has made it late, if it is.
+    pub(super) delayed_by: Option<Party>,
     /// The activator's status, or why it is unknown. `None` without `--config` and `--state`.
     pub(super) activator: Option<Loaded<Arc<Status>>>,
     /// How old the activator's oldest inspection of a queue was at this poll.
@@ -113,6 +116,7 @@ pub(super) struct Poll {
     latest: watch::Sender<Polled>,
     wake: Notify,
     schedule: Mutex<Schedule>,
+    waits: Mutex<Waits>,
     last_request: Mutex<Instant>,
     history: Mutex<History>,
     started: Instant,
@@ -130,6 +134,7 @@ impl Poll {
             observation,
             observed: Instant::now(),
             failure: None,
+            delayed_by: None,
             activator,
             activator_age,
             started,
@@ -145,6 +150,7 @@ impl Poll {
                 full: Pace::default(),
                 for_charts: Pace::default(),
             }),
+            waits: Mutex::default(),
             last_request: Mutex::new(started),
             history: Mutex::default(),
             started,
@@ -179,7 +185,26 @@ impl Poll {
         if previous.elapsed() >= IDLE_AFTER {
             self.refresh().await;
         }
-        self.latest.borrow().clone()
+
+        let polled = self.latest.borrow().clone();
+        if polled.is_late() && polled.failure.is_none() { self.explain_delay(polled) } else { polled }
+    }
+
+    /// A poll fails only at its time limit while the pool keeps trying to connect, so the pool's error is shown earlier.
+    fn explain_delay(&self, polled: Polled) -> Polled {
+        let delayed_by = lock(&self.waits).culprit(Instant::now());
+        let error = self.broker.sessions().connect_error().filter(|_| delayed_by == Some(Party::Server));
+        let failure = error
+            .map(|error| Failure { reason: terminal::chain(&CliError::from(error)), is_unreachable: true });
+        Polled { failure, delayed_by, ..polled }
+    }
+
+    /// Waits for an answer, and records how long that takes.
+    async fn ask<T>(&self, party: Party, answer: impl Future<Output = T>) -> T {
+        lock(&self.waits).begin(party, Instant::now());
+        let answer = answer.await;
+        lock(&self.waits).end(Instant::now());
+        answer
     }
 
     /// Polls now, and waits a short time for the result.
@@ -208,7 +233,7 @@ impl Poll {
         let started = Instant::now();
         let due = schedule.due.min(started);
         if self.idle_time() < IDLE_AFTER {
-            let reading = read(&self.broker).await;
+            let reading = self.ask(Party::Server, read(&self.broker)).await;
             self.mark_gap(due + schedule.full.usual());
             // After a failure, the console soon tries again.
             schedule.full.record(if reading.is_ok() { started.elapsed() } else { Duration::ZERO });
@@ -216,12 +241,15 @@ impl Poll {
             self.publish(reading, started).await;
         } else {
             // A failure leaves a gap in the charts, and the next full poll reports it.
-            let depths = timeout(POLL_TIMEOUT, self.broker.look_at(&["queues", "outside"])).await;
+            let depths = self
+                .ask(Party::Server, timeout(POLL_TIMEOUT, self.broker.look_at(&["queues", "outside"])))
+                .await;
             self.mark_gap(due + schedule.for_charts.usual());
             schedule.for_charts.record(started.elapsed());
             schedule.due = Instant::now() + schedule.for_charts.pause(IDLE_PAUSE);
 
-            let (activator, _age) = activator_status(self.state_dir.as_ref()).await;
+            let (activator, _age) =
+                self.ask(Party::Activator, activator_status(self.state_dir.as_ref())).await;
             self.record(depths.ok().and_then(Result::ok).as_ref(), activator.as_ref());
         }
         *lock(&self.schedule) = schedule;
@@ -238,7 +266,8 @@ impl Poll {
 
     /// Completes a full poll. The activator is asked only now, so that its status is not from before a stall.
     async fn publish(&self, reading: Result<Reading, CliError>, started: Instant) {
-        let (activator, activator_age) = activator_status(self.state_dir.as_ref()).await;
+        let (activator, activator_age) =
+            self.ask(Party::Activator, activator_status(self.state_dir.as_ref())).await;
         self.record(reading.as_ref().ok().map(|reading| &reading.snapshot), activator.as_ref());
 
         let previous = self.latest.borrow().clone();
@@ -258,6 +287,7 @@ impl Poll {
             observation,
             observed,
             failure,
+            delayed_by: None,
             activator,
             activator_age,
             started,

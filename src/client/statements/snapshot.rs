@@ -329,6 +329,22 @@ pub(crate) fn dead_letters() -> String {
     )
 }
 
+/// One result set for each of the queues, whose names are quoted. It has a row with `queue` if a consumer is recorded
+/// as its reader. Without the pump there is no result set.
+pub(crate) fn queues_with_consumer<'a>(database: &str, queues: impl Iterator<Item = &'a str>) -> String {
+    let procedure = format!("{}.[ssbroker_internal].[has_consumer]", quote(database));
+    let check = |queue: &str| {
+        let queue = quoted_text(queue);
+        format!(
+            "EXEC {procedure} {queue}, @has_consumer OUTPUT;\nSELECT {queue} AS queue WHERE @has_consumer = 1;\n"
+        )
+    };
+    let checks: String = queues.map(check).collect();
+
+    let is_permitted = format!("HAS_PERMS_BY_NAME({}, N'OBJECT', N'EXECUTE') = 1", quoted_text(&procedure));
+    format!("IF {is_permitted}\nBEGIN\nDECLARE @has_consumer bit;\n{checks}END;")
+}
+
 /// The indexes of ssbroker's tables in a database.
 pub(crate) fn indexes(database: &str) -> String {
     template!("sql/indexes.sql").fill(&[("database", &quote(database))])

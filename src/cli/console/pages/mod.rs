@@ -30,6 +30,7 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 
+use super::delay::Party;
 use super::problems::Health;
 use super::stored::Store;
 use super::tasks::Progress;
@@ -168,7 +169,14 @@ fn notices(visit: &Visit) -> Markup {
                 small { (failure.reason) }
             }
         } @else if visit.polled.is_late() {
-            p.notice.outdated.warning { "The server is slow. This page shows its state of " (elapsed(visit.polled.observed.elapsed())) " ago." }
+            p.notice.outdated.warning {
+                @match visit.polled.delayed_by {
+                    Some(Party::Server) => "The server is slow. ",
+                    Some(Party::Activator) => "The activator is slow to answer. ",
+                    None => {},
+                }
+                "This page shows the state of " (elapsed(visit.polled.observed.elapsed())) " ago."
+            }
         }
         @match &visit.progress {
             Some(Progress::Running { done, total }) => p #working .notice {

@@ -13,6 +13,7 @@ use crate::cli::console::reasons;
 use crate::cli::inspect::view::{OutboxRow, TRANSMISSION_QUEUE};
 use crate::client::counted;
 use crate::client::inspect::snapshot::Jobs;
+use crate::diagnosis::fix::with_commands;
 use crate::diagnosis::{Progress, age, raise_limit};
 
 /// Work that has waited this many seconds is a backlog, and a consumer of jobs that was last seen this long ago is absent.
@@ -25,11 +26,8 @@ const CAUSES_FOR_JOBS: [&str; 3] = ["jobs-paused", "jobs-slowed", "jobs-busy"];
 pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation) {
     name_running_handlers(problems, seen);
 
-    // The problems of a queue that the login cannot see have only their subject in common.
     let is_explained = |waiting: &Problem, more_causes: &[&str]| {
-        let is_of_queue = |it: &&Problem| {
-            it.subject == waiting.subject || waiting.queues.iter().any(|queue| it.queues.contains(queue))
-        };
+        let is_of_queue = |it: &&Problem| it.shares_queue_with(waiting);
         let explains = |it: &Problem| {
             let is_stuck = it.health == Health::Stuck && it.id != "messages-stranded";
             is_stuck || CAUSES.contains(&&*it.id) || more_causes.contains(&&*it.id)
@@ -39,7 +37,7 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation) {
     let repeats_finding = |retries: &Problem| {
         problems.iter().any(|it| {
             matches!(&*it.id, "jobs-failing" | "jobs-postponed" | "jobs-slowed")
-                && it.subject == retries.subject
+                && it.shares_queue_with(retries)
         })
     };
     let is_reported = |row: &OutboxRow| {
@@ -131,6 +129,7 @@ fn backlog(
         ),
         fix,
         page: Some(page),
+        unseen_queue: queue.is_none().then(|| name.to_owned()),
         queues: queue.iter().map(|queue| queue.id).collect(),
         ..Problem::default()
     })
@@ -172,11 +171,13 @@ fn waiting_to_be_sent(row: &OutboxRow) -> Problem {
     let (seen, advice) = match row.place {
         TRANSMISSION_QUEUE => (
             format!("the transmission queue holds {messages}, the oldest for {oldest}"),
-            "Check the network, and run `ssbroker doctor` on the target's server. Do not send the messages again.",
+            with_commands(
+                "Check the network, and run `ssbroker doctor` on the target's server. Do not send the messages again.",
+            ),
         ),
         _ => (
             format!("{messages} should have been sent, the oldest {oldest} ago"),
-            "If this lasts for a minute, `ssbroker doctor` gives the cause.",
+            with_commands("If this lasts for a minute, `ssbroker doctor` gives the cause."),
         ),
     };
     Problem {
@@ -219,6 +220,7 @@ fn retries(seen: &Observation) -> impl Iterator<Item = Problem> {
                 .to_owned(),
             fix: advice.into(),
             page: Some(Page::Retries(Some(name.clone()))),
+            unseen_queue: queue.is_none().then(|| name.clone()),
             remedy: (!is_paused).then(|| Remedy::RunRetries(name.clone())),
             queues: queue.iter().map(|queue| queue.id).collect(),
             ..Problem::default()

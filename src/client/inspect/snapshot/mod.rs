@@ -84,6 +84,8 @@ pub struct Snapshot {
     pub(crate) rejections: Vec<Rejections>,
     pub(crate) unread_errors: Vec<parts::UnreadErrors>,
     pub(crate) due_retries: Vec<Stored>,
+    /// The queues in `dead_letters` and `due_retries` for which a consumer is recorded.
+    pub(crate) queues_with_consumer: Vec<String>,
     pub(crate) jobs: Vec<Jobs>,
     /// Empty for a login that may only count the jobs.
     pub(crate) job_failures: Vec<Failures>,

@@ -4,6 +4,8 @@
 //! asks for several parts. When the server rejects it, each part is asked for alone, so that a missing
 //! permission, a locked queue or an unreadable database hides only itself.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Map, Value};
 
 use super::super::queue::DROPPED_MONITOR;
@@ -48,6 +50,7 @@ pub(crate) async fn snapshot(
         let (parts, call) = watches::UNREAD_ERRORS;
         taking.procedure(parts, call).await?;
         taking.behind_kept_errors(&seen).await?;
+        taking.queues_with_consumer(&seen.server.database).await?;
     }
 
     taking.targets().await?;
@@ -242,10 +245,34 @@ impl<'a> Taking<'a> {
         }
         let may_be_blocked =
             |id| has_rows("attempts") && seen.contents.iter().any(|it| it.queue == id && it.ready > 0);
-        let selects = seen.queues.iter().filter(|queue| may_be_blocked(queue.id)).map(|queue| {
-            (format!("failed messages in {}", queue.quoted()), texts::blockers(queue.id, &queue.quoted(), 10))
-        });
+        let selects = seen
+            .queues
+            .iter()
+            .filter(|queue| may_be_blocked(queue.id))
+            .map(|queue| (blockers_part(queue), texts::blockers(queue.id, &queue.quoted(), 10)));
         self.united("blockers", selects.collect()).await
+    }
+
+    /// Finds out which of the queues with dead letters or due retries a consumer reads. That only shortens some advice,
+    /// so a rejection is not reported.
+    async fn queues_with_consumer(&mut self, database: &str) -> Result<()> {
+        let parts = ["dead_letters", "due_retries"]
+            .into_iter()
+            .filter_map(|part| self.document.get(part)?.as_array());
+        let queues: BTreeSet<&str> = parts.flatten().filter_map(|row| row["queue"].as_str()).collect();
+        if queues.is_empty() {
+            return Ok(());
+        }
+
+        let text = texts::queues_with_consumer(database, queues.into_iter().take(AT_MOST));
+        let found = match self.execute(&Statement::look(text)).await? {
+            Ok(results) => results.into_rows(),
+            Err(error) if is_rejection(&error) => Vec::new(),
+            Err(error) => return Err(error),
+        };
+        let names = found.iter().map(|row| row.get::<String>("queue").map(Value::String));
+        self.append("queues_with_consumer", names.collect::<Result<_>>()?);
+        Ok(())
     }
 
     /// Counts the jobs, if the part `kept` shows that they or their settings have rows. A hidden table counts as unread.
@@ -535,6 +562,18 @@ impl<'a> Taking<'a> {
 /// The name under which the services of another database are listed when they cannot be read.
 pub(crate) fn services_part(database: &str) -> String {
     format!("services in {}", quote(database))
+}
+
+/// Saved snapshots have it too.
+const BLOCKERS_PART: &str = "failed messages in ";
+
+/// The name under which the failed messages of a queue are listed when they cannot be read.
+fn blockers_part(queue: &Queue) -> String {
+    format!("{BLOCKERS_PART}{}", queue.quoted())
+}
+
+pub(crate) fn is_blockers_part(part: &str) -> bool {
+    part.starts_with(BLOCKERS_PART)
 }
 
 /// Whether the server itself rejected the request, so that other requests can still succeed.

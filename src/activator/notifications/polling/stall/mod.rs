@@ -16,7 +16,7 @@ use crate::activator::tasks::clock;
 use crate::admin::activator_checks::Census;
 use crate::admin::stored_messages::Retries;
 use crate::client::{self, Broker, QueueLocation};
-use crate::diagnosis::fix::{Prose, commands, prose};
+use crate::diagnosis::fix::{Prose, commands, prose, with_commands};
 use crate::diagnosis::recipes::{REQUEUE_FOR_PLAIN_READERS, TAKE_BACK_A_REQUEUE};
 use departures::Departures;
 use rule::{Observation, Stall};
@@ -116,21 +116,31 @@ impl PolledQueue {
         let is_stalled = check.stall.observe(&self.app, after, &seen, clock::now());
         let is_pending = due_for.is_some() && due_for == check.pending_for;
         let has_due_rows = job.or(check.retries.due_for).is_some();
-        is_stalled.then(|| warning(&self.app, after, is_pending, has_due_rows))
+        let has_consumer = context.board.has_consumer(context.listener, &self.app.name);
+        let may_wait_for_plain_reader = check.retries.due_for.is_some() && !has_consumer;
+        let for_rows = match has_due_rows && self.app.kind.feed().is_none() {
+            true => advice_for_rows(&self.app, may_wait_for_plain_reader),
+            false => Prose::default(),
+        };
+        is_stalled.then(|| warning(&self.app, after, is_pending, for_rows))
     }
 }
 
-fn warning(app: &Application, after: Duration, is_pending: bool, has_due_rows: bool) -> NewWarning {
-    let place = if is_pending { "; it has not reached the queue yet" } else { "" };
-    let for_rows = match has_due_rows && app.kind.feed().is_none() {
-        true => prose![
-            ". A job, a retry or a requeued dead letter waits in a table, and ",
-            commands::kick(&app.name),
-            format!(" launches the program for it again. {REQUEUE_FOR_PLAIN_READERS} {TAKE_BACK_A_REQUEUE}"),
-        ],
-        false => Prose::default(),
-    };
+/// Follows the advice for a launched program whose rows are due.
+fn advice_for_rows(app: &Application, may_wait_for_plain_reader: bool) -> Prose {
+    let advice = prose![
+        ". A job, a retry or a requeued dead letter waits in a table, and ",
+        commands::kick(&app.name),
+        " launches the program for it again.",
+    ];
+    if !may_wait_for_plain_reader {
+        return advice;
+    }
+    prose![advice, " ", with_commands(REQUEUE_FOR_PLAIN_READERS), " ", with_commands(TAKE_BACK_A_REQUEUE)]
+}
 
+fn warning(app: &Application, after: Duration, is_pending: bool, for_rows: Prose) -> NewWarning {
+    let place = if is_pending { "; it has not reached the queue yet" } else { "" };
     NewWarning {
         id: WarningId::DeliveryStalled,
         text: format!(
@@ -139,10 +149,13 @@ fn warning(app: &Application, after: Duration, is_pending: bool, has_due_rows: b
             write_duration(after),
             app.name
         ),
-        cure: prose![format!(
-            "fix the application's other warnings; without any, run `ssbroker doctor` in database {} and see the \
-             activator's log; if one message can take this long, raise the handler's `timeout` or `hang.after`",
-            app.on.database
-        ), for_rows].into(),
+        cure: prose![
+            with_commands("fix the application's other warnings; without any, run `ssbroker doctor` in database "),
+            &app.on.database,
+            " and see the activator's log; if one message can take this long, raise the handler's `timeout` or \
+             `hang.after`",
+            for_rows,
+        ]
+        .into(),
     }
 }
