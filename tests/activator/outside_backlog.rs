@@ -1,5 +1,6 @@
 //! Keys that wait in the pump, and requeued letters, in the status and in scaling.
 
+use ssbroker::activator::status::AppStatus;
 use ssbroker::activator::{ProcessRecord, Record};
 use tempfile::TempDir;
 
@@ -9,21 +10,22 @@ use super::stored_messages::{RETRIES, add_retry};
 use crate::support::run_script;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn keys_in_the_pump_count_in_the_depth_and_the_age_but_cause_no_launch_or_warning() {
+async fn keys_in_the_pump_count_in_the_depth_and_the_age_but_cause_no_warning() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders", "Returns"]).await);
     site.owner.install().await.unwrap().into_result().unwrap();
     site.run(&"EXEC ssbroker.send N'//Returns', N'//Orders', @text = N'x', @key = N'k';".repeat(5)).await;
     let connection = login(&site).await;
-    site.run("GRANT VIEW DEFINITION, VIEW DATABASE STATE TO ea; GRANT RECEIVE, SELECT ON SCHEMA::dbo TO ea;")
-        .await;
+    site.run("GRANT VIEW DEFINITION, VIEW DATABASE STATE TO ea; GRANT SELECT ON SCHEMA::dbo TO ea;").await;
     let apps =
         shell("Orders", "exec sleep 300", "scale = 'backlog'\nmax = 4") + &shell("Returns", "exit 0", "");
     let _daemon = site.daemon_as(state.path(), &connection, &apps);
-    until(state.path(), "Orders", |app| (app.depth == Some(5) && app.running > 0).then_some(())).await;
+    let has_all = |app: &AppStatus| (app.depth == Some(5) && app.running > 0).then(|| app.clone());
+    let young = until(state.path(), "Orders", has_all).await;
 
     site.run("UPDATE ssbroker_internal.outgoing SET stored = DATEADD(hour, -1, stored);").await;
     let app = until(state.path(), "Orders", |app| (app.oldest >= Some(3_600)).then(|| app.clone())).await;
-    assert!(app.warnings.iter().all(|warning| warning.id.starts_with("right-")), "{:?}", app.warnings);
+    let is_known = |id: &str| young.warnings.iter().any(|warning| warning.id == id);
+    assert!(app.warnings.iter().all(|warning| is_known(&warning.id)), "{:?}", app.warnings);
     assert_eq!(until(state.path(), "Returns", |app| app.depth).await, 0);
 }
 

@@ -119,6 +119,14 @@ mod tests {
         Snapshot::from_json(&document.to_string()).unwrap()
     }
 
+    #[test]
+    fn the_charts_count_what_waits_outside_a_queue() {
+        let mut snapshot = snapshot("Shop", 1);
+        let outside = json!([{ "queue": "[dbo].[Orders]", "messages": 39, "seconds": 75 }]);
+        snapshot.outside = serde_json::from_value(outside).unwrap();
+        assert_eq!(depths_by_name(&snapshot)["shop.dbo.orders"], 40);
+    }
+
     fn apps(running: u64) -> [AppStatus; 1] {
         let app = json!({
             "name": "orders", "kind": "launch", "queue": "SHOP.dbo.orders", "depth": 999, "running": running, "min": 1,

@@ -24,6 +24,8 @@ const TASKS: i32 = 18;
 #[derive(Clone)]
 struct World {
     sender: Sender,
+    /// Whether the target is separate, so that only T-SQL can send with a key.
+    is_separate: bool,
     random: Arc<Mutex<fastrand::Rng>>,
     /// The tasks that have become dead letters.
     rejected: Arc<Mutex<BTreeSet<i32>>>,
@@ -56,25 +58,30 @@ async fn handle(delivery: Delivery, world: World) -> HandlerResult {
     if world.below(5) == 0 {
         return Err("failed for now".into());
     }
-    if following > 0 {
-        return delivery
-            .send_to(&world.sender.key(task), "DEFAULT", format!("{task} {}", following - 1))
-            .await;
+    if following == 0 {
+        return delivery.execute("INSERT INTO dbo.Done VALUES (@P1);", &[task.into()]).await.map(drop);
     }
-    delivery.execute("INSERT INTO dbo.Done VALUES (@P1);", &[task.into()]).await.map(drop)
+
+    let next = format!("{task} {}", following - 1);
+    if world.is_separate {
+        delivery.execute(call_send(task, &next), &[]).await.map(drop)
+    } else {
+        delivery.send_to(&world.sender.key(task), "DEFAULT", next).await
+    }
+}
+
+fn call_send(key: impl std::fmt::Display, text: &str) -> String {
+    format!("EXEC ssbroker.send @from = N'web', @to = N'orders', @text = N'{text}', @key = N'{key}';")
 }
 
 /// Sends the tasks in bursts, from Rust and from T-SQL. `sent` gets each after its commit.
 async fn send_all(broker: &Broker, world: &World, sent: &Mutex<BTreeSet<i32>>) {
     for task in 0..TASKS {
         let (key, text) = (world.below(3), format!("{task} {}", world.below(3)));
-        if world.below(2) == 0 {
+        if world.below(2) == 0 && !world.is_separate {
             world.sender.key(key).send("DEFAULT", text).await.unwrap();
         } else {
-            let call = format!(
-                "EXEC ssbroker.send @from = N'web', @to = N'orders', @text = N'{text}', @key = N'{key}';"
-            );
-            broker.batch(&call).await.unwrap();
+            broker.batch(&call_send(key, &text)).await.unwrap();
         }
         sent.lock().unwrap().insert(task);
 
@@ -108,11 +115,13 @@ async fn simulate(seed: u64) {
         Simulation::enter(UNIX_EPOCH + Duration::from_secs(1_800_000_000), move || ids.u128(..));
     let server = TestBroker::start(&Topology::default(), OBJECTS).await.unwrap();
     let broker = server.broker();
-    if seed % 4 >= 2 {
+    let is_separate = seed % 4 >= 2;
+    if is_separate {
         broker.batch("EXEC ssbroker.set_target N'orders', 'separate';").await.unwrap();
     }
     let world = World {
         sender: broker.sender("web", "orders"),
+        is_separate,
         random: Arc::new(Mutex::new(fastrand::Rng::with_seed(seed))),
         rejected: Arc::default(),
     };
