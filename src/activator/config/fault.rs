@@ -22,6 +22,8 @@ pub struct Fault {
     pub message: String,
     /// For the warning about an unknown key, the name of its table, such as `[state]`.
     pub(super) unknown_key_in: Option<String>,
+    /// Whether the error is that the file has no application.
+    pub(crate) is_missing_application: bool,
 }
 
 impl fmt::Display for Fault {
@@ -143,6 +145,15 @@ impl FaultReport {
         }
     }
 
+    /// Records that the file has no application.
+    pub(crate) fn missing_application(&mut self) {
+        let earlier_faults = self.faults.len();
+        self.fault(1, "the file lacks an [[app]], so nothing could be launched");
+        if let Some(fault) = self.faults.get_mut(earlier_faults) {
+            fault.is_missing_application = true;
+        }
+    }
+
     /// From now on, ends each error of this line with a hint.
     pub(crate) fn add_to_errors_of(&mut self, line: u32, hint: &'static str) {
         self.hints.insert(line, hint);
@@ -177,5 +188,11 @@ fn list(listed: &mut Vec<Fault>, file: &Path, line: u32, message: String) {
         MOST_LISTED => format!("there are more than {MOST_LISTED} problems; the others are not listed"),
         _ => return,
     };
-    listed.push(Fault { file: file.to_owned(), line, message, unknown_key_in: None });
+    listed.push(Fault {
+        file: file.to_owned(),
+        line,
+        message,
+        unknown_key_in: None,
+        is_missing_application: false,
+    });
 }

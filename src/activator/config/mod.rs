@@ -56,8 +56,6 @@ pub use secret::{ConnectionString, Resolver};
 #[cfg(feature = "cli")]
 pub(crate) use source::MAX_CONFIGURATION;
 pub use source::{doubt_about_secret, read_certificates, read_secret};
-#[cfg(all(feature = "cli", feature = "emulator"))]
-pub(crate) use validate::NO_APPLICATION;
 
 use crate::activator::text::file::{Decoded, decode, with_line_feeds};
 use fault::FaultReport;

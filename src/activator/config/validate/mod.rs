@@ -31,9 +31,6 @@ use std::time::Duration;
 /// With a shorter time, a busy machine would be mistaken for a dead one. With a longer time, a pair would be pointless.
 const TAKEOVER: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(600);
 
-/// The error of a file without an application.
-pub(crate) const NO_APPLICATION: &str = "the file lacks an [[app]], so nothing could be launched";
-
 /// Validates `raw`. Relative paths are resolved against `folder`, the folder of the configuration file.
 ///
 /// Without a resolver, as for a conversion, only the syntax of references is checked.
@@ -131,7 +128,7 @@ impl Judge<'_> {
             self.report.fault(1, "the file lacks a [[notification]], so no notification could arrive");
         }
         if raw.format == Format::Toml && raw.applications.is_empty() {
-            self.report.fault(1, NO_APPLICATION);
+            self.report.missing_application();
         }
         let is_off = |enabled: &Option<Located<bool>>| enabled.as_ref().is_some_and(|enabled| !enabled.value);
         if let [first, ..] = raw.notifications.as_slice()

@@ -473,7 +473,7 @@ fn check(configuration: &[u8], problem: &str, describe: fn(&Fault) -> String) ->
         return Ok(());
     };
     // The user may have removed the only application, in order to add its replacement.
-    if matches!(error.faults(), [only] if only.message == config::NO_APPLICATION) {
+    if matches!(error.faults(), [only] if only.is_missing_application) {
         return Ok(());
     }
 
