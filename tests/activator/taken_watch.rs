@@ -46,7 +46,7 @@ async fn an_added_application_waits_until_the_other_activator_is_replaced() {
     assert!(found.cure.contains("`ssbroker watch subscribe Parcels billing --yes`"), "{found:?}");
     assert_eq!(endpoint.texts(), [""; 0]);
 
-    site.run(found.cure.rsplit(": ").next().unwrap()).await;
+    site.run(found.cure.rsplit(": ").next().unwrap().trim_matches('`')).await;
     cured(&state, "billing", TAKEN).await;
     endpoint.requests(1).await;
     daemon.stop().await;
@@ -62,7 +62,7 @@ async fn an_application_of_the_first_configuration_waits_too() {
     assert!(found.text.contains("billing waits"), "{found:?}");
     assert_eq!(endpoint.texts(), [""; 0]);
 
-    site.run(found.cure.rsplit(": ").next().unwrap()).await;
+    site.run(found.cure.rsplit(": ").next().unwrap().trim_matches('`')).await;
     endpoint.requests(1).await;
     daemon.stop().await;
 }

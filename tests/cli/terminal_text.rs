@@ -68,8 +68,9 @@ async fn the_command_in_a_fix_of_doctor_names_its_queue_in_a_shell() {
     let ended = super::at_server::AtServer::start(&script).await.run(&["doctor", "--json"]).await;
     let report: Value = serde_json::from_str(&ended.out).unwrap();
     let finding = report["findings"].as_array().unwrap().iter().find(|it| it["id"] == "queue-off").unwrap();
-    let (_, command) = finding["cure"].as_str().unwrap().split_once("(ssbroker peek ").unwrap();
+    let (_, command) = finding["cure"].as_str().unwrap().split_once("ssbroker peek ").unwrap();
     let (word, _) = command.split_once(')').unwrap();
+    let word = word.trim_end_matches(['`', ' ']);
     let mut shell = tokio::process::Command::new("sh");
     let output = shell.args(["-c", &format!("printf %s {word}")]).output().await.unwrap();
     assert_eq!(Ended::from(output).out, format!("[dbo].[{name}]"));

@@ -27,7 +27,7 @@ async fn each_status_dead_letters_at_once_or_after_the_attempts() {
     let letters = stage.dead_letters().await;
     let causes: Vec<_> = letters.iter().map(|[_, cause, _]| cause.as_str()).collect();
     assert_eq!(causes, [["refused"; 4].as_slice(), &["attempts"; 2]].concat());
-    assert_eq!(letters[0][2], r"the endpoint answered 400 Bad Request: no\nway");
+    assert_eq!(letters[0][2], "the endpoint answered 400 Bad Request: no\nway");
     daemon.stop().await;
 }
 

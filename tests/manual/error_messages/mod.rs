@@ -138,14 +138,20 @@ async fn the_recipe_finds_each_invalid_body_of_busy_replicas_once() {
 
     let invalid = |replica: usize, number: usize| format!("<open {replica} {number}");
     let sends = senders.iter().enumerate().map(async |(replica, sender)| {
+        let mut accepted = Vec::new();
         for number in 0..4 {
             sender.send("Document", "<valid/>").await.unwrap();
-            sender.send("Document", invalid(replica, number)).await.unwrap();
+            // After a failed dialog, the pump carries the key for a while, and rejects such a body at once.
+            match sender.send("Document", invalid(replica, number)).await {
+                Ok(()) => accepted.push(invalid(replica, number)),
+                Err(error) => assert_eq!(error.server_number(), Some(51_005), "{error}"),
+            }
         }
+        assert!(!accepted.is_empty());
+        accepted
     });
-    join_all(sends).await;
+    let accepted = join_all(sends).await.concat();
 
-    let bodies = shop.collected("SELECT CAST(body AS varchar(20)) AS body FROM dbo.Undelivered", 12).await;
-    let expected = (0..3).flat_map(|replica| (0..4).map(move |number| invalid(replica, number)));
-    assert_eq!(bodies, Vec::from_iter(expected));
+    let undelivered = "SELECT CAST(body AS varchar(20)) AS body FROM dbo.Undelivered";
+    assert_eq!(shop.collected(undelivered, i32::try_from(accepted.len()).unwrap()).await, accepted);
 }

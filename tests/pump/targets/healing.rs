@@ -236,12 +236,14 @@ async fn each_send_is_logged_with_its_dialog_and_without_its_key_or_body() {
     assert_eq!(log.lines_with("secret"), [""; 0]);
 }
 
-/// The grant is the one in `docs/reference/losses.md`.
+/// The grant is the one in `src/client/send/reference.md`.
 #[tokio::test(start_paused = true)]
 async fn run_delayed_needs_one_more_grant_than_a_sender_has() {
     let stage = with_record().await;
     let broker = second_login(&stage).await;
     let keyed = orders(&broker).key("k");
+    sweep().await;
+    stage.sql("ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (STATUS = OFF);").await;
     keyed.delay(Duration::from_secs(1)).send("Work", Body::utf16(text(0))).await.unwrap();
     tokio::time::sleep(Duration::from_secs(2)).await;
     assert_eq!(keyed.pool().send_due().await.unwrap_err().kind(), ssbroker::ErrorKind::PermissionDenied);
