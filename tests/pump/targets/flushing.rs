@@ -188,7 +188,7 @@ async fn only_a_pools_dialog_without_pending_messages_is_recorded_and_old_record
     const DELIVERED: &str = "ssbroker_internal.delivered_dialogs";
     let stage = with_record().await;
     stage
-        .sql(&format!("INSERT INTO {DELIVERED} VALUES (NEWID(), DATEADD(day, -8, SYSUTCDATETIME()));"))
+        .sql(&format!("INSERT INTO {DELIVERED} (conversation_handle, noted) VALUES (NEWID(), DATEADD(day, -8, SYSUTCDATETIME()));"))
         .await;
     orders(&stage.broker).key("other").send_all(messages(1)).await.unwrap();
     let rows = stage.sql(&format!("SELECT conversation_handle FROM {INITIATORS};")).await;
