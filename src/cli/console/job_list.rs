@@ -12,7 +12,7 @@ use super::waiting::Source;
 use crate::admin::jobs::{BodyPart, JOB_BATCH, Job, JobState, JobTable};
 use crate::admin::{Selector, parse_searched};
 use crate::cli::exit::CliError;
-use crate::client::statements::failures::is_failure;
+use crate::client::statements::failures::CANCELLED;
 use crate::client::{Broker, Error, ErrorKind, QueueName};
 
 /// How many different errors of one table are grouped.
@@ -57,6 +57,11 @@ impl Only {
             Self::Retries => error.map_or(!is_job, is_failure),
         }
     }
+}
+
+/// Whether a stored reason is that of a failure.
+fn is_failure(reason: &str) -> bool {
+    !reason.starts_with(CANCELLED)
 }
 
 impl Selection {

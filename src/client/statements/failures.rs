@@ -15,13 +15,7 @@ pub(crate) const CANCELLED: &str = "an operator has cancelled it";
 const HOST_OF_FAILURE: &str = "CASE WHEN lease IS NULL THEN host END";
 const NO_HOST: &str = "CAST(NULL AS nvarchar(128))";
 
-/// Whether a stored reason is that of a failure.
-#[cfg(feature = "console")]
-pub(crate) fn is_failure(reason: &str) -> bool {
-    !reason.starts_with(CANCELLED)
-}
-
-/// The same as a condition of T-SQL.
+/// The condition that a stored reason is that of a failure.
 fn is_failure_in(column: &str) -> String {
     format!("{column} NOT LIKE N'{CANCELLED}%'")
 }
