@@ -83,7 +83,10 @@ async fn a_team_counts_the_attempts_of_a_requeued_letter_whose_service_has_moved
 async fn a_new_client_service_sends_only_to_its_target_and_an_existing_one_keeps_its_owner() {
     let stage = Stage::empty_on_any_server().await;
     run_script(&stage.broker, &stage.script_of_init(TempDir::new().unwrap().path(), "pay", &[]).await).await;
-    team(&stage, "pay").await;
+    stage.login("pay").await;
+    stage.sql("GRANT TAKE OWNERSHIP ON SERVICE::[//pay/service] TO pay;").await;
+    let script = stage.script_of_init(TempDir::new().unwrap().path(), "pay", &["--login", "pay"]).await;
+    run_script(&stage.broker, &script).await;
     team(&stage, "news").await;
     assert_eq!(
         stage.count("sys.services WHERE name = N'//pay/client' AND USER_NAME(principal_id) = N'dbo'").await,

@@ -144,13 +144,19 @@ impl Sending<'_> {
             .await;
         self.stage.testimony().sharing_services.insert(from.clone());
 
-        let sends = ["many", "1", "2"].map(|number| {
+        let sends = ["0", "1", "2"].map(|number| {
             format!(
                 "EXEC ssbroker.send @from = N'{from}', @to = N'{to}', @contract = N'numbers', @type = N'number',
                      @key = N'customer', @text = N'<n>{number}</n>';"
             )
         });
-        self.broker.batch(&format!("BEGIN TRANSACTION; {} COMMIT;", sends.concat())).await.unwrap();
+        // The procedure would reject this body, but one that it has stored can miss a later schema.
+        let invalidate = format!(
+            "UPDATE ssbroker_internal.outgoing WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+             SET message_body = CAST(N'<n>many</n>' AS varbinary(max))
+             WHERE from_service_name = N'{from}' AND message_body = CAST(N'<n>0</n>' AS varbinary(max));"
+        );
+        self.stage.run(&format!("BEGIN TRANSACTION; {} {invalidate} COMMIT;", sends.concat())).await;
         eventually(|| async { self.stage.errors_of(&from).first().map(drop).ok_or("no error") }).await;
     }
 

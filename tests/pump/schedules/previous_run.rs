@@ -59,7 +59,9 @@ async fn a_rejected_run_is_an_error_until_a_corrected_one_is_sent() {
         stage.change("n", "run").await;
         stage.sql(&format!("{TAKE} {reply}")).await;
 
-        stage.sql(&schedule("n", "<days>seven</days>", &options)).await;
+        // The procedure would reject this body, but one that it has stored can miss a later schema.
+        let invalid = "CAST(N'<days>seven</days>' AS varbinary(max))";
+        stage.sql(&format!("UPDATE ssbroker_internal.schedules SET message_body = {invalid};")).await;
         stage.says("run n", 1, "was rejected").await;
         stage.sql(&schedule("n", "<days>8</days>", &options)).await;
         seconds(30).await;
