@@ -198,7 +198,7 @@ impl Remains<'_> {
             fix::with_commands(
                 "If another queue has replaced this one, set the queue_name of these rows to that queue, and repeat \
                  the settings with `ssbroker jobs set QUEUE` and `ssbroker jobs pause QUEUE`. If you no longer need \
-                 the rows, run the following, which deletes them for good.",
+                 the rows, run the following, which deletes them permanently.",
             ),
             &facts.sql(&statements.join(" ")),
         )
