@@ -37,7 +37,7 @@ pub(super) async fn measure() -> Outcome<bool> {
 
     Ok(compare("the first sender, from connect to close", first_sender, own_sender, (2, 15))
         & compare("a later sender, which finds its dialog", later_sender, own_sender, (2, 15))
-        & compare("a launched worker, up to its handler", worker, own_worker, (3, 9)))
+        & compare("a launched worker, up to its handler", worker, own_worker, (2, 8)))
 }
 
 fn compare(what: &str, cost: Cost, by_hand: Cost, (logins, round_trips): (u32, u32)) -> bool {

@@ -78,7 +78,7 @@ async fn a_sender_shows_that_it_runs_by_the_time_of_its_first_commit() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_launched_worker_calls_its_handler_after_nine_round_trips() {
+async fn a_launched_worker_calls_its_handler_after_eight_round_trips() {
     let shop = Shop::start(&[Table::DeadLetters]).await;
     shop.admin.sender("web", "orders").send("DEFAULT", "teapot").await.unwrap();
     let (report_call, mut calls) = mpsc::unbounded_channel();
@@ -91,7 +91,7 @@ async fn a_launched_worker_calls_its_handler_after_nine_round_trips() {
     let mut cost = None;
     let until_called = async { cost = calls.recv().await.map(|called| program.cost(called)) };
     with_launch_defaults(program.broker.worker("orders", handler)).run_until(until_called).await.unwrap();
-    assert_eq!(cost, Some((3, 9)));
+    assert_eq!(cost, Some((2, 8)));
 }
 
 #[tokio::test(start_paused = true)]

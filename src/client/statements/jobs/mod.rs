@@ -130,8 +130,7 @@ pub(crate) fn wait_for_messages(
     let mut statement = Statement::new("").bind_queue(queue).bind_millis("@horizon", horizon);
     let mut calls = Vec::new();
     for (number, check) in checks.into_iter().enumerate() {
-        let call = statement.call(&check.with_lock_timeout(Duration::ZERO), &format!("check{number}"));
-        calls.push(template!("sql/try_check.sql").fill(&[("call", &call)]));
+        calls.push(try_check(&mut statement, check, number));
     }
 
     let text = template!("sql/wait_for_messages.sql").fill(&[
@@ -141,6 +140,18 @@ pub(crate) fn wait_for_messages(
         ("job_schema", exchange::check_schema(Rows::Jobs(schema))),
     ]);
     Statement { text: text.into(), ..statement }
+}
+
+/// Lets a check travel in front of another statement. It returns no row if it meets a lock.
+pub(crate) fn with_check(mut statement: Statement<'static>, check: Statement<'static>) -> Statement<'static> {
+    let call = try_check(&mut statement, check, 0);
+    let text = format!("{call}\n{}", statement.text);
+    Statement { text: text.into(), ..statement }
+}
+
+fn try_check(statement: &mut Statement<'static>, check: Statement<'static>, number: usize) -> String {
+    let call = statement.call(&check.with_lock_timeout(Duration::ZERO), &format!("check{number}"));
+    template!("sql/try_check.sql").fill(&[("call", &call)])
 }
 
 /// Releases the rows that were leased by a request whose response was lost.
