@@ -1,10 +1,9 @@
-//! Lists delayed messages and failed jobs.
+//! Lists delayed messages.
 
 use super::Admin;
 use super::statements::later as texts;
-use crate::client::inspect::later::retry;
-use crate::client::values::{QueueName, Row, SqlDateTime};
-use crate::client::{Result, ScheduledRetry};
+use crate::client::Result;
+use crate::client::values::{Row, SqlDateTime};
 
 /// A delayed message, which is sent when it is due.
 pub(crate) struct DelayedMessage {
@@ -34,18 +33,5 @@ impl Admin<'_> {
         messages.sort_by_key(|message| message.due.to_system_time());
         messages.truncate(limit as usize);
         Ok(messages)
-    }
-
-    /// Lists the failed jobs as `scheduled_retries` lists the retries. Returns none if the database has no table for
-    /// jobs.
-    pub(crate) async fn failed_jobs(
-        self,
-        queue: Option<&QueueName>,
-        after: i64,
-        limit: u32,
-    ) -> Result<Vec<ScheduledRetry>> {
-        let queue = queue.map(QueueName::quoted);
-        let statement = texts::failed_jobs(queue.as_deref(), after, limit);
-        self.session().await?.execute(&statement).await?.into_rows().iter().map(retry).collect()
     }
 }

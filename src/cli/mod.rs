@@ -120,9 +120,6 @@ enum Command {
     /// List, resend and delete messages whose dialog failed before they were delivered
     #[command(subcommand)]
     Unsent(stored::UnsentCommand),
-    /// List failed messages and jobs that will be tried again
-    #[command(hide = true)]
-    Retries(stored::RetriesArguments),
     /// List stored requests whose reply has not been used yet
     Requests(stored::RequestsArguments),
     /// Make senders follow a service that has moved, and resend their pending messages
@@ -252,9 +249,6 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         Command::Jobs(command) => block_on_until_interrupted(|| jobs::run(command, environment)),
         Command::Dlq(command) => block_on_until_interrupted(|| stored::dead_letters(command, environment)),
         Command::Unsent(command) => block_on_until_interrupted(|| stored::unsent(command, environment)),
-        Command::Retries(arguments) => {
-            block_on_until_interrupted(|| stored::retries(&arguments, environment))
-        }
         Command::Requests(arguments) => {
             block_on_until_interrupted(|| stored::requests(&arguments, environment))
         }

@@ -102,7 +102,7 @@ pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
             ),
             "rows of ssbroker.retries whose due time has passed",
             fix::command(
-                &format!("ssbroker retries --queue {}", shell_word(&it.queue)),
+                &format!("ssbroker jobs list --queue {}", shell_word(&it.queue)),
                 prose![
                     "This lists them. Start the queue's worker or feed-mode handler with its retry schedule, or \
                      launch it with ",

@@ -122,7 +122,7 @@ pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings, limit: i
             ),
             "ssbroker.retries and ssbroker.work_items, as ssbroker.watch_states counts them",
             fix::command(
-                &format!("ssbroker retries --queue {}", quoted(it)),
+                &format!("ssbroker jobs list --queue {}", quoted(it)),
                 "This lists them. Start the consumer.",
             ),
         );

@@ -57,7 +57,6 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("jobs pause", &[STEERS]),
     ("jobs resume", &[STEERS]),
     ("jobs set", &[STEERS]),
-    ("retries", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("requests", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("schedule add", &[SCHEDULES, ADDS_JOBS]),
     ("schedule list", &[SCHEDULES]),

@@ -185,10 +185,10 @@ async fn queues_shows_a_pause_also_to_a_monitor_and_the_jobs_of_a_renamed_queue(
 }
 
 #[tokio::test]
-async fn retries_lists_a_job_that_has_only_lost_its_lease() {
+async fn a_job_that_has_only_lost_its_lease_is_listed_with_that_cause() {
     let server = start_with_messages().await;
     let lose = "UPDATE ssbroker.work_items SET last_reason = NULL, lease = NEWID(), leased_until = stored, due = stored";
     server.batch(lose).await;
-    let ended = server.run(&["retries"]).await;
+    let ended = server.run(&["jobs", "list"]).await;
     assert!(ended.out.contains("its lease ran out"), "{ended:?}");
 }

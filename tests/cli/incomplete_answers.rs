@@ -8,14 +8,13 @@ use crate::support::{Ended, TABLES_WITHOUT_PUMP, without_server};
 #[tokio::test]
 async fn a_missing_table_is_reported_with_a_command_that_creates_it() {
     let server = AtServer::start(SHOP).await;
-    let lines: [&[&str]; 8] = [
+    let lines: [&[&str]; 7] = [
         &["dlq", "list"],
         &["dlq", "show", "1"],
         &["dlq", "requeue", "--all", "--yes"],
         &["dlq", "purge", "--older-than", "1d", "--yes"],
         &["unsent", "list"],
         &["unsent", "resend", "--all", "--yes"],
-        &["retries"],
         &["requests"],
     ];
     for line in lines {
@@ -40,8 +39,6 @@ const THREE_OF_EACH: &str = "
         N'bad', 0x61 FROM GENERATE_SERIES(1, 3);
     INSERT ssbroker.unsent (noted, from_service_name, to_service_name, contract_name, message_type_name, reason,
         message_body) SELECT SYSUTCDATETIME(), N'a', N'b', N'c', N't', N'bad', 0x61 FROM GENERATE_SERIES(1, 3);
-    INSERT ssbroker.retries SELECT N'q', SYSUTCDATETIME(), 1, 1, N'bad', NEWID(), NEWID(), 0, N's', N'c', N't', N'N',
-        NULL, 5, 0x61 FROM GENERATE_SERIES(1, 3);
     INSERT ssbroker.waiters SELECT NEWID(), N'r', NULL, SYSUTCDATETIME(), SYSUTCDATETIME(), NULL, 0, NULL, NULL
         FROM GENERATE_SERIES(1, 3);
     DECLARE @h uniqueidentifier;
@@ -58,7 +55,6 @@ async fn a_shortened_list_says_so_on_standard_error_and_a_whole_one_does_not() {
     for (line, advice) in [
         ("dlq list --json", "--after 2"),
         ("unsent list --json", "--after 2"),
-        ("retries --json", "--after 2"),
         ("requests --json", "--max"),
         ("peek dbo.OrderQueue", "--max"),
     ] {

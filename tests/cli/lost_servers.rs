@@ -47,7 +47,6 @@ async fn every_command_exits_3_on_an_untrusted_certificate_and_names_its_own_opt
         &timer,
         "dlq list",
         "unsent list",
-        "retries",
         "requests",
         "drain",
         "queues",

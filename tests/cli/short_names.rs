@@ -138,7 +138,6 @@ async fn only_commands_that_remove_nothing_accept_the_short_name() {
         ("jobs set mail --rate 5/s", 0),
         ("dlq list --queue mail", 0),
         ("dlq requeue --all --queue mail --yes", 0),
-        ("retries --queue mail", 0),
         ("receive mail", 1),
         ("jobs cancel --all --queue mail --yes", 1),
         ("jobs purge --all --queue mail --yes", 1),

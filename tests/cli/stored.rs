@@ -1,4 +1,4 @@
-//! The commands for the library's tables (`dlq`, `unsent`, `retries`, `requests`, `drain`), and the first five commands
+//! The commands for the library's tables (`dlq`, `unsent`, `requests`, `drain`), and the first five commands
 //! of `docs/reference/commands.md`.
 
 use std::path::Path;
@@ -110,7 +110,7 @@ async fn dead_letters_are_listed_by_filter_shown_given_back_and_removed() {
         (requeued.code, after_requeue_advice(&requeued.err)),
         (Some(0), vec!["dead letter 1 requeued"])
     );
-    let retries = server.run(&["retries", "--json"]).await;
+    let retries = server.run(&["jobs", "list", "--json"]).await;
     assert_eq!(serde_json::from_str::<Value>(retries.out.trim()).unwrap()["type"], "//shop/new");
     let purged = server.run(&["dlq", "purge", "--older-than=0s", "--yes"]).await;
     assert_eq!(purged.err.trim(), "1 dead letter removed");

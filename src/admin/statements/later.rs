@@ -1,6 +1,5 @@
-//! The queries that list delayed messages and failed jobs.
+//! The query that lists delayed messages.
 
-use crate::client::statements::template::template;
 use crate::client::statements::{Argument, Statement};
 use crate::client::values::SqlValue;
 
@@ -20,13 +19,4 @@ pub(crate) fn delayed_messages(queue: Option<i32>, limit: u32) -> Statement<'sta
     )
     .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
     .bind("@queue", "int", Argument::Value(queue.map_or(SqlValue::Null, SqlValue::I32)))
-}
-
-/// A page of the jobs that have failed or lost their lease, with the columns of [`retries`](crate::client::statements::later::retries).
-pub(crate) fn failed_jobs(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
-    let query = template!("sql/failed_jobs.sql");
-    Statement::look(format_args!("IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL {query}"))
-        .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
-        .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
-        .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
 }

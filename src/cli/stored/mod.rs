@@ -1,4 +1,4 @@
-//! The commands for the library's tables (`sql/`): dead letters, unsent messages, retries and unanswered requests.
+//! The commands for the library's tables (`sql/`): dead letters, unsent messages and unanswered requests.
 //! Also `drain`, which waits until no message is pending, or until the work of a queue is done.
 
 mod add_dead_letters;
@@ -6,7 +6,7 @@ mod change_many;
 mod dead_letters;
 mod drain;
 mod drain_queue;
-mod later;
+mod requests;
 mod shown;
 mod unsent;
 
@@ -15,7 +15,7 @@ pub(super) use {change_many::Change, dead_letters::will_be_read, unsent::Resende
 
 pub(super) use dead_letters::{Command as DeadLetterCommand, run as dead_letters};
 pub(super) use drain::{DrainArguments, drain};
-pub(super) use later::{RequestsArguments, RetriesArguments, requests, retries};
+pub(super) use requests::{RequestsArguments, requests};
 pub(super) use shown::ShownLetter;
 pub(super) use unsent::{Command as UnsentCommand, run as unsent};
 

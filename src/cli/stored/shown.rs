@@ -7,7 +7,7 @@ use serde::Serialize;
 use crate::activator::{BodyFields, Content, Decoding, rfc3339};
 use crate::cli::preview::hex_lines;
 use crate::cli::table::table;
-use crate::client::{DeadLetter, RememberedRequest, ScheduledRetry, SqlDateTime, UnsentMessage};
+use crate::client::{DeadLetter, RememberedRequest, SqlDateTime, UnsentMessage};
 use crate::diagnosis::age;
 
 /// A dead letter.
@@ -143,63 +143,6 @@ impl<'a> ShownUnsent<'a> {
             self.to.to_owned(),
             self.message_type.to_owned(),
             self.code.map_or_else(|| "-".to_owned(), |code| code.to_string()),
-            first_line(self.reason),
-        ]
-    }
-}
-
-/// A message that is scheduled for a retry.
-#[derive(Serialize)]
-pub(super) struct ShownRetry<'a> {
-    pub(super) id: i64,
-    /// Whether it is a row of `ssbroker.work_items`.
-    job: bool,
-    queue: &'a str,
-    due: String,
-    attempts: u32,
-    retries: u32,
-    reason: &'a str,
-    service: &'a str,
-    #[serde(rename = "type")]
-    message_type: &'a str,
-    conversation: String,
-    sequence: i64,
-    length: u64,
-}
-
-impl<'a> ShownRetry<'a> {
-    pub(super) fn of(retry: &'a ScheduledRetry) -> Self {
-        Self {
-            id: retry.id,
-            job: false,
-            queue: &retry.queue,
-            due: rfc3339(retry.due),
-            attempts: retry.attempts,
-            retries: retry.retries,
-            reason: &retry.reason,
-            service: &retry.service,
-            message_type: &retry.message_type,
-            conversation: retry.conversation.as_uuid().to_string(),
-            sequence: retry.sequence_number,
-            length: retry.body_length,
-        }
-    }
-
-    pub(super) fn of_job(job: &'a ScheduledRetry) -> Self {
-        Self { job: true, ..Self::of(job) }
-    }
-
-    pub(super) const HEADING: [&'static str; 7] =
-        ["id", "due", "queue", "type", "attempts", "retries", "reason"];
-
-    pub(super) fn cells(&self) -> [String; 7] {
-        [
-            self.id.to_string(),
-            self.due.clone(),
-            self.queue.to_owned(),
-            self.message_type.to_owned(),
-            self.attempts.to_string(),
-            if self.job { "job".to_owned() } else { self.retries.to_string() },
             first_line(self.reason),
         ]
     }

@@ -79,7 +79,7 @@ pub(crate) async fn remembered_requests(
     results.into_rows().iter().map(request).collect()
 }
 
-pub(crate) fn retry(row: &Row) -> Result<ScheduledRetry> {
+fn retry(row: &Row) -> Result<ScheduledRetry> {
     Ok(ScheduledRetry {
         id: row.get("id")?,
         queue: row.get("queue_name")?,

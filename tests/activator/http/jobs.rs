@@ -69,8 +69,8 @@ async fn every_tool_shows_a_job_that_keeps_failing() {
         ("queues", "0 running, 1 waiting"),
         ("queues --json", "\"jobs_running\":0,\"jobs_waiting\":1"),
         ("top --rounds 1", "jobs of [dbo].[Hooks]: 0 running, 1 waiting"),
-        ("retries", "answered 500"),
-        ("retries --json --queue dbo.Hooks", "\"job\":true"),
+        ("jobs list", "answered 500"),
+        ("jobs list --json --queue dbo.Hooks", "\"state\":\"waiting\""),
         ("doctor", "1 job has failed for more than an hour"),
     ] {
         let output = stage.command(command).await;

@@ -103,7 +103,6 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         ..Selector::default()
     };
     let mut all = vec![
-        super::later::failed_jobs(None, 0, 50),
         check_table(),
         dead_job(1),
         dead_jobs_of(&[WebhookId {

@@ -43,7 +43,6 @@ pub(super) async fn jobs(scratch: &Scratch) -> Outcome<String> {
     scratch.enqueue(&["job-cancelled", "job-run", "job-waiting"]).await?;
     defer_as_jobs(scratch, 3).await?;
     expect_listed(scratch, "jobs list --queue dbo.qb_# --error DEFERRED", 3).await?;
-    expect_listed(scratch, "retries --queue dbo.qb_#", 3).await?;
     for change in ["cancel", "run"] {
         scratch.command(&format!("jobs {change} --queue dbo.qb_# --containing job-{change} --yes")).await?;
     }
