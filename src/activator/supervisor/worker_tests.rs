@@ -299,15 +299,13 @@ fn the_timeout_limits_each_call_of_a_worker_and_its_silence() {
 }
 
 #[test]
-fn a_worker_that_hangs_learns_the_limit_unless_it_is_too_old_to_understand_it() {
-    for (workers, order) in [(Some(IDLE), Order::Overdue(40 * SECOND)), (None, Order::OverdueWithoutLimit)] {
-        let mut bench = Bench::new(&["hang = { after = '40s', end = true }"]);
-        let launch = bench.notify_and_run("q0")[0];
-        bench.hear(launch, Progress { workers, ..CALLED });
+fn a_worker_that_hangs_learns_the_limit() {
+    let mut bench = Bench::new(&["hang = { after = '40s', end = true }"]);
+    let launch = bench.notify_and_run("q0")[0];
+    bench.hear(launch, Progress { workers: Some(IDLE), ..CALLED });
 
-        bench.handle(Event::Unfit { launch, reason: "it hangs".to_owned() });
-        assert_eq!(bench.supervisor.order_for_time_limit(launch), Some(order));
-    }
+    bench.handle(Event::Unfit { launch, reason: "it hangs".to_owned() });
+    assert_eq!(bench.supervisor.order_for_time_limit(launch), Some(Order::Overdue(40 * SECOND)));
 }
 
 #[test]

@@ -14,8 +14,6 @@ pub(crate) enum Order {
     Finish,
     /// The next request to exit is due to this time limit, so a call that has taken as long is to blame.
     Overdue(Duration),
-    /// The same without the limit. Versions up to 0.13.0 have only this order, and recognise it by its length.
-    OverdueWithoutLimit,
 }
 
 impl Order {
@@ -24,7 +22,6 @@ impl Order {
         match self {
             Self::Finish => "finish".to_owned(),
             Self::Overdue(limit) => format!("overdue {}", limit.as_millis()),
-            Self::OverdueWithoutLimit => "\0".to_owned(),
         }
     }
 
@@ -32,7 +29,6 @@ impl Order {
     pub(super) fn decode(text: &str) -> Option<Self> {
         match text {
             "finish" => Some(Self::Finish),
-            "\0" => Some(Self::OverdueWithoutLimit),
             _ => {
                 let milliseconds = text.strip_prefix("overdue ")?.parse().ok()?;
                 Some(Self::Overdue(Duration::from_millis(milliseconds)))
