@@ -67,7 +67,7 @@ pub(super) mod tests {
             since: "2026-01-01T00:00:00Z".to_owned(),
             text: "it is \"off\"".to_owned(),
             cure: "ALTER QUEUE".to_owned(),
-            parts: None,
+            fix: Default::default(),
         };
         Alert { event: Event::Begun, subject: subject.to_owned(), warning }
     }

@@ -172,7 +172,7 @@ mod tests {
             since: "2026-01-01T00:00:00Z".to_owned(),
             text: "queue dbo.Orders is off".to_owned(),
             cure: "ALTER QUEUE dbo.Orders WITH STATUS = ON".to_owned(),
-            parts: None,
+            fix: Default::default(),
         };
         Alert { event: Event::Begun, subject: "orders; rm -rf".to_owned(), warning }
     }

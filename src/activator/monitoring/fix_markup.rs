@@ -26,7 +26,6 @@ pub(crate) fn parts(fix: &Fix, style: CodeStyle) -> Markup {
                 },
                 Part::Sql(statements) => ((style.alone)(statements)),
                 Part::Command(command) => ((style.alone)(&command.line())),
-                Part::Plain(text) => @if !text.is_empty() { (preformatted(text)) },
             }
         }
     }
@@ -76,7 +75,7 @@ fn split_at_code(text: &str) -> Option<(&str, &str, &str)> {
 #[cfg(test)]
 mod tests {
     use super::{WITHOUT_BUTTONS, parts, with_code};
-    use crate::diagnosis::fix::{self, Fix, Part, commands, prose};
+    use crate::diagnosis::fix::{self, Fix, commands, prose};
     use crate::diagnosis::recipes::poison_message;
 
     fn html(fix: &Fix) -> String {
@@ -113,11 +112,8 @@ mod tests {
     }
 
     #[test]
-    fn steps_are_a_list_and_the_text_of_an_older_activator_stays_as_it_is() {
+    fn steps_are_a_list() {
         let recipe = Fix::from(poison_message("'no. 3. q'"));
         assert_eq!(html(&recipe).matches("<li>").count(), 7);
-
-        let old = Part::Plain(recipe.to_string()).into();
-        assert_eq!(html(&old), format!(r#"<div class="code"><pre>{recipe}</pre></div>"#));
     }
 }

@@ -79,7 +79,7 @@ fn warning(subject: &str, warning: &Warning) -> Markup {
     html! {
         article.finding.warning id=(warning.id) {
             header { h3 { (subject) ": " (warning.text) } span { "since " (moment(&warning.since)) } }
-            (fix_markup::parts(&warning.fix(), fix_markup::WITHOUT_BUTTONS))
+            (fix_markup::parts(&warning.fix, fix_markup::WITHOUT_BUTTONS))
         }
     }
 }
@@ -212,6 +212,7 @@ pub(crate) fn moment(text: &str) -> Markup {
 mod tests {
     use super::render;
     use crate::activator::status::Status;
+    use crate::diagnosis::fix;
 
     const STATUS: &str = r#"{"version":"1","started":"2026-01-01T00:00:00.000Z","apps":[{"name":"<b>orders</b>",
         "kind":"launch","queue":"Sales.dbo.Orders","depth":7,"oldest":null,"monitor_state":"NOTIFIED",
@@ -225,7 +226,12 @@ mod tests {
 
     #[test]
     fn the_page_shows_what_the_status_knows_and_names_stay_text() {
-        let page = render(&serde_json::from_str::<Status>(STATUS).unwrap(), &[]);
+        let mut status: Status = serde_json::from_str(STATUS).unwrap();
+        for warning in status.all_warnings() {
+            warning.fix = fix::sql(&warning.cure);
+        }
+
+        let page = render(&status, &[]);
         for part in [
             "<title>(1) ssbroker activator</title>",
             "&lt;b&gt;orders&lt;/b&gt;: it is dead",

@@ -143,7 +143,7 @@ fn warnings(text: &mut String, of: &str, warnings: &[Warning]) {
     let mut listed = Vec::new();
     for warning in warnings {
         let Warning { id, since, text: what, .. } = warning;
-        let fix = lines_of_fix(&warning.fix(), &mut listed).join("\n    ");
+        let fix = lines_of_fix(&warning.fix, &mut listed).join("\n    ");
         write!(text, "\n{of}: {what} [{id}, since {since}]\n    {fix}\n")
             .expect("writing to a string does not fail");
     }
@@ -211,7 +211,12 @@ mod tests {
             "since":"noon","text":"it is dead","cure":"CREATE it"}],"notifications":1,"launches":1}],
             "listeners":[{"service":"//n","server":"db,1433","state":"failing","since":"noon",
             "last_event":null,"error":"refused","depth":null,"warnings":[]}]}"#;
-        let text = status(&serde_json::from_str::<Status>(status_json).unwrap());
+        let mut shown: Status = serde_json::from_str(status_json).unwrap();
+        for warning in shown.all_warnings() {
+            warning.fix = crate::diagnosis::fix::sql(&warning.cure);
+        }
+
+        let text = status(&shown);
         for part in [
             "orders",
             "1 of 4 paused",

@@ -35,8 +35,6 @@ pub(crate) enum Part {
     /// A T-SQL batch.
     Sql(String),
     Command(Command),
-    /// The `cure` of an older activator, which sends no parts.
-    Plain(String),
 }
 
 /// A command for a shell.
@@ -135,7 +133,7 @@ impl Fix {
                     commands.extend(steps.items.iter_mut().flat_map(Prose::activator_commands))
                 }
                 Part::Command(Command::Activator(command)) => commands.push(command),
-                Part::Command(Command::Line(_)) | Part::Sql(_) | Part::Plain(_) => {}
+                Part::Command(Command::Line(_)) | Part::Sql(_) => {}
             }
         }
         commands
@@ -151,7 +149,7 @@ impl Part {
         match self {
             Self::Prose(prose) => prose.to_string(),
             Self::Steps(steps) => steps.to_string(),
-            Self::Sql(text) | Self::Plain(text) => text.clone(),
+            Self::Sql(text) => text.clone(),
             Self::Command(command) => command.line(),
         }
     }

@@ -3,8 +3,7 @@
 //! Plain values. A request is `{"v":1,"op":"kick","app":"orders"}`; a response is `{"v":1,"done":"..."}`,
 //! `{"v":1,"status":{..}}`, `{"v":1,"history":[..]}` or `{"v":1,"error":"..."}`.
 //!
-//! The console adds `"last_known":true` to a request for the status, and then gets `age_seconds` beside the status. An
-//! older activator ignores that key, and polls its queues.
+//! The console adds `"last_known":true` to a request for the status, and then gets `age_seconds` beside the status.
 
 use crate::activator::monitoring::status::Status;
 use crate::activator::monitoring::status::view::AppDetails;
@@ -91,16 +90,15 @@ pub(super) struct Reply {
     /// For the last known status, the details of its applications, in their order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) details: Vec<AppDetails>,
-    /// For a status, the parts of the fix of each warning, in their order. The name on the wire changes with each new
-    /// kind of part, so that a client which cannot read them ignores them and shows the text.
-    #[serde(default, rename = "fixes_2", skip_serializing_if = "Vec::is_empty")]
+    /// For a status, the parts of the fix of each warning, in their order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) fixes: Vec<Fix>,
 }
 
 impl From<Answer> for Reply {
     fn from(mut answer: Answer) -> Self {
         let fixes = match &mut answer {
-            Answer::Status(status) => status.all_warnings().map(|warning| warning.fix()).collect(),
+            Answer::Status(status) => status.all_warnings().map(|warning| warning.fix.clone()).collect(),
             _ => Vec::new(),
         };
         Self { answer, age_seconds: None, details: Vec::new(), fixes }
@@ -112,7 +110,7 @@ impl Reply {
     pub(super) fn into_answer(mut self) -> Answer {
         if let Answer::Status(status) = &mut self.answer {
             status.apps.iter_mut().zip(self.details).for_each(|(app, details)| app.details = details);
-            status.all_warnings().zip(self.fixes).for_each(|(warning, fix)| warning.parts = Some(fix));
+            status.all_warnings().zip(self.fixes).for_each(|(warning, fix)| warning.fix = fix);
         }
         self.answer
     }
@@ -152,7 +150,7 @@ pub(super) fn read_request(line: &str) -> Result<Call, String> {
 mod tests {
     use super::{Answer, Call, Reply, Request, Versioned, read_request};
     use crate::activator::status::Warning;
-    use crate::diagnosis::fix::{self, Part};
+    use crate::diagnosis::fix;
 
     #[test]
     fn requests_and_answers_are_written_as_documented() {
@@ -165,30 +163,20 @@ mod tests {
     }
 
     #[test]
-    fn the_parts_of_a_fix_travel_beside_the_status_and_an_older_status_has_plain_text() {
-        let old = r#"{"status":{"version":"1","started":"","apps":[],"listeners":[],"warnings":[{"id":"a","since":"","text":"","cure":"X; -- y"}]}}"#;
+    fn the_parts_of_a_fix_travel_beside_the_status() {
+        let plain = r#"{"status":{"version":"1","started":"","apps":[],"listeners":[],"warnings":[{"id":"a","since":"","text":"","cure":"X; -- y"}]}}"#;
         let read = |line: &str| match serde_json::from_str::<Reply>(line).unwrap().into_answer() {
             Answer::Status(status) => status,
             other => panic!("{other:?}"),
         };
-        let mut status = read(old);
-        assert_eq!(status.warnings[0].fix().parts(), [Part::Plain("X; -- y".to_owned())]);
-
+        let mut status = read(plain);
         let fix = fix::with_note(&fix::sql("X;"), "y");
         status.warnings[0] = Warning::new("a", String::new(), String::new(), fix.clone());
         let answer = Answer::Status(status);
-        assert_eq!(serde_json::to_string(&answer).unwrap(), old);
+        assert_eq!(serde_json::to_string(&answer).unwrap(), plain);
 
         let line = serde_json::to_string(&Reply::from(answer)).unwrap();
-        assert_eq!(read(&line).warnings[0].fix(), fix);
-    }
-
-    #[test]
-    fn an_older_activator_understands_the_request_for_the_last_known_status() {
-        let call = Call { request: Request::Status, last_known: true };
-        let line = serde_json::to_string(&Versioned::new(&call)).unwrap();
-        assert_eq!(serde_json::from_str::<Versioned<Request>>(&line).unwrap().content, Request::Status);
-        assert_eq!(read_request(&line), Ok(call));
+        assert_eq!(read(&line).warnings[0].fix, fix);
     }
 
     #[test]

@@ -38,7 +38,7 @@ impl Audience<'_> {
         let substitute = public_substitute(&warning.id).filter(|_| matches!(self, Self::Public(_)));
         let (text, fix) = match substitute {
             Some(text) => (address.complete(text.into()).to_string(), Fix::default()),
-            None => (warning.text.clone(), address.complete(warning.fix())),
+            None => (warning.text, address.complete(warning.fix)),
         };
         Warning::new(warning.id, warning.since, text, fix)
     }

@@ -4,7 +4,7 @@
 
 use super::warning_table::{Blocks, WarningId};
 use crate::activator::launch::{LaunchId, Outcome, outcome_fields};
-use crate::diagnosis::fix::{Fix, Part};
+use crate::diagnosis::fix::Fix;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -153,8 +153,8 @@ pub(crate) struct AppDetails {
     pub(crate) has_usable_queue: bool,
     /// Whether it has kind `feed`, and has just handled a message.
     pub(crate) is_working_feed: bool,
-    /// The processes that could not start, timed out or did not exit with 0. An older activator does not report them.
-    pub(crate) failed_runs: Option<u64>,
+    /// The processes that could not start, timed out or did not exit with 0.
+    pub(crate) failed_runs: u64,
 }
 
 /// A message that has failed and holds up its conversation. `ssbroker dlq add` moves it to the dead letters.
@@ -254,19 +254,14 @@ pub struct Warning {
     pub text: String,
     /// The suggested fix, often as T-SQL.
     pub cure: String,
-    /// The parts of `cure`. They are not in the format that scripts read, and an older activator does not send them.
+    /// The parts of `cure`. They are not in the format that scripts read.
     #[serde(skip)]
-    pub(crate) parts: Option<Fix>,
+    pub(crate) fix: Fix,
 }
 
 impl Warning {
     pub(crate) fn new(id: impl Into<String>, since: String, text: String, fix: Fix) -> Self {
-        Self { id: id.into(), since, text, cure: fix.to_string(), parts: Some(fix) }
-    }
-
-    /// The suggested fix, which is plain text if its parts are not known.
-    pub(crate) fn fix(&self) -> Fix {
-        self.parts.clone().unwrap_or_else(|| Part::Plain(self.cure.clone()).into())
+        Self { id: id.into(), since, text, cure: fix.to_string(), fix }
     }
 
     pub(crate) fn blocks(&self) -> Blocks {

@@ -232,11 +232,7 @@ fn summary(visit: &Visit, app: &AppStatus) -> Markup {
 
     if !is_fed(app) {
         let total = |count: u64| html! { (number(count)) small { "since startup" } };
-        let failures = match app.details.failed_runs {
-            Some(count) => total(count),
-            None => html! { (app.failures) small { "in a row" } },
-        };
-        shown.extend([("Launches", total(app.launches)), ("Failed runs", failures)]);
+        shown.extend([("Launches", total(app.launches)), ("Failed runs", total(app.details.failed_runs))]);
     }
     tiles(shown)
 }

@@ -122,7 +122,7 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
     match warning {
         Some(warning) if !app.paused || warning.id == WarningId::EndpointGone => {
             // The activator suggests this only if it cannot rule out that the messages are to blame.
-            let freed = queue.filter(|_| warning.fix().purpose() == Some(Purpose::FreeQueue));
+            let freed = queue.filter(|_| warning.fix.purpose() == Some(Purpose::FreeQueue));
             let remedy = resume.or_else(|| freed.map(|queue| Remedy::FreeQueue(queue.row.queue.clone())));
             let seen = [warning.text.clone()].into_iter().chain(waiting).collect();
             Some(Problem { seen, remedy, ..of_warning(warning, app.is_blocked_by(warning)) })
@@ -147,7 +147,7 @@ fn of_warning(warning: &Warning, is_blocking: bool) -> Problem {
         id: warning.id.clone(),
         seen: vec![warning.text.clone()],
         evidence: format!("the activator has reported this since {}", warning.since),
-        fix: warning.fix(),
+        fix: warning.fix.clone(),
         page: Some(Page::Applications),
         ..Problem::default()
     }

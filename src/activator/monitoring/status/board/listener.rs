@@ -174,7 +174,7 @@ impl Board {
 
 fn log_service_warnings(address: &Address, service: &str, changes: Changes) {
     for warning in changes.came {
-        let cure = address.complete(warning.fix());
+        let cure = address.complete(warning.fix.clone());
         let Warning { id, text, .. } = warning;
         tracing::warn!(target: "activator", service, warning = id, "{text}; to fix it: {cure}");
     }

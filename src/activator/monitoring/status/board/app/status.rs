@@ -91,7 +91,7 @@ impl AppBoard {
             has_usable_queue: self.places.values().any(is_usable),
             is_working_feed: self.app.kind.has_feed_handlers()
                 && since_success.is_some_and(|time| time < RECENT_SUCCESS),
-            failed_runs: Some(self.failed_exits + self.failed_launches),
+            failed_runs: self.failed_exits + self.failed_launches,
         }
     }
 
