@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use ssbroker::Sender;
 use ssbroker::client::sending::PoolOptions;
-use ssbroker::{Broker, Sender};
 
 use super::repairs::ordinary_login;
 use crate::client::fixtures::stage::{OPEN_DIALOGS, Stage, by_key};
 use crate::client::sending::delayed::DUE_AT_ONCE;
-use crate::support::{Backend, Link};
+use crate::support::Link;
 
 const KEYS: u32 = 20;
 
@@ -37,8 +37,8 @@ impl Stage {
     }
 
     /// Does what a pool of commit b631b5d9 with default options did: it sends on a dialog in a group with its own hash
-    /// and a random owner. Returns the name of the owner's lock.
-    async fn send_as_released_version(&self, owner: u32, text: &str) -> String {
+    /// and a random owner.
+    async fn send_as_released_version(&self, owner: u32, text: &str) {
         let objects = &self.objects;
         let parts = [&*objects.initiator, &objects.target, &objects.contract, "", "", "0", "", ""];
         let bytes = parts.iter().flat_map(|part| part.bytes().chain([0xff]));
@@ -54,7 +54,6 @@ impl Stage {
             objects.initiator, objects.target, objects.contract, objects.request
         ))
         .await;
-        format!("ssbroker.pool.{prefix}")
     }
 }
 
@@ -193,21 +192,17 @@ async fn two_databases_with_the_same_services_have_dialogs_of_their_own() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn dialogs_of_a_released_version_are_repaired_and_ended_unless_it_still_runs() {
+async fn dialogs_of_a_released_version_are_repaired_and_ended() {
     let stage = Stage::start().await;
     stage.target_takes_messages(false).await;
     stage.send_as_released_version(1, "failed").await;
     stage.fail_all(8489).await;
     stage.target_takes_messages(true).await;
-    stage.send_as_released_version(1, "left open").await;
-    let lock = stage.send_as_released_version(2, "running").await;
-    let running = Broker::connect(&stage.backend.connection_string()).await.unwrap();
-    let mut holder = running.begin().await.unwrap();
-    holder.execute("EXEC sp_getapplock @P1, N'Exclusive'", &[lock.into()]).await.unwrap();
+    stage.send_as_released_version(2, "left open").await;
 
     let sender = stage.sender(&stage.objects.broker);
     sender.send(&*stage.objects.request, "new").await.unwrap();
-    assert_eq!(stage.objects.waiting().await, ["left open", "running", "failed", "new"]);
+    assert_eq!(stage.objects.waiting().await, ["left open", "failed", "new"]);
     sender.close().await.unwrap();
-    assert_eq!(stage.number(OPEN_DIALOGS).await, 1);
+    assert_eq!(stage.number(OPEN_DIALOGS).await, 0);
 }

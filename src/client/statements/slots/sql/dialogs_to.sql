@@ -27,22 +27,10 @@ SELECT conversation_handle, conversation_group_id, conversation_id, state, lifet
     service_id, service_contract_id
 FROM sys.conversation_endpoints WITH (NOLOCK)
 WHERE is_initiator = 1 AND far_service = @to AND state IN ('SO', 'CO', 'DI', 'ER')
-    AND (
-        LEFT(CONVERT(nchar(36), conversation_group_id), $(destination_length)) IN (
-            LEFT(CONVERT(nchar(36), @slots), $(destination_length)),
-            LEFT(CONVERT(nchar(36), @overflow), $(destination_length))
-        )
-        -- A pool of an earlier version holds this application lock for as long as it uses its dialogs.
-        OR (
-            LEFT(CONVERT(nchar(36), conversation_group_id), $(destination_length))
-                = LEFT(CONVERT(nchar(36), @group), $(destination_length))
-            AND APPLOCK_TEST(
-                N'public',
-                N'ssbroker.pool.' + LEFT(CONVERT(nchar(36), conversation_group_id), $(owner_length)),
-                N'Exclusive',
-                N'Session'
-            ) = 1
-        )
+    AND LEFT(CONVERT(nchar(36), conversation_group_id), $(destination_length)) IN (
+        LEFT(CONVERT(nchar(36), @slots), $(destination_length)),
+        LEFT(CONVERT(nchar(36), @overflow), $(destination_length)),
+        LEFT(CONVERT(nchar(36), @group), $(destination_length))
     );
 
 IF @@ROWCOUNT > 0
@@ -54,7 +42,7 @@ BEGIN
     ROLLBACK TRANSACTION;
 END;
 
--- The caller uses these dialogs without find_or_begin.sql. An earlier version may have begun them, and recorded nothing.
+-- The caller uses these dialogs without find_or_begin.sql. They may be older than the table that records them.
 IF HAS_PERMS_BY_NAME(N'ssbroker_internal.track_slot', N'OBJECT', N'EXECUTE') = 1
 BEGIN
     DECLARE @slot uniqueidentifier;
@@ -81,7 +69,10 @@ SELECT conversation_handle, conversation_group_id, state,
     -- logins than db_owner may not see that endpoint, so they need the pump to confirm it.
     CASE
         WHEN state = 'CO' AND @far_instance IS NULL AND UPPER(LEFT(far_broker_instance, 8)) = @owner
-            AND (IS_MEMBER(N'db_owner') = 1 OR HAS_PERMS_BY_NAME(N'ssbroker_internal.learn_from_pool', N'OBJECT', N'EXECUTE') = 1)
+            AND (
+                IS_MEMBER(N'db_owner') = 1
+                OR HAS_PERMS_BY_NAME(N'ssbroker_internal.learn_from_pool', N'OBJECT', N'EXECUTE') = 1
+            )
             AND NOT EXISTS (
                 SELECT 1 FROM sys.conversation_endpoints AS t WITH (NOLOCK)
                 WHERE t.conversation_id = d.conversation_id AND t.is_initiator = 0
