@@ -74,8 +74,7 @@ fn is_of(held: &Held, pair: &Pair<'_>) -> bool {
 /// The pairs that `held-no-service` does not cover.
 fn unreported<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = &'a Pair<'a>> {
     facts.pairs.iter().filter(move |pair| {
-        let is_covered = facts.seen.held.iter().any(|it| is_of(it, pair) && outbox::lacks_service(facts, it));
-        !(is_covered && facts.seen.reports_target_once)
+        !facts.seen.held.iter().any(|it| is_of(it, pair) && outbox::lacks_service(facts, it))
     })
 }
 

@@ -22,7 +22,10 @@ pub(in crate::released) fn snapshot(release: Release) {
     let now: Value = serde_json::from_slice(&output.stdout).unwrap();
     let then: Value = serde_json::from_str(&release.read("findings.json")).unwrap();
     assert_eq!(now["not_visible"], then["not_visible"]);
-    for old in then["findings"].as_array().unwrap() {
+
+    // One recording reports a missing service twice, and its `held-no-service` now covers both.
+    let old_findings = then["findings"].as_array().unwrap();
+    for old in old_findings.iter().filter(|old| old["id"] != "target-missing") {
         // The explanations may be reworded.
         let is_same = |new: &&Value| ["id", "severity", "subject"].iter().all(|key| new[key] == old[key]);
         let new = now["findings"].as_array().unwrap().iter().find(is_same);

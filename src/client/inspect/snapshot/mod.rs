@@ -44,9 +44,6 @@ pub(crate) const FIRST_USER_ID: i32 = 65_536;
 #[serde(default)]
 pub struct Snapshot {
     pub(crate) ssbroker_snapshot: u32,
-    /// Whether a message to a wrong service has only one finding. A snapshot of an earlier version keeps the two that it
-    /// had then.
-    pub(crate) reports_target_once: bool,
     pub(crate) server: Server,
     pub(crate) databases: Vec<Database>,
     pub(crate) availability_groups: Vec<AvailabilityGroup>,

@@ -552,7 +552,6 @@ impl<'a> Taking<'a> {
             *server = server.get(0).cloned().unwrap_or_else(|| Map::new().into());
         }
         document.insert("ssbroker_snapshot".to_owned(), FORM.into());
-        document.insert("reports_target_once".to_owned(), true.into());
         document.insert("unread".to_owned(), Value::Array(self.unread.clone()));
         serde_json::from_value(Value::Object(document))
             .map_err(|error| unreadable("the server returned a value of an unexpected type", &error))
