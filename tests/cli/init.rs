@@ -585,7 +585,7 @@ async fn the_script_says_that_it_has_upgraded_ssbroker() {
     let project = Project::new().await;
     crate::support::run_script(
         &project.server.owner,
-        include_str!("../released/v0_10_0/written/sql/tables.sql"),
+        &crate::support::written_by("v0_10_0", "sql/tables.sql"),
     )
     .await;
 
