@@ -28,7 +28,7 @@ pub(super) struct Assignment {
     pub(super) queue: QueueName,
     pub(super) is_resident: bool,
     pub(super) shutdown_budget: Duration,
-    /// The file for the report. An older activator names none.
+    /// The file for the report, unless the activator could not create one.
     pub(super) report: Option<PathBuf>,
 }
 
