@@ -98,7 +98,7 @@ impl BatchRun<'_> {
         if count < self.messages.len() && self.groups() > 1 {
             return Ok(0);
         }
-        if count > 0 && self.engine.has_ledger() && !self.location.is_item() {
+        if count > 0 && self.engine.counts_in_advance() && !self.location.is_item() {
             count = self.open_ledger(batch, count).await?;
         }
         let count = self.consumer.begin(&self.messages[..count]).await.min(count);

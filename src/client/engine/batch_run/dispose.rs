@@ -23,12 +23,13 @@ impl BatchRun<'_> {
         let has_table = self.has_dead_letters(batch).await?;
 
         // The policy's action is for failures of the handler. A crash may have had any cause, so it discards nothing.
-        let mut disposal =
-            if settings.retries.is_launched && self.engine.state().failures.has_crashed(message.key()) {
-                without_loss(has_table)
-            } else {
-                settings.retries.disposal(message, has_table)
-            };
+        let mut disposal = if settings.retries.counting.is_launched()
+            && self.engine.state().failures.has_crashed(message.key())
+        {
+            without_loss(has_table)
+        } else {
+            settings.retries.disposal(message, has_table)
+        };
 
         // The caller of a request has a copy, and waits for the error.
         if disposal == Disposal::Keep

@@ -220,7 +220,7 @@ impl RetryRule {
     /// gets it as evidence of an outage. That wait is short, so that even a process with a short life counts an attempt.
     /// The message has to be in the queue, because its wait must keep the process alive.
     pub(crate) fn outage_wait(&self, facts: &Facts) -> Option<Duration> {
-        let (shortest, longest) = self.outage_waits?;
+        let (shortest, longest) = self.counting.outage_waits()?;
         let waits_once = facts.is_first_in_process && facts.location == Location::Queue;
         let wait = match facts.age? {
             age if age < YOUNG => age.clamp(shortest, longest),
@@ -453,8 +453,9 @@ mod tests {
 
     #[test]
     fn only_the_error_of_a_young_message_that_no_success_has_followed_waits_for_an_outage() {
-        let rule =
-            RetryRule { outage_waits: Some((SECOND, 30 * SECOND)), ..PoisonPolicy::default().in_order() };
+        let counting =
+            crate::client::engine::Counting::LaunchedDefault { outage_waits: (SECOND, 30 * SECOND) };
+        let rule = RetryRule { counting, ..PoisonPolicy::default().in_order() };
         let wait =
             |facts| Some(rule.decide(facts, 1.0)).filter(|it| !it.is_counted).map(|it| it.delay.as_secs());
         let aged =

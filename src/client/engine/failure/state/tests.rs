@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
+use super::super::super::counting::Counting;
 use super::super::super::location::Location;
 use super::super::super::settings::{EngineSettings, RetryRule};
 use super::super::{Counted, Decision, FailedAttempt, FailureKind, LedgerEntry, Verdict};
@@ -43,19 +44,19 @@ struct Process {
 }
 
 impl Process {
-    fn new(outage_waits: Option<(Duration, Duration)>, age: Duration) -> Self {
+    fn new(counting: Counting, age: Duration) -> Self {
         let defaults = EngineSettings::new(QueueName::in_schema("dbo", "Orders").unwrap());
-        let retries = RetryRule { outage_waits, delays_last_attempt: true, ..defaults.retries.clone() };
+        let retries = RetryRule { counting, delays_last_attempt: true, ..defaults.retries.clone() };
         let failures = FailureState::new(EngineSettings { retries, ..defaults });
         Self { failures, now: Instant::now(), age, in_table: Counted::default() }
     }
 
     fn ordinary() -> Self {
-        Self::new(None, OLD)
+        Self::new(Counting::AfterFailure, OLD)
     }
 
     fn launched(age: Duration) -> Self {
-        Self::new(Some((SECOND, 30 * SECOND)), age)
+        Self::new(Counting::LaunchedDefault { outage_waits: (SECOND, 30 * SECOND) }, age)
     }
 
     fn admits(&mut self, dialog: u128) -> bool {
