@@ -126,7 +126,7 @@ impl LineDialogs {
         }
 
         // The pump ends a failed dialog within seconds, and moves its message to ssbroker.unsent.
-        let status = self.dialog.separate_status().await?;
+        let status = self.dialog.untracked_status().await?;
         if status.unsent > 0 {
             // It may also have ended dialogs that had failed earlier.
             let failed = broker.admin().failed_dialogs(destination).await?;

@@ -175,7 +175,7 @@ pub(crate) async fn count_unsent(
 }
 
 /// The undelivered messages of all processes to a destination whose dialogs are too many to be checked one by one.
-pub(crate) struct SeparateStatus {
+pub(crate) struct UntrackedStatus {
     pub(crate) delivery: DeliveryStatus,
     /// How many have moved to `ssbroker.unsent`.
     pub(crate) unsent: u64,
@@ -194,7 +194,7 @@ pub(crate) async fn of_destination(
     counted: Counted,
     after_unsent: i64,
     since: Option<SqlDateTime>,
-) -> Result<SeparateStatus> {
+) -> Result<UntrackedStatus> {
     let results = session.execute(&separate_status(spec, counted, after_unsent, since)).await?;
     let row = results.first_row().ok_or_else(|| {
         Error::new(ErrorKind::Protocol, "the server did not return the number of pending messages")
@@ -204,7 +204,7 @@ pub(crate) async fn of_destination(
     let has = |name: &str| row.columns().iter().any(|column| column == name);
     let is_by_dialog = has("is_by_dialog") && row.get("is_by_dialog")?;
     let with_pump = if has("with_pump") { row.get::<i64>("with_pump")?.unsigned_abs() } else { 0 };
-    Ok(SeparateStatus {
+    Ok(UntrackedStatus {
         delivery: DeliveryStatus { state: None, pending: read_pending(row)?, reason, may_be_hidden: false },
         unsent: row.get::<i64>("unsent")?.unsigned_abs(),
         last_unsent: row.get("last_unsent")?,

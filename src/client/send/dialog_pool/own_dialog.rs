@@ -11,7 +11,7 @@ use super::pool::Pool;
 use super::rejection::{Caller, rejection};
 use crate::client::conversation::{self, SendOutcome};
 use crate::client::error::Result;
-use crate::client::send::delivery_status::SeparateStatus;
+use crate::client::send::delivery_status::UntrackedStatus;
 use crate::client::send::dialog::{DialogBuilder, rolled_back};
 use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage};
@@ -93,7 +93,7 @@ impl OwnDialog {
     }
 
     /// The undelivered messages to the target. It counts those that have become unsent since the first separate send.
-    pub(crate) async fn separate_status(&self) -> Result<SeparateStatus> {
-        self.pool.separate_status(&self.route).await
+    pub(crate) async fn untracked_status(&self) -> Result<UntrackedStatus> {
+        self.pool.untracked_status(&self.route).await
     }
 }

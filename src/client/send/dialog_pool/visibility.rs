@@ -10,7 +10,7 @@ use super::destination::Route;
 use super::pool::Pool;
 use crate::client::connect::Session;
 use crate::client::error::Result;
-use crate::client::send::delivery_status::{self, SeparateStatus};
+use crate::client::send::delivery_status::{self, UntrackedStatus};
 use crate::client::send::destination_check::incomplete;
 use crate::client::statements::slots::targets::Counted;
 use crate::client::statements::{DialogSpec, precheck};
@@ -25,7 +25,7 @@ impl Pool {
         spec: &DialogSpec,
         counted: Counted,
         after_unsent: i64,
-    ) -> Result<SeparateStatus> {
+    ) -> Result<UntrackedStatus> {
         let mut status = self.count_visible(session, spec, counted, after_unsent).await?;
         if status.is_by_dialog
             && status.delivery.pending == Some(0)
@@ -43,7 +43,7 @@ impl Pool {
         spec: &DialogSpec,
         counted: Counted,
         after_unsent: i64,
-    ) -> Result<SeparateStatus> {
+    ) -> Result<UntrackedStatus> {
         let since = self.state().since;
         delivery_status::of_destination(session, spec, counted, after_unsent, since).await
     }

@@ -2,7 +2,7 @@
 
 use super::connection::TransactionConnection;
 use crate::client::error::{ErrorKind, Result};
-use crate::client::send::dialog_pool::{NotSent, SeparateSend, TransactionSession as _, commit_with};
+use crate::client::send::dialog_pool::{NotSent, TransactionSession as _, UntrackedSend, commit_with};
 use crate::client::send::staged::{self, Staged};
 use crate::client::send::store_delayed::{Delayed, delay_steps, note_stored};
 
@@ -43,7 +43,7 @@ async fn in_one_request(connection: &mut TransactionConnection, staged: &[&Stage
 
     let (shared, separate) =
         staged::shared_and_separate(session, staged, staged::undelayed(staged), true).await?;
-    let mut separate_sends: Vec<(&Staged, SeparateSend)> = Vec::new();
+    let mut separate_sends: Vec<(&Staged, UntrackedSend)> = Vec::new();
     for (first, indexes) in staged::by_dialog(staged, &separate).into_values() {
         let messages = indexes.iter().map(|index| &staged[*index].message).collect();
         let prepared = first.pool.separate_step(session, &first.destination, messages).await;

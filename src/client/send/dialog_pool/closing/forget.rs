@@ -112,8 +112,8 @@ impl Unused {
         for dialog in self.dialogs(&state.dialogs) {
             state.dialogs.forget(dialog);
         }
-        let has_sent_separately = state.routes.target(&self.route, |target| target.last_unsent.is_some());
-        state.reports.forgotten += u64::from(!is_delivered || has_sent_separately);
+        let has_sent_untracked = state.routes.target(&self.route, |target| target.last_unsent.is_some());
+        state.reports.forgotten += u64::from(!is_delivered || has_sent_untracked);
         state.routes.forget(&self.route)
     }
 }

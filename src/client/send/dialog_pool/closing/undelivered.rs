@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::send::DeliveryStatus;
-use crate::client::send::delivery_status::SeparateStatus;
+use crate::client::send::delivery_status::UntrackedStatus;
 use crate::client::send::dialog_pool::state::MovedMessages;
 use crate::client::values::counted;
 
@@ -46,7 +46,10 @@ impl Undelivered {
     }
 
     /// Adds the pending messages of a whole destination.
-    pub(crate) fn add_destination(&mut self, SeparateStatus { mut delivery, with_pump, .. }: SeparateStatus) {
+    pub(crate) fn add_destination(
+        &mut self,
+        UntrackedStatus { mut delivery, with_pump, .. }: UntrackedStatus,
+    ) {
         if with_pump > 0 {
             self.with_pump += with_pump;
             self.reason.clone_from(&delivery.reason);

@@ -5,17 +5,17 @@ mod dialogs;
 mod rate_limit;
 mod reports;
 mod routes;
-mod separate_sends;
 mod stats;
 mod unsent;
+mod untracked_sends;
 
 pub(crate) use cache::Cache;
 pub(crate) use dialogs::{AsideReason, Dialogs, InSlot, MAX_RETIRING, SetAside};
 pub(super) use rate_limit::Rate;
 pub(super) use reports::{FlushReport, MovedMessages};
-pub(crate) use separate_sends::{SeparateSend, SeparateSends};
 pub use stats::PoolStats;
 pub(super) use unsent::SendNumber;
+pub(crate) use untracked_sends::{UntrackedSend, UntrackedSends};
 
 use std::sync::Arc;
 
@@ -81,15 +81,15 @@ impl State {
         self.dialogs.counts.resent + self.unsent.trims
     }
 
-    pub(crate) fn separate_sends(&mut self, route: &Route) -> Arc<SeparateSends> {
-        self.routes.target(route, |target| Arc::clone(&target.separate_sends))
+    pub(crate) fn untracked_sends(&mut self, route: &Route) -> Arc<UntrackedSends> {
+        self.routes.target(route, |target| Arc::clone(&target.untracked_sends))
     }
 
     /// Whether the pool has sent a message on this route whose delivery no check has confirmed.
     pub(crate) fn has_unconfirmed(&mut self, route: &Route) -> bool {
-        let separate = self.separate_sends(route);
+        let untracked = self.untracked_sends(route);
         let mut dialogs = self.unsent.dialogs(Some(route.number()));
-        !separate.has_confirmed(separate.finished())
+        !untracked.has_confirmed(untracked.finished())
             || dialogs.any(|dialog| self.unsent.unconfirmed_after(dialog).is_some())
     }
 

@@ -1,6 +1,7 @@
-//! Whether a pool has messages on separate dialogs that no check has confirmed. No I/O.
+//! Whether a pool has untracked messages that no check has confirmed. No I/O.
 //!
-//! The pool keeps no record of those dialogs, so it counts the sends to each destination. A send is counted when its
+//! A message is untracked if it has a separate dialog, or goes through the pump. The pool keeps no record of its dialog, so
+//! it counts the sends to each destination. A send is counted when its
 //! transaction is over, because an earlier check could not see its messages.
 
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 
 /// The sends to one destination that may have left a message.
 #[derive(Debug, Default)]
-pub(crate) struct SeparateSends {
+pub(crate) struct UntrackedSends {
     finished: AtomicU64,
     /// The value of `finished` before the last check that found nothing pending.
     confirmed: AtomicU64,
@@ -16,9 +17,9 @@ pub(crate) struct SeparateSends {
     has_lost_track: AtomicBool,
 }
 
-impl SeparateSends {
-    pub(crate) fn begin(self: &Arc<Self>) -> SeparateSend {
-        SeparateSend { sends: Arc::clone(self), may_have_sent: true }
+impl UntrackedSends {
+    pub(crate) fn begin(self: &Arc<Self>) -> UntrackedSend {
+        UntrackedSend { sends: Arc::clone(self), may_have_sent: true }
     }
 
     /// Read it before a check, and pass it to [`confirm`](Self::confirm) if the check finds nothing pending.
@@ -38,12 +39,12 @@ impl SeparateSends {
 
 /// A send that is counted when this is dropped. Hold it until its transaction is over.
 #[derive(Debug)]
-pub(crate) struct SeparateSend {
-    sends: Arc<SeparateSends>,
+pub(crate) struct UntrackedSend {
+    sends: Arc<UntrackedSends>,
     may_have_sent: bool,
 }
 
-impl SeparateSend {
+impl UntrackedSend {
     /// Records that all its messages were rejected or rolled back.
     pub(crate) fn note_nothing_sent(&mut self) {
         self.may_have_sent = false;
@@ -55,7 +56,7 @@ impl SeparateSend {
     }
 }
 
-impl Drop for SeparateSend {
+impl Drop for UntrackedSend {
     fn drop(&mut self) {
         self.sends.finished.fetch_add(self.may_have_sent.into(), SeqCst);
     }
@@ -65,13 +66,13 @@ impl Drop for SeparateSend {
 mod tests {
     use super::*;
 
-    fn is_confirmed(sends: &SeparateSends) -> bool {
+    fn is_confirmed(sends: &UntrackedSends) -> bool {
         sends.has_confirmed(sends.finished())
     }
 
     #[test]
     fn a_check_confirms_only_the_sends_that_had_finished_before_it() {
-        let sends = Arc::<SeparateSends>::default();
+        let sends = Arc::<UntrackedSends>::default();
         let open = sends.begin();
         let checked = sends.finished();
         drop(open);
@@ -84,7 +85,7 @@ mod tests {
 
     #[test]
     fn a_rejected_send_needs_no_check_and_a_lost_one_always_does() {
-        let sends = Arc::<SeparateSends>::default();
+        let sends = Arc::<UntrackedSends>::default();
         let mut rejected = sends.begin();
         rejected.note_nothing_sent();
         rejected.lose_track();
