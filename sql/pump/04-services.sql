@@ -5,9 +5,12 @@ CREATE OR ALTER FUNCTION [ssbroker_internal].[route_of] (
 ) RETURNS binary(32) AS
 BEGIN
     -- If a name contains the separator, the lengths keep two routes from having the same text.
-    RETURN HASHBYTES('SHA2_256', CONCAT(@from, NCHAR(10), @to, NCHAR(10), @contract, NCHAR(10), @instance,
-        CASE WHEN CHARINDEX(NCHAR(10), CONCAT(@from, @to, @contract, @instance) COLLATE Latin1_General_BIN2) > 0
-            THEN CONCAT(NCHAR(10), DATALENGTH(@from), N' ', DATALENGTH(@to), N' ', DATALENGTH(@contract)) END));
+    RETURN HASHBYTES('SHA2_256',
+        CONCAT(@from, NCHAR(10), @to, NCHAR(10), @contract, NCHAR(10), @instance,
+            CASE
+                WHEN CHARINDEX(NCHAR(10), CONCAT(@from, @to, @contract, @instance) COLLATE Latin1_General_BIN2) > 0
+                    THEN CONCAT(NCHAR(10), DATALENGTH(@from), N' ', DATALENGTH(@to), N' ', DATALENGTH(@contract))
+                END));
 END;
 GO
 -- Only the pump and the watches send from and to these services.
@@ -20,10 +23,19 @@ GO
 CREATE OR ALTER FUNCTION [ssbroker_internal].[is_local] (@service nvarchar(256), @instance nvarchar(128)) RETURNS bit AS
 BEGIN
     IF NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = @service) RETURN 0;
-    DECLARE @own nvarchar(128) = (SELECT CAST(service_broker_guid AS nvarchar(36)) FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());
+    DECLARE @own nvarchar(128) = (
+        SELECT CAST(service_broker_guid AS nvarchar(36))
+        FROM sys.databases WITH (NOLOCK)
+        WHERE database_id = DB_ID());
     IF @instance IS NOT NULL RETURN CASE WHEN UPPER(@instance) IN (N'CURRENT DATABASE', @own) THEN 1 ELSE 0 END;
-    RETURN CASE WHEN EXISTS (SELECT 1 FROM sys.routes WITH (NOLOCK)
-        WHERE remote_service_name = @service AND (UPPER(address) <> N'LOCAL' OR UPPER(broker_instance) <> @own)) THEN 0 ELSE 1 END;
+    RETURN CASE
+        WHEN EXISTS (
+            SELECT 1
+            FROM sys.routes WITH (NOLOCK)
+            WHERE remote_service_name = @service AND (UPPER(address) <> N'LOCAL' OR UPPER(broker_instance) <> @own))
+            THEN 0
+        ELSE 1
+        END;
 END;
 GO
 CREATE OR ALTER FUNCTION [ssbroker_internal].[activation_procedure] (@service nvarchar(256)) RETURNS nvarchar(776) AS

@@ -12,13 +12,15 @@ OUTER APPLY (
 ) AS e
 WHERE ISNULL(e.state, 'CD') IN ('CD', 'DO', 'ER');
 GO
--- Whether an ended dialog of this lane has a backlog. It forgets the others. In a sender's transaction, the target's sides of those
--- dialogs stay locked until the commit.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_ended_slots] @route binary(32), @lane int, @has_backlog bit OUTPUT AS
+-- Whether an ended dialog of this lane has a backlog. It forgets the others. In a sender's transaction, the target's
+-- sides of those dialogs stay locked until the commit.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_ended_slots]
+    @route binary(32), @lane int, @has_backlog bit OUTPUT
+AS
 BEGIN
     SET NOCOUNT ON;
-    -- Under XACT_ABORT ON, even a caught lock timeout dooms the transaction. READPAST is an error under SERIALIZABLE. The caller's
-    -- settings return when the procedure ends.
+    -- Under XACT_ABORT ON, even a caught lock timeout dooms the transaction. READPAST is an error under SERIALIZABLE.
+    -- The caller's settings return when the procedure ends.
     SET XACT_ABORT OFF;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     SET @has_backlog = 0;
@@ -54,7 +56,8 @@ BEGIN
     SET NOCOUNT ON;
     DECLARE @route binary(32), @lane int, @has_backlog bit;
     DECLARE lanes CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT DISTINCT TOP (200) route, lane FROM [ssbroker_internal].[ended_slot_dialogs];
+        SELECT DISTINCT TOP (200) route, lane
+        FROM [ssbroker_internal].[ended_slot_dialogs];
     OPEN lanes;
     WHILE 1 = 1
     BEGIN

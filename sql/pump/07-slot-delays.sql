@@ -196,6 +196,7 @@ BEGIN
                 AND ISNULL(contract_name, N'DEFAULT') = @contract COLLATE Latin1_General_BIN2
                 AND ISNULL(UPPER(broker_instance COLLATE Latin1_General_BIN2), N'') = ISNULL(@instance, N'')
             ORDER BY due, id;
+
         DELETE m
         OUTPUT deleted.due, deleted.id, deleted.message_type_name, deleted.message_body INTO @taken
         FROM @oldest AS o

@@ -1,6 +1,7 @@
 -- Sweeping: finding the dialogs that are over or idle, and closing them.
 
--- Takes a dialog out of use without deleting a message. A working dialog is ended by its target first, and by us in a later call.
+-- Takes a dialog out of use without deleting a message. A working dialog is ended by its target first, and by us in a
+-- later call.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_dialog] @handle uniqueidentifier AS
 BEGIN
     SET NOCOUNT ON;
@@ -10,27 +11,43 @@ BEGIN
     BEGIN TRY
         EXEC [ssbroker_internal].[lock_pump] 'Shared';
         SELECT @conversation = conversation_id, @requeue = CASE WHEN lane >= 0 THEN 1 ELSE 0 END
-        FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK) WHERE conversation_handle = @handle;
-        IF @conversation IS NOT NULL AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
-            WHERE conversation_handle = @handle AND state IN ('SO', 'CO')) AND [ssbroker_internal].[is_abandoned](@handle, @conversation) = 0
+        FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE conversation_handle = @handle;
+        IF @conversation IS NOT NULL
+            AND EXISTS (
+                SELECT 1
+                FROM sys.conversation_endpoints WITH (NOLOCK)
+                WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
+            AND [ssbroker_internal].[is_abandoned](@handle, @conversation) = 0
         BEGIN
             IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle)
-                EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT, @awaits_quiet = 1;
+                EXEC [ssbroker_internal].[end_target]
+                    @handle, @conversation, 0, @target_ended OUTPUT, @awaits_quiet = 1;
             IF @target_ended = 1
-                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle;
+                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK)
+                SET is_retired = 1
+                WHERE conversation_handle = @handle;
         END
         ELSE IF @conversation IS NOT NULL
         BEGIN
             EXEC [ssbroker_internal].[learn_from_dialog] @handle, @conversation;
             -- Delivered messages stay where they are if their sender no longer exists.
-            IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) JOIN sys.services AS s
-                ON s.name = d.from_service_name COLLATE Latin1_General_BIN2 WHERE d.conversation_handle = @handle) SET @requeue = 0;
+            IF NOT EXISTS (
+                SELECT 1
+                FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+                JOIN sys.services AS s ON s.name = d.from_service_name COLLATE Latin1_General_BIN2
+                WHERE d.conversation_handle = @handle)
+                SET @requeue = 0;
+
             EXEC [ssbroker_internal].[end_initiator] @handle, @initiator_ended OUTPUT;
             EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT;
             IF @initiator_ended = 1 AND ISNULL(@target_ended, 1) = 1
-                DELETE FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK) WHERE conversation_handle = @handle;
+                DELETE FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK)
+                WHERE conversation_handle = @handle;
             ELSE
-                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle AND is_retired = 0;
+                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK)
+                SET is_retired = 1
+                WHERE conversation_handle = @handle AND is_retired = 0;
         END;
         COMMIT;
     END TRY
@@ -53,18 +70,22 @@ BEGIN
     END CATCH;
 END;
 GO
--- Calls close_dialog, with exponential backoff while the dialog stays. An idle dialog can stay for good, as one to another database
--- does, so it is tried every ten minutes in the end. One that is over can have pending messages, so it is tried every 30 seconds.
+-- Calls close_dialog, with exponential backoff while the dialog stays. An idle dialog can stay for good, as one to
+-- another database does, so it is tried every ten minutes in the end. One that is over can have pending messages, so it
+-- is tried every 30 seconds.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_with_backoff] @handle uniqueidentifier, @is_open bit AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @retry_at datetime2(3), @delay int = 1,
         @max_delay int = CASE WHEN @is_open = 1 THEN 600 ELSE 30 END;
-    SELECT @retry_at = retry_at, @delay = CASE WHEN 2 * delay_seconds < @max_delay THEN 2 * delay_seconds ELSE @max_delay END
-    FROM [ssbroker_internal].[close_attempts] WHERE conversation_handle = @handle AND is_open = @is_open;
+    SELECT @retry_at = retry_at,
+        @delay = CASE WHEN 2 * delay_seconds < @max_delay THEN 2 * delay_seconds ELSE @max_delay END
+    FROM [ssbroker_internal].[close_attempts]
+    WHERE conversation_handle = @handle AND is_open = @is_open;
     IF @retry_at > @now RETURN;
     -- The attempt is recorded first, because it can end in an error.
-    DELETE FROM [ssbroker_internal].[close_attempts] WHERE conversation_handle = @handle;
+    DELETE FROM [ssbroker_internal].[close_attempts]
+    WHERE conversation_handle = @handle;
     INSERT INTO [ssbroker_internal].[close_attempts] (conversation_handle, is_open, delay_seconds, retry_at)
     VALUES (@handle, @is_open, @delay, DATEADD(second, @delay, @now));
     EXEC [ssbroker_internal].[close_dialog] @handle;
@@ -93,6 +114,7 @@ BEGIN
         @known bigint, @sent bigint, @used datetime2(3), @quiet_since datetime2(3), @lacks_target bit,
         @timer_lane int, @schedule_lane int, @now datetime2(3) = SYSUTCDATETIME();
     DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
+
     DECLARE @dialogs TABLE (
         handle uniqueidentifier NOT NULL,
         conversation_id uniqueidentifier NOT NULL,
@@ -106,7 +128,8 @@ BEGIN
     );
     DECLARE @without_target [ssbroker_internal].[dialog_handles];
     DECLARE @in_use TABLE (handle uniqueidentifier NOT NULL, sent bigint NOT NULL);
-    SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
+    SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane
+    FROM [ssbroker_internal].[codes];
 
     INSERT INTO @dialogs
     SELECT d.conversation_handle, d.conversation_id, d.target_handle, d.lane, d.sent, d.quiet_since,
@@ -208,6 +231,7 @@ BEGIN
         SELECT 1
         FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
         WHERE d.conversation_handle = a.conversation_handle AND (a.is_open = 0 OR d.used < @idle_since));
+
     DELETE x
     FROM [ssbroker_internal].[explained_ends] AS x WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
     WHERE x.noted < @idle_since
@@ -350,7 +374,10 @@ BEGIN
     IF @@ROWCOUNT = 0 RETURN;
 
     -- One search finds the targets that the checks will need. A target that it misses gets a search of its own.
-    INSERT INTO @without_target (handle) SELECT DISTINCT handle FROM @due WHERE target IS NULL;
+    INSERT INTO @without_target (handle)
+    SELECT DISTINCT handle
+    FROM @due
+    WHERE target IS NULL;
     IF @@ROWCOUNT > 0 EXEC [ssbroker_internal].[store_targets] @without_target, @skips_ended = 1;
 
     -- The sweep's time begins after the search. A slow search would otherwise be repeated for each dialog.

@@ -18,6 +18,7 @@ BEGIN
             SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)),
         @library_due = (
             SELECT MIN(due) FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK));
+
     -- The search for a message that does not wait can read many rows. So it runs only during those five seconds, and
     -- only that far.
     IF @library_due BETWEEN DATEADD(second, -5, @now) AND @now
@@ -27,6 +28,7 @@ BEGIN
         FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         WHERE due < @keyed_due AND (slot IS NOT NULL OR order_key IS NULL AND ISNULL(requires_encryption, 0) = 0);
     END;
+
     IF @next_due IS NULL OR @library_due < @next_due SET @next_due = @library_due;
     IF @next_due < @not_before SET @next_due = @not_before;
     IF @next_due IS NULL OR @next_due > @now RETURN;
@@ -66,6 +68,7 @@ BEGIN
         requires_encryption bit NULL,
         problem nvarchar(200) NULL
     );
+
     BEGIN TRANSACTION;
     IF EXISTS (SELECT 1 FROM @due WHERE is_of_library = 0)
         DELETE s
@@ -75,6 +78,7 @@ BEGIN
         FROM @due AS d
         JOIN [ssbroker_internal].[scheduled] AS s WITH (ROWLOCK, FORCESEEK) ON s.due = d.due AND s.number = d.number
         WHERE d.is_of_library = 0;
+
     IF EXISTS (SELECT 1 FROM @due WHERE is_of_library = 1)
         DELETE m
         OUTPUT deleted.due, deleted.id, deleted.from_service_name, deleted.to_service_name,

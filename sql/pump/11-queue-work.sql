@@ -56,6 +56,7 @@ BEGIN
         source nvarchar(600) NULL,
         condition nvarchar(max) NOT NULL
     );
+
     INSERT INTO @places (position, place, is_awaited, waits, seeks, source, condition)
     VALUES
         -- The statuses 0 and 3 are retained copies.
@@ -113,6 +114,7 @@ BEGIN
     DECLARE @found TABLE (place nvarchar(20) NOT NULL, count bigint NOT NULL, is_awaited bit NOT NULL);
     DECLARE @round int = 0, @position int, @place nvarchar(20), @is_awaited bit, @sql nvarchar(max), @count bigint,
         @due_by datetime2(3), @arrivals nvarchar(60), @earlier_arrivals nvarchar(60);
+
     WHILE @round < 4
     BEGIN
         SELECT @round += 1, @position = 0;
@@ -133,12 +135,15 @@ BEGIN
 
             WHILE 1 = 1
             BEGIN
-                SELECT TOP (1) @position = position, @place = place, @sql = CONCAT(
-                    N'SELECT @count = COUNT_BIG(*) FROM (SELECT TOP (100000) 1 AS one FROM ', source, N' WITH (',
-                    CASE WHEN @round = 1 OR waits = 0 THEN N'NOLOCK'
-                        WHEN seeks = 1 THEN N'READCOMMITTEDLOCK, ROWLOCK, FORCESEEK'
-                        ELSE N'READCOMMITTEDLOCK' END,
-                    N') WHERE ', condition, N') AS counted;')
+                SELECT TOP (1) @position = position, @place = place,
+                    @sql = CONCAT(
+                        N'SELECT @count = COUNT_BIG(*) FROM (SELECT TOP (100000) 1 AS one FROM ', source, N' WITH (',
+                        CASE
+                            WHEN @round = 1 OR waits = 0 THEN N'NOLOCK'
+                            WHEN seeks = 1 THEN N'READCOMMITTEDLOCK, ROWLOCK, FORCESEEK'
+                            ELSE N'READCOMMITTEDLOCK'
+                            END,
+                        N') WHERE ', condition, N') AS counted;')
                 FROM @places
                 WHERE position > @position AND is_awaited = @is_awaited
                 ORDER BY position;

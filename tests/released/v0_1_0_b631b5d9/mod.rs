@@ -90,7 +90,7 @@ async fn unread_held_and_scheduled_messages_arrive_once_and_in_order_after_an_in
 
     let stops = [
         "ADD id int IDENTITY",
-        "[send_message] @handle uniqueidentifier",
+        "PROCEDURE [ssbroker_internal].[send_message]",
         "[finish_change]\n",
         "CREATE SECURITY POLICY",
         "EXEC [ssbroker_internal].[finish_change]",
