@@ -1,7 +1,7 @@
 -- The objects of the digest example: a client sends bytes, a handler answers with their SHA-256 digest.
 --
--- Run it in the database of the queues, after 01. Needs CREATE MESSAGE TYPE, CREATE CONTRACT, CREATE QUEUE and
--- CREATE SERVICE. Running it again changes nothing. Names of message types, contracts and services compare byte by byte.
+-- Run it in the database of the queues, after 01. Needs CREATE MESSAGE TYPE, CREATE CONTRACT, CREATE QUEUE and CREATE
+-- SERVICE. Running it again changes nothing. Names of message types, contracts and services compare byte by byte.
 IF NOT EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/digest/Request')
     CREATE MESSAGE TYPE [//ssbroker/digest/Request] VALIDATION = NONE;
 IF NOT EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/digest/Reply')

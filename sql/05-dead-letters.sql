@@ -3,8 +3,8 @@
 -- Run it in the database of the queues. Needs CREATE SCHEMA and CREATE TABLE once; a worker then needs SELECT, INSERT,
 -- UPDATE and DELETE on the schema. Plain sending and receiving does without these tables.
 --
--- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
--- After error 1222, run it again.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a
+-- lock. After error 1222, run it again.
 SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
@@ -20,12 +20,14 @@ IF OBJECT_ID(N'ssbroker.attempts', N'U') IS NULL
         CONSTRAINT [pk_attempts] PRIMARY KEY (conversation_handle, message_sequence_number)
     );
 GO
-IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_attempts_last_attempt' AND object_id =
-        OBJECT_ID(N'ssbroker.attempts'))
+IF NOT EXISTS (
+    SELECT 1
+    FROM sys.indexes
+    WHERE name = N'ix_attempts_last_attempt' AND object_id = OBJECT_ID(N'ssbroker.attempts'))
     CREATE INDEX [ix_attempts_last_attempt] ON [ssbroker].[attempts] (last_attempt);
 GO
--- The change of version 6: the object_id of the message's queue, by which 18-roles.sql keeps teams apart. Unlike a name, it still
--- finds the queue after a rename. It is NULL in the rows of older programs.
+-- The change of version 6: the object_id of the message's queue, by which 18-roles.sql keeps teams apart. Unlike a
+-- name, it still finds the queue after a rename. It is NULL in the rows of older programs.
 IF COL_LENGTH(N'ssbroker.attempts', N'queue_id') IS NULL ALTER TABLE [ssbroker].[attempts] ADD queue_id int NULL;
 GO
 -- cause: attempts, refused, retries or interrupted; see DeadLetterCause of the library. reason: what the handler said.
@@ -46,13 +48,18 @@ IF OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NULL
         message_body varbinary(max) NULL
     );
 GO
-IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_dead_letters_parked' AND object_id =
-        OBJECT_ID(N'ssbroker.dead_letters'))
+IF NOT EXISTS (
+    SELECT 1
+    FROM sys.indexes
+    WHERE name = N'ix_dead_letters_parked' AND object_id = OBJECT_ID(N'ssbroker.dead_letters'))
     CREATE INDEX [ix_dead_letters_parked] ON [ssbroker].[dead_letters] (parked);
 GO
--- The activator counts the dead letters of each queue every five seconds. With this index it reads no reason and no body.
-IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_dead_letters_cause' AND object_id =
-        OBJECT_ID(N'ssbroker.dead_letters'))
+-- The activator counts the dead letters of each queue every five seconds. With this index it reads no reason and no
+-- body.
+IF NOT EXISTS (
+    SELECT 1
+    FROM sys.indexes
+    WHERE name = N'ix_dead_letters_cause' AND object_id = OBJECT_ID(N'ssbroker.dead_letters'))
     CREATE INDEX [ix_dead_letters_cause] ON [ssbroker].[dead_letters] (cause, queue_name, parked);
 GO
 SET LOCK_TIMEOUT -1;

@@ -1,10 +1,10 @@
 -- The table of messages and replies that could not be delivered.
 --
--- Run it in the database of the queues. A sender or a consumer then needs INSERT on the table. 07-sending.sql includes this script,
--- and adds the procedures that need db_owner.
+-- Run it in the database of the queues. A sender or a consumer then needs INSERT on the table. 07-sending.sql includes
+-- this script, and adds the procedures that need db_owner.
 --
--- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
--- After error 1222, run it again.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a
+-- lock. After error 1222, run it again.
 SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
@@ -30,13 +30,14 @@ GO
 IF COL_LENGTH(N'ssbroker.unsent', N'broker_instance') IS NULL
     ALTER TABLE [ssbroker].[unsent] ADD broker_instance nvarchar(128) NULL;
 GO
-IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_unsent_noted' AND object_id =
-        OBJECT_ID(N'ssbroker.unsent'))
+IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_unsent_noted' AND object_id = OBJECT_ID(N'ssbroker.unsent'))
     CREATE INDEX [ix_unsent_noted] ON [ssbroker].[unsent] (noted);
 GO
 -- A resend looks for the other messages of its conversation.
-IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_unsent_conversation' AND object_id =
-        OBJECT_ID(N'ssbroker.unsent'))
+IF NOT EXISTS (
+    SELECT 1
+    FROM sys.indexes
+    WHERE name = N'ix_unsent_conversation' AND object_id = OBJECT_ID(N'ssbroker.unsent'))
     CREATE INDEX [ix_unsent_conversation] ON [ssbroker].[unsent] (conversation_handle);
 GO
 -- This record outlives the table, so that a lost table is not mistaken for one that was never installed.

@@ -3,8 +3,8 @@
 -- Run it in the database of the sending service. Needs CREATE SCHEMA and CREATE TABLE once; a sender then needs INSERT,
 -- a pump SELECT, UPDATE and DELETE on the table.
 --
--- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
--- After error 1222, run it again.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a
+-- lock. After error 1222, run it again.
 SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
@@ -23,7 +23,8 @@ IF OBJECT_ID(N'ssbroker.delayed_messages', N'U') IS NULL
         CONSTRAINT [uq_delayed_messages_due] UNIQUE (due, id)
     );
 GO
--- The change of version 7: 1 if the message may travel only on an encrypted dialog. It is NULL in the rows of older programs.
+-- The change of version 7: 1 if the message may travel only on an encrypted dialog. It is NULL in the rows of older
+-- programs.
 IF COL_LENGTH(N'ssbroker.delayed_messages', N'requires_encryption') IS NULL
     ALTER TABLE [ssbroker].[delayed_messages] ADD requires_encryption bit NULL;
 GO

@@ -3,8 +3,8 @@
 -- Run it in the database of the reply queue. Needs CREATE SCHEMA and CREATE TABLE once; a requester that remembers its
 -- requests then needs SELECT, INSERT, UPDATE and DELETE on the tables. Requesters that do not remember do without them.
 --
--- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
--- After error 1222, run it again.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a
+-- lock. After error 1222, run it again.
 SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
@@ -24,11 +24,15 @@ IF OBJECT_ID(N'ssbroker.waiters', N'U') IS NULL
         CONSTRAINT [ck_waiters_requester] CHECK (requester <> N'')
     );
 GO
-IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_waiters_requester' AND object_id =
-        OBJECT_ID(N'ssbroker.waiters'))
+IF NOT EXISTS (
+    SELECT 1
+    FROM sys.indexes
+    WHERE name = N'ix_waiters_requester' AND object_id = OBJECT_ID(N'ssbroker.waiters'))
     CREATE INDEX [ix_waiters_requester] ON [ssbroker].[waiters] (requester, created);
-IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_waiters_deadline' AND object_id =
-        OBJECT_ID(N'ssbroker.waiters'))
+IF NOT EXISTS (
+    SELECT 1
+    FROM sys.indexes
+    WHERE name = N'ix_waiters_deadline' AND object_id = OBJECT_ID(N'ssbroker.waiters'))
     CREATE INDEX [ix_waiters_deadline] ON [ssbroker].[waiters] (deadline);
 GO
 -- The messages kept for a request, in order: which of them is the reply says the one who waits for it.

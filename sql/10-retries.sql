@@ -1,11 +1,11 @@
 -- Table of the client library's scheduled retries: messages that come back to their handler at a later time.
 --
--- Run it after 05-dead-letters.sql. A worker with a retry schedule needs SELECT, INSERT, UPDATE and DELETE on it. The columns
--- from conversation_group_id on are those of RECEIVE. A message here has left its queue, so later ones of its conversation
--- may be handled before it; message_sequence_number says where it stood.
+-- Run it after 05-dead-letters.sql. A worker with a retry schedule needs SELECT, INSERT, UPDATE and DELETE on it. The
+-- columns from conversation_group_id on are those of RECEIVE. A message here has left its queue, so later ones of its
+-- conversation may be handled before it; message_sequence_number says where it stood.
 --
--- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
--- After error 1222, run it again.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a
+-- lock. After error 1222, run it again.
 SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
@@ -31,8 +31,10 @@ IF OBJECT_ID(N'ssbroker.retries', N'U') IS NULL
         INDEX [ix_retries_due] CLUSTERED (queue_name, due, id)
     );
 GO
-IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_retries_message' AND object_id =
-        OBJECT_ID(N'ssbroker.retries'))
+IF NOT EXISTS (
+    SELECT 1
+    FROM sys.indexes
+    WHERE name = N'ix_retries_message' AND object_id = OBJECT_ID(N'ssbroker.retries'))
     CREATE INDEX [ix_retries_message] ON [ssbroker].[retries] (conversation_handle, message_sequence_number);
 GO
 -- This record outlives the table, so that a lost table is not mistaken for one that was never installed.

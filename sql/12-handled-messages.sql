@@ -1,8 +1,8 @@
 -- Table of messages that were handled, so that one that arrives again is not handled again.
 --
--- Run it in the database of the receiving queue. A worker that skips repeated messages needs SELECT, INSERT and DELETE on
--- it. A row is written in the transaction that handles its message; message_id is that of the message's envelope, or one
--- that a handler chooses. A worker removes rows of its queue once they are as old as it was told.
+-- Run it in the database of the receiving queue. A worker that skips repeated messages needs SELECT, INSERT and DELETE
+-- on it. A row is written in the transaction that handles its message; message_id is that of the message's envelope, or
+-- one that a handler chooses. A worker removes rows of its queue once they are as old as it was told.
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO

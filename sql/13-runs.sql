@@ -1,8 +1,8 @@
 -- Table of the runs of handlers: how each ended, how long it took, and what it said last.
 --
 -- Run it in the database of the notification service that [history] in activator.toml names. The activator's user needs
--- SELECT, INSERT and DELETE on it; it removes rows that are older than 30 days. Times are in UTC. exit_code or signal is NULL,
--- and both are when nobody could tell how the process ended.
+-- SELECT, INSERT and DELETE on it; it removes rows that are older than 30 days. Times are in UTC. exit_code or signal
+-- is NULL, and both are when nobody could tell how the process ended.
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO

@@ -1,12 +1,12 @@
 -- Table of leases: which of two activators that are a pair is the active one.
 --
--- Run it in the database of the notification service that [pair] in activator.toml names. The activator's user needs SELECT,
--- INSERT and UPDATE on it. The active activator counts beat up several times a second; holder is NULL once it has handed
--- over.
+-- Run it in the database of the notification service that [pair] in activator.toml names. The activator's user needs
+-- SELECT, INSERT and UPDATE on it. The active activator counts beat up several times a second; holder is NULL once it
+-- has handed over.
 --
--- A row whose name begins with disabled/ is not a lease, and never has a holder. It tells the next active activator that
--- the server has disabled the queue in its column host. beat counts these events. milliseconds is 1 while the queue is to
--- be enabled, 2 if `reenable` has reached its limit, and 0 once the queue was seen enabled.
+-- A row whose name begins with disabled/ is not a lease, and never has a holder. It tells the next active activator
+-- that the server has disabled the queue in its column host. beat counts these events. milliseconds is 1 while the
+-- queue is to be enabled, 2 if `reenable` has reached its limit, and 0 once the queue was seen enabled.
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO

@@ -1,15 +1,18 @@
--- The roles ssbroker_sender, ssbroker_consumer and ssbroker_monitor, with permissions on those of ssbroker's objects that exist.
+-- The roles ssbroker_sender, ssbroker_consumer and ssbroker_monitor, with permissions on those of ssbroker's objects
+-- that exist.
 --
--- Run it as a member of db_owner, after the other scripts and again whenever you have added one. Needs SQL Server 2016 SP1 or later.
--- A member still needs RECEIVE on its own queue. That permission also decides which services it can send from, and which rows of
--- the shared tables it sees.
+-- Run it as a member of db_owner, after the other scripts and again whenever you have added one. Needs SQL Server 2016
+-- SP1 or later. A member still needs RECEIVE on its own queue. That permission also decides which services it can send
+-- from, and which rows of the shared tables it sees.
 IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
 BEGIN
     RAISERROR(N'Run sql/18-roles.sql as a member of db_owner.', 16, 1);
     SET NOEXEC ON;
 END;
 GO
-IF EXISTS (SELECT 1 FROM sys.database_principals
+IF EXISTS (
+    SELECT 1
+    FROM sys.database_principals
     WHERE name IN (N'ssbroker_sender', N'ssbroker_consumer', N'ssbroker_monitor') AND type <> 'R')
     THROW 50000, N'A user has the name ssbroker_sender, ssbroker_consumer or ssbroker_monitor. Rename it first.', 1;
 IF DATABASE_PRINCIPAL_ID(N'ssbroker_sender') IS NULL CREATE ROLE [ssbroker_sender] AUTHORIZATION [dbo];
@@ -20,62 +23,86 @@ IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION
 -- The statements that the end of this batch runs.
 DECLARE @steps TABLE (position int IDENTITY(1, 1) NOT NULL, step nvarchar(max) NOT NULL);
 
--- Before version 5 the predicate had OR instead of CASE. Its policies are bound to it, so they are replaced with it. It stays if
--- a user has disabled or extended one of them, or uses it in another policy.
+-- Before version 5 the predicate had OR instead of CASE. Its policies are bound to it, so they are replaced with it. It
+-- stays if a user has disabled or extended one of them, or uses it in another policy.
 DECLARE @bound TABLE (id int NOT NULL, name sysname NOT NULL, is_original int NOT NULL);
 INSERT INTO @bound
-SELECT y.object_id, y.name, MIN(CASE WHEN y.is_enabled = 1 AND OBJECT_SCHEMA_NAME(p.target_object_id) = N'ssbroker'
-    AND y.object_id = OBJECT_ID(N'ssbroker.' + OBJECT_NAME(p.target_object_id) + N'_by_queue')
-    AND CHARINDEX(N'is_own_queue', p.predicate_definition) > 0 THEN 1 ELSE 0 END)
-FROM sys.security_policies AS y JOIN sys.security_predicates AS p ON p.object_id = y.object_id
+SELECT y.object_id, y.name,
+    MIN(CASE
+        WHEN y.is_enabled = 1
+            AND OBJECT_SCHEMA_NAME(p.target_object_id) = N'ssbroker'
+            AND y.object_id = OBJECT_ID(N'ssbroker.' + OBJECT_NAME(p.target_object_id) + N'_by_queue')
+            AND CHARINDEX(N'is_own_queue', p.predicate_definition) > 0
+            THEN 1
+        ELSE 0
+        END)
+FROM sys.security_policies AS y
+JOIN sys.security_predicates AS p ON p.object_id = y.object_id
 GROUP BY y.object_id, y.name
 HAVING MAX(CHARINDEX(N'is_own_queue', p.predicate_definition)) > 0;
+
 DECLARE @replaces bit = 0;
-IF NOT EXISTS (SELECT 1 FROM @bound WHERE is_original = 0) AND EXISTS (SELECT 1 FROM sys.sql_modules
+IF NOT EXISTS (SELECT 1 FROM @bound WHERE is_original = 0) AND EXISTS (
+    SELECT 1
+    FROM sys.sql_modules
     WHERE object_id = OBJECT_ID(N'ssbroker.is_own_queue') AND CHARINDEX(N'= 0 OR HAS_PERMS_BY_NAME', definition) > 0)
 BEGIN
     SET @replaces = 1;
-    INSERT INTO @steps (step) SELECT N'DROP SECURITY POLICY [ssbroker].' + QUOTENAME(name) + N';' FROM @bound;
-    INSERT INTO @steps (step) VALUES (N'DROP FUNCTION [ssbroker].[is_own_queue];');
+    INSERT INTO @steps (step)
+    SELECT N'DROP SECURITY POLICY [ssbroker].' + QUOTENAME(name) + N';'
+    FROM @bound;
+    INSERT INTO @steps (step)
+    VALUES (N'DROP FUNCTION [ssbroker].[is_own_queue];');
 END;
 
--- A row in these tables is a message that a worker will handle, or skip. So a member of ssbroker_consumer sees and writes only the
--- rows of its own queues. Row-level security has no effect on any other user. HAS_PERMS_BY_NAME waits while the queue is being
--- altered, and only CASE ensures that it is not called for those users.
+-- A row in these tables is a message that a worker will handle, or skip. So a member of ssbroker_consumer sees and
+-- writes only the rows of its own queues. Row-level security has no effect on any other user. HAS_PERMS_BY_NAME waits
+-- while the queue is being altered, and only CASE ensures that it is not called for those users.
 DECLARE @predicate nvarchar(max) = N'CREATE FUNCTION [ssbroker].[is_own_queue] (@queue nvarchar(300))
     RETURNS TABLE WITH SCHEMABINDING AS RETURN
     SELECT 1 AS is_allowed
     WHERE CASE WHEN IS_MEMBER(N''ssbroker_consumer'') = 1 THEN HAS_PERMS_BY_NAME(@queue, N''OBJECT'', N''RECEIVE'') ELSE 1 END = 1;';
 IF @replaces = 1 OR OBJECT_ID(N'ssbroker.is_own_queue') IS NULL INSERT INTO @steps (step) VALUES (@predicate);
+
 INSERT INTO @steps (step)
 SELECT CONCAT(N'CREATE SECURITY POLICY [ssbroker].[', name, N'_by_queue]
     ADD FILTER PREDICATE [ssbroker].[is_own_queue](queue_name) ON [ssbroker].[', name, N'],
     ADD BLOCK PREDICATE [ssbroker].[is_own_queue](queue_name) ON [ssbroker].[', name, N'];')
-FROM (VALUES (N'dead_letters'), (N'retries'), (N'work_items'), (N'job_queues'), (N'finished_jobs'), (N'dead_jobs'),
-    (N'handled_messages')) AS shared (name)
+FROM (VALUES
+    (N'dead_letters'), (N'retries'), (N'work_items'), (N'job_queues'), (N'finished_jobs'), (N'dead_jobs'),
+    (N'handled_messages')
+) AS shared (name)
 WHERE OBJECT_ID(N'ssbroker.' + name, N'U') IS NOT NULL
-    AND NOT EXISTS (SELECT 1 FROM sys.security_predicates WHERE target_object_id = OBJECT_ID(N'ssbroker.' + name)
-        AND object_id NOT IN (SELECT id FROM @bound WHERE @replaces = 1));
+    AND NOT EXISTS (
+        SELECT 1
+        FROM sys.security_predicates
+        WHERE target_object_id = OBJECT_ID(N'ssbroker.' + name)
+            AND object_id NOT IN (SELECT id FROM @bound WHERE @replaces = 1));
 
--- The error of an attempt can quote its message. Older programs name no queue there, so every member can use their rows.
+-- The error of an attempt can quote its message. Older programs name no queue there, so every member can use their
+-- rows.
 IF COL_LENGTH(N'ssbroker.attempts', N'queue_id') IS NOT NULL
 BEGIN
     IF OBJECT_ID(N'ssbroker.is_own_attempt') IS NULL
-        INSERT INTO @steps (step) VALUES (N'CREATE FUNCTION [ssbroker].[is_own_attempt] (@queue int)
+        INSERT INTO @steps (step)
+        VALUES (N'CREATE FUNCTION [ssbroker].[is_own_attempt] (@queue int)
             RETURNS TABLE WITH SCHEMABINDING AS RETURN
             SELECT 1 AS is_allowed
             WHERE CASE WHEN @queue IS NOT NULL AND IS_MEMBER(N''ssbroker_consumer'') = 1
                 THEN HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(@queue)) + N''.'' + QUOTENAME(OBJECT_NAME(@queue)), N''OBJECT'', N''RECEIVE'')
                 ELSE 1 END = 1;');
     IF NOT EXISTS (SELECT 1 FROM sys.security_predicates WHERE target_object_id = OBJECT_ID(N'ssbroker.attempts'))
-        INSERT INTO @steps (step) VALUES (N'CREATE SECURITY POLICY [ssbroker].[attempts_by_queue]
+        INSERT INTO @steps (step)
+        VALUES (N'CREATE SECURITY POLICY [ssbroker].[attempts_by_queue]
             ADD FILTER PREDICATE [ssbroker].[is_own_attempt](queue_id) ON [ssbroker].[attempts],
             ADD BLOCK PREDICATE [ssbroker].[is_own_attempt](queue_id) ON [ssbroker].[attempts];');
 END;
 
--- A grant would replace a denial, so a role gets nothing on an object on which an administrator has denied it something.
+-- A grant would replace a denial, so a role gets nothing on an object on which an administrator has denied it
+-- something.
 INSERT INTO @steps (step)
-SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N'];') FROM (VALUES
+SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N'];')
+FROM (VALUES
     (N'sender', N'ssbroker.send', N'EXECUTE'),
     (N'sender', N'ssbroker.schedule', N'EXECUTE'),
     (N'sender', N'ssbroker.unschedule', N'EXECUTE'),
@@ -140,23 +167,46 @@ SELECT CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N
     (N'monitor', N'ssbroker.unsent', N'VIEW DEFINITION'),
     (N'monitor', N'ssbroker_internal.pump_queue', N'VIEW DEFINITION')
 ) AS grants (role, object, permission)
-WHERE OBJECT_ID(object) IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.database_permissions
-    WHERE class = 1 AND state = 'D' AND major_id = OBJECT_ID(object) AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_' + role))
+WHERE OBJECT_ID(object) IS NOT NULL
+    AND NOT EXISTS (
+        SELECT 1
+        FROM sys.database_permissions
+        WHERE class = 1
+            AND state = 'D'
+            AND major_id = OBJECT_ID(object)
+            AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_' + role))
     -- The transaction below keeps the locks of its grants, so it repeats none.
     AND EXISTS (
-        SELECT 1 FROM (VALUES (N'SELECT'), (N'INSERT'), (N'UPDATE'), (N'DELETE'), (N'EXECUTE'), (N'VIEW DEFINITION')) AS single (name)
-        WHERE CHARINDEX(single.name, grants.permission) > 0 AND NOT EXISTS (SELECT 1 FROM sys.database_permissions AS p
-            WHERE p.class = 1 AND p.major_id = OBJECT_ID(grants.object) AND p.minor_id = 0
+        SELECT 1
+        FROM (VALUES
+            (N'SELECT'), (N'INSERT'), (N'UPDATE'), (N'DELETE'), (N'EXECUTE'), (N'VIEW DEFINITION')
+        ) AS single (name)
+        WHERE CHARINDEX(single.name, grants.permission) > 0 AND NOT EXISTS (
+            SELECT 1
+            FROM sys.database_permissions AS p
+            WHERE p.class = 1
+                AND p.major_id = OBJECT_ID(grants.object)
+                AND p.minor_id = 0
                 AND p.permission_name COLLATE DATABASE_DEFAULT = single.name
                 AND p.grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_' + grants.role)));
+
 INSERT INTO @steps (step)
 SELECT N'GRANT VIEW DEFINITION ON [ssbroker_watch].' + QUOTENAME(name) + N' TO [ssbroker_monitor];'
-FROM sys.service_queues AS q WHERE schema_id = SCHEMA_ID(N'ssbroker_watch') AND NOT EXISTS (SELECT 1 FROM sys.database_permissions
-    WHERE class = 1 AND (state = 'D' OR type = 'VW') AND major_id = q.object_id AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor'));
+FROM sys.service_queues AS q
+WHERE schema_id = SCHEMA_ID(N'ssbroker_watch') AND NOT EXISTS (
+    SELECT 1
+    FROM sys.database_permissions
+    WHERE class = 1
+        AND (state = 'D' OR type = 'VW')
+        AND major_id = q.object_id
+        AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor'));
 
 -- One transaction, so that a role never has a permission on a table without its policy.
 DECLARE @sql nvarchar(max) = N'', @step nvarchar(max);
-DECLARE steps CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT step FROM @steps ORDER BY position;
+DECLARE steps CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+    SELECT step
+    FROM @steps
+    ORDER BY position;
 OPEN steps;
 WHILE 1 = 1
 BEGIN
@@ -167,11 +217,12 @@ END;
 DEALLOCATE steps;
 EXEC (N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;' + @sql + N'COMMIT;');
 GO
--- Members of ssbroker_consumer renew and end their leases through this procedure. It executes as a user outside that role, so the
--- predicate does not wait for a queue that is being altered. The random lease proves that the row is the caller's.
+-- Members of ssbroker_consumer renew and end their leases through this procedure. It executes as a user outside that
+-- role, so the predicate does not wait for a queue that is being altered. The random lease proves that the row is the
+-- caller's.
 --
--- @kind is 0 to delete the row, 1 to renew its lease until @due, and 2 to release it until @due. @changed becomes 1 if that was
--- done. Otherwise @is_locked says whether the row still has the lease.
+-- @kind is 0 to delete the row, 1 to renew its lease until @due, and 2 to release it until @due. @changed becomes 1 if
+-- that was done. Otherwise @is_locked says whether the row still has the lease.
 DECLARE @change_lease nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[change_lease] @id bigint, @lease uniqueidentifier, @kind tinyint,
     @may_record bit, @changed int OUTPUT, @is_locked tinyint = NULL OUTPUT, @is_job bit = 1, @due datetime2(3) = NULL,
     @interrupted int = NULL, @attempts int = NULL, @lost_leases int = NULL, @postponed int = NULL, @is_excused tinyint = NULL,
@@ -216,8 +267,9 @@ BEGIN
         FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
 END;';
 
--- Deletes a job in its handler's transaction, with one statement unless its queue keeps a history. Unlike change_lease, it waits for
--- a locked row. Error 50901 means that the lease is lost. After error 50904, the caller has to delete the row itself.
+-- Deletes a job in its handler's transaction, with one statement unless its queue keeps a history. Unlike change_lease,
+-- it waits for a locked row. Error 50901 means that the lease is lost. After error 50904, the caller has to delete the
+-- row itself.
 DECLARE @finish_job nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[finish_job] @id bigint, @lease uniqueidentifier, @may_record bit
 WITH EXECUTE AS ''ssbroker_leases'' AS
 BEGIN
@@ -256,15 +308,23 @@ BEGIN
     THROW 50901, N''The lease is lost.'', 1;
 END;';
 
-IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = N'ssbroker_leases' AND (type <> 'S' OR authentication_type <> 0))
+IF EXISTS (
+    SELECT 1
+    FROM sys.database_principals
+    WHERE name = N'ssbroker_leases' AND (type <> 'S' OR authentication_type <> 0))
     THROW 50000, N'The name ssbroker_leases belongs to a role, or to a user who can log in. Rename it first.', 1;
+
 -- Another policy may hide the rows from that user. Without the procedures, consumers change their rows directly.
 IF OBJECT_ID(N'ssbroker.work_items_by_queue') IS NULL OR OBJECT_ID(N'ssbroker.job_queues_by_queue') IS NULL
     OR OBJECT_ID(N'ssbroker.finished_jobs_by_queue') IS NULL
     DROP PROCEDURE IF EXISTS [ssbroker].[change_lease], [ssbroker].[finish_job];
 -- The procedures of a later version stay.
-ELSE IF NOT EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.change_lease')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 014')
+ELSE IF NOT EXISTS (
+    SELECT 1
+    FROM sys.sql_modules
+    WHERE object_id = OBJECT_ID(N'ssbroker.change_lease')
+        AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30)
+            > N'-- ssbroker schema version 014')
     EXEC sp_executesql N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;
         IF USER_ID(N''ssbroker_leases'') IS NULL CREATE USER [ssbroker_leases] WITHOUT LOGIN;
         IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''

@@ -166,7 +166,7 @@ async fn disturb(world: &World, faults: &Faults) {
         let steps = [
             "EXEC [ssbroker_internal].[release_once] @hash",
             "EXEC [ssbroker_internal].[send_message]",
-            "UPDATE s SET due = @next",
+            "SET due = @next",
         ];
         match steps.get(usize::try_from(world.below(4)).unwrap()) {
             Some(step) => drop(faults.plan(Trigger::statement().containing(*step).times(1), Fault::Deadlock)),
