@@ -4,7 +4,8 @@
 -- throw the others out, run the statement yourself WITH ROLLBACK IMMEDIATE. The message has its own batch, so that it
 -- appears before the wait.
 IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
-    PRINT N'Enabling Service Broker needs the database to itself, so this script waits until every other session has left it.';
+    PRINT N'Enabling Service Broker needs the database to itself, '
+        + N'so this script waits until every other session has left it.';
 GO
 IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
     ALTER DATABASE CURRENT SET ENABLE_BROKER;

@@ -226,7 +226,8 @@ BEGIN
         WHEN @max_running < 0 THEN N'@max_running must be at least 1, or 0 for no limit.'
         WHEN @keep_seconds < 0 THEN N'@keep_seconds must be at least 1, or 0 for no history.'
         WHEN @rate <> N'' AND (@rate_seconds IS NULL OR ISNULL(@rate_count, 0) NOT BETWEEN 1 AND 1000000)
-            THEN N'@rate must be a number from 1 to 1000000 with /s, /m, /h or /d, such as 100/m, or empty for no limit.'
+            THEN N'@rate must be a number from 1 to 1000000 with /s, /m, /h or /d, such as 100/m, '
+                + N'or empty for no limit.'
         WHEN DATALENGTH(@reason) > 800 THEN N'@reason must have at most 400 characters.'
         WHEN @reason <> N'' AND ISNULL(@paused, 0) = 0 THEN N'@reason needs @paused = 1.'
         END;

@@ -444,7 +444,8 @@ BEGIN
         VALUES (@name, 2, CASE
             WHEN @place = 2 THEN N'another table has taken the name of its table'
             ELSE CONCAT(N'the trigger ', @other,
-                N' changes the table and can run before the watch''s trigger, which puts events out of order; make it the last one ',
+                N' changes the table and can run before the watch''s trigger, which puts events out of order; '
+                    + N'make it the last one ',
                 N'with sp_settriggerorder, or use --capture tracking')
             END);
 END;
@@ -773,8 +774,8 @@ BEGIN
         ALTER TABLE [ssbroker_internal].[tracking_marker] ENABLE CHANGE_TRACKING;
     COMMIT;
 
-    EXEC (
-        N'DELETE FROM [ssbroker_internal].[tracking_marker]; INSERT INTO [ssbroker_internal].[tracking_marker] VALUES (1);');
+    EXEC (N'DELETE FROM [ssbroker_internal].[tracking_marker];
+        INSERT INTO [ssbroker_internal].[tracking_marker] VALUES (1);');
     BEGIN TRANSACTION;
     EXEC [ssbroker_internal].[lock_pump] 'Exclusive';
     IF EXISTS (SELECT 1 FROM sys.change_tracking_tables WHERE object_id = @marker)
@@ -1284,9 +1285,13 @@ BEGIN
 
         -- A message that a consumer is handling is locked, so the query fails instead of finding it.
         SELECT @is_blocked = 0, @sql = NULL;
-        SELECT @sql = N'SET LOCK_TIMEOUT 0; SELECT TOP (1) @found = 1 FROM ' + QUOTENAME(OBJECT_SCHEMA_NAME(service_queue_id)) + N'.'
-            + QUOTENAME(OBJECT_NAME(service_queue_id)) + N' WITH (READCOMMITTEDLOCK) WHERE status <> 0 AND status <> 3
-            AND message_type_name = N''DEFAULT'';' FROM sys.services WHERE name = @service;
+        SELECT @sql = N'SET LOCK_TIMEOUT 0;
+            SELECT TOP (1) @found = 1
+            FROM ' + QUOTENAME(OBJECT_SCHEMA_NAME(service_queue_id)) + N'.'
+                + QUOTENAME(OBJECT_NAME(service_queue_id)) + N' WITH (READCOMMITTEDLOCK)
+            WHERE status <> 0 AND status <> 3 AND message_type_name = N''DEFAULT'';'
+        FROM sys.services
+        WHERE name = @service;
 
         BEGIN TRY
             IF @sql IS NOT NULL EXEC sp_executesql @sql, N'@found bit OUTPUT', @is_blocked OUTPUT;
@@ -1441,7 +1446,8 @@ BEGIN
     WHERE watch_name = ISNULL(@only, watch_name);
     INSERT INTO @problems
     SELECT name, 'missed', 2,
-        N'rows were added or removed without its trigger, as by TRUNCATE, SWITCH or a bulk load, unless a long write is still running'
+        N'rows were added or removed without its trigger, as by TRUNCATE, SWITCH or a bulk load, '
+            + N'unless a long write is still running'
     FROM @miscounted
     WHERE name NOT IN (SELECT watch_name FROM @problems WHERE kind = 'missed' AND stale_level = 2);
 
@@ -1531,14 +1537,24 @@ BEGIN
         FETCH NEXT FROM queues INTO @name, @id;
         IF @@FETCH_STATUS <> 0 BREAK;
 
-        SELECT @failing = 0, @sql = N'SELECT @ready = COUNT(*), @groups = COUNT(DISTINCT conversation_group_id), @oldest = MIN(message_enqueue_time),
+        SELECT @failing = 0, @sql = N'SELECT @ready = COUNT(*), @groups = COUNT(DISTINCT conversation_group_id),
+                @oldest = MIN(message_enqueue_time),
                 @errors = SUM(CASE WHEN message_type_name LIKE N''%/ServiceBroker/Error'' THEN 1 ELSE 0 END)
-            FROM (SELECT TOP (1000) conversation_group_id, message_enqueue_time, message_type_name
-                FROM [ssbroker_watch].' + QUOTENAME(@name) + N' WITH (NOLOCK) WHERE status = 1) AS first;
+            FROM (
+                SELECT TOP (1000) conversation_group_id, message_enqueue_time, message_type_name
+                FROM [ssbroker_watch].' + QUOTENAME(@name) + N' WITH (NOLOCK)
+                WHERE status = 1
+            ) AS first;
+
             IF @ready > 0 AND OBJECT_ID(N''ssbroker.attempts'', N''U'') IS NOT NULL
-                SELECT @failing = COUNT(*) FROM [ssbroker].[attempts] AS a WITH (NOLOCK) WHERE a.last_reason IS NOT NULL AND EXISTS (
-                    SELECT 1 FROM [ssbroker_watch].' + QUOTENAME(@name) + N' AS m WITH (NOLOCK) WHERE m.status = 1
-                        AND m.conversation_handle = a.conversation_handle AND m.message_sequence_number = a.message_sequence_number);';
+                SELECT @failing = COUNT(*)
+                FROM [ssbroker].[attempts] AS a WITH (NOLOCK)
+                WHERE a.last_reason IS NOT NULL AND EXISTS (
+                    SELECT 1
+                    FROM [ssbroker_watch].' + QUOTENAME(@name) + N' AS m WITH (NOLOCK)
+                    WHERE m.status = 1
+                        AND m.conversation_handle = a.conversation_handle
+                        AND m.message_sequence_number = a.message_sequence_number);';
         EXEC sp_executesql @sql,
             N'@ready int OUTPUT, @groups int OUTPUT, @errors int OUTPUT, @oldest datetime OUTPUT, @failing int OUTPUT',
             @ready OUTPUT, @groups OUTPUT, @errors OUTPUT, @oldest OUTPUT, @failing OUTPUT;

@@ -61,7 +61,8 @@ END;
 DECLARE @predicate nvarchar(max) = N'CREATE FUNCTION [ssbroker].[is_own_queue] (@queue nvarchar(300))
     RETURNS TABLE WITH SCHEMABINDING AS RETURN
     SELECT 1 AS is_allowed
-    WHERE CASE WHEN IS_MEMBER(N''ssbroker_consumer'') = 1 THEN HAS_PERMS_BY_NAME(@queue, N''OBJECT'', N''RECEIVE'') ELSE 1 END = 1;';
+    WHERE CASE WHEN IS_MEMBER(N''ssbroker_consumer'') = 1 '
+    + N'THEN HAS_PERMS_BY_NAME(@queue, N''OBJECT'', N''RECEIVE'') ELSE 1 END = 1;';
 IF @replaces = 1 OR OBJECT_ID(N'ssbroker.is_own_queue') IS NULL INSERT INTO @steps (step) VALUES (@predicate);
 
 INSERT INTO @steps (step)
@@ -89,7 +90,9 @@ BEGIN
             RETURNS TABLE WITH SCHEMABINDING AS RETURN
             SELECT 1 AS is_allowed
             WHERE CASE WHEN @queue IS NOT NULL AND IS_MEMBER(N''ssbroker_consumer'') = 1
-                THEN HAS_PERMS_BY_NAME(QUOTENAME(OBJECT_SCHEMA_NAME(@queue)) + N''.'' + QUOTENAME(OBJECT_NAME(@queue)), N''OBJECT'', N''RECEIVE'')
+                THEN HAS_PERMS_BY_NAME('
+                    + N'QUOTENAME(OBJECT_SCHEMA_NAME(@queue)) + N''.'' + QUOTENAME(OBJECT_NAME(@queue)), '
+                    + N'N''OBJECT'', N''RECEIVE'')
                 ELSE 1 END = 1;');
     IF NOT EXISTS (SELECT 1 FROM sys.security_predicates WHERE target_object_id = OBJECT_ID(N'ssbroker.attempts'))
         INSERT INTO @steps (step)
@@ -223,9 +226,10 @@ GO
 --
 -- @kind is 0 to delete the row, 1 to renew its lease until @due, and 2 to release it until @due. @changed becomes 1 if
 -- that was done. Otherwise @is_locked says whether the row still has the lease.
-DECLARE @change_lease nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[change_lease] @id bigint, @lease uniqueidentifier, @kind tinyint,
-    @may_record bit, @changed int OUTPUT, @is_locked tinyint = NULL OUTPUT, @is_job bit = 1, @due datetime2(3) = NULL,
-    @interrupted int = NULL, @attempts int = NULL, @lost_leases int = NULL, @postponed int = NULL, @is_excused tinyint = NULL,
+DECLARE @change_lease nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[change_lease]
+    @id bigint, @lease uniqueidentifier, @kind tinyint, @may_record bit, @changed int OUTPUT,
+    @is_locked tinyint = NULL OUTPUT, @is_job bit = 1, @due datetime2(3) = NULL, @interrupted int = NULL,
+    @attempts int = NULL, @lost_leases int = NULL, @postponed int = NULL, @is_excused tinyint = NULL,
     @reason nvarchar(2000) = NULL
 WITH EXECUTE AS ''ssbroker_leases'' AS
 BEGIN
@@ -236,41 +240,70 @@ BEGIN
     FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
     WHERE id = @id AND lease = @lease;
     SET @changed = @@ROWCOUNT;
+
     IF @changed = 0
-        SELECT @is_locked = COUNT(*) FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+        SELECT @is_locked = COUNT(*)
+        FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @lease;
     ELSE IF @kind = 0
     BEGIN
         IF @may_record = 1 AND EXISTS (
-            SELECT 1 FROM [ssbroker].[job_queues] WITH (NOLOCK, FORCESEEK) WHERE queue_name = @queue AND keep_seconds IS NOT NULL)
-            INSERT INTO [ssbroker].[finished_jobs] (id, queue_name, finished, started, stored, message_enqueue_time, attempts, host,
-                process_id, service_name, message_type_name, conversation_handle, message_sequence_number, body_length, message_body)
-            SELECT id, queue_name, @now, started, stored, message_enqueue_time, attempts + 1, host,
-                process_id, service_name, message_type_name, conversation_handle, message_sequence_number,
+            SELECT 1
+            FROM [ssbroker].[job_queues] WITH (NOLOCK, FORCESEEK)
+            WHERE queue_name = @queue AND keep_seconds IS NOT NULL)
+            INSERT INTO [ssbroker].[finished_jobs] (id, queue_name, finished, started, stored, message_enqueue_time,
+                attempts, host, process_id, service_name, message_type_name, conversation_handle,
+                message_sequence_number, body_length, message_body)
+            SELECT id, queue_name, @now, started, stored, message_enqueue_time, attempts + 1, host, process_id,
+                service_name, message_type_name, conversation_handle, message_sequence_number,
                 ISNULL(DATALENGTH(message_body), 0), SUBSTRING(message_body, 1, 4000)
-            FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
-        DELETE w FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+            FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, FORCESEEK)
+            WHERE id = @id AND lease = @lease;
+        DELETE w
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @lease;
     END
     ELSE IF @kind = 1 AND @is_job = 1
-        UPDATE w SET leased_until = @due, due = @due, lost_leases = @interrupted
-        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+        UPDATE w
+        SET leased_until = @due, due = @due, lost_leases = @interrupted
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @lease;
     ELSE IF @kind = 1
-        UPDATE w SET leased_until = @due, attempts = @interrupted
-        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+        UPDATE w
+        SET leased_until = @due, attempts = @interrupted
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @lease;
     ELSE IF @is_job = 1
-        UPDATE w SET lease = NULL, leased_until = NULL, due = @due, attempts = @attempts, last_reason = ISNULL(@reason, last_reason),
-            lost_leases = @lost_leases, postponements = ISNULL(postponements, 0) + @postponed, started = NULL,
-            first_failed = CASE WHEN @attempts > attempts OR @is_excused = 1 THEN ISNULL(first_failed, @now) ELSE first_failed END,
+        UPDATE w
+        SET lease = NULL,
+            leased_until = NULL,
+            due = @due,
+            attempts = @attempts,
+            last_reason = ISNULL(@reason, last_reason),
+            lost_leases = @lost_leases,
+            postponements = ISNULL(postponements, 0) + @postponed,
+            started = NULL,
+            first_failed =
+                CASE WHEN @attempts > attempts OR @is_excused = 1 THEN ISNULL(first_failed, @now) ELSE first_failed END,
             first_reason = CASE WHEN attempts = 0 AND @attempts > 0 THEN @reason ELSE first_reason END
-        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @lease;
     ELSE
-        UPDATE w SET lease = NULL, leased_until = NULL, due = @due, attempts = @attempts, last_reason = ISNULL(@reason, last_reason)
-        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id AND lease = @lease;
+        UPDATE w
+        SET lease = NULL,
+            leased_until = NULL,
+            due = @due,
+            attempts = @attempts,
+            last_reason = ISNULL(@reason, last_reason)
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @lease;
 END;';
 
 -- Deletes a job in its handler's transaction, with one statement unless its queue keeps a history. Unlike change_lease,
 -- it waits for a locked row. Error 50901 means that the lease is lost. After error 50904, the caller has to delete the
 -- row itself.
-DECLARE @finish_job nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[finish_job] @id bigint, @lease uniqueidentifier, @may_record bit
+DECLARE @finish_job nvarchar(max) = N'CREATE OR ALTER PROCEDURE [ssbroker].[finish_job]
+    @id bigint, @lease uniqueidentifier, @may_record bit
 WITH EXECUTE AS ''ssbroker_leases'' AS
 BEGIN
     SET NOCOUNT ON;
@@ -283,10 +316,11 @@ BEGIN
     IF @@ROWCOUNT = 1
         RETURN;
 
-    INSERT INTO [ssbroker].[finished_jobs] (id, queue_name, finished, started, stored, message_enqueue_time, attempts, host,
-        process_id, service_name, message_type_name, conversation_handle, message_sequence_number, body_length, message_body)
-    SELECT id, queue_name, SYSUTCDATETIME(), started, stored, message_enqueue_time, attempts + 1, host,
-        process_id, service_name, message_type_name, conversation_handle, message_sequence_number,
+    INSERT INTO [ssbroker].[finished_jobs] (
+        id, queue_name, finished, started, stored, message_enqueue_time, attempts, host, process_id, service_name,
+        message_type_name, conversation_handle, message_sequence_number, body_length, message_body)
+    SELECT id, queue_name, SYSUTCDATETIME(), started, stored, message_enqueue_time, attempts + 1, host, process_id,
+        service_name, message_type_name, conversation_handle, message_sequence_number,
         ISNULL(DATALENGTH(message_body), 0), SUBSTRING(message_body, 1, 4000)
     FROM [ssbroker].[work_items] WITH (UPDLOCK, ROWLOCK, FORCESEEK)
     WHERE id = @id AND lease = @lease;
@@ -325,28 +359,68 @@ ELSE IF NOT EXISTS (
     WHERE object_id = OBJECT_ID(N'ssbroker.change_lease')
         AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30)
             > N'-- ssbroker schema version 014')
-    EXEC sp_executesql N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN TRANSACTION;
+    EXEC sp_executesql N'SET XACT_ABORT ON;
+        SET LOCK_TIMEOUT 5000;
+        BEGIN TRANSACTION;
         IF USER_ID(N''ssbroker_leases'') IS NULL CREATE USER [ssbroker_leases] WITHOUT LOGIN;
-        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
-            AND major_id = OBJECT_ID(N''ssbroker.work_items'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
-            AND 3 > (SELECT COUNT(*) FROM sys.database_permissions WHERE class = 1 AND minor_id = 0 AND type IN (''SL'', ''UP'', ''DL'')
-                AND major_id = OBJECT_ID(N''ssbroker.work_items'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
+
+        IF NOT EXISTS (
+                SELECT 1
+                FROM sys.database_permissions
+                WHERE class = 1
+                    AND state = ''D''
+                    AND major_id = OBJECT_ID(N''ssbroker.work_items'')
+                    AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
+            AND 3 > (
+                SELECT COUNT(*)
+                FROM sys.database_permissions
+                WHERE class = 1
+                    AND minor_id = 0
+                    AND type IN (''SL'', ''UP'', ''DL'')
+                    AND major_id = OBJECT_ID(N''ssbroker.work_items'')
+                    AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
             GRANT SELECT, UPDATE, DELETE ON [ssbroker].[work_items] TO [ssbroker_leases];
-        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND (state = ''D'' OR type = ''SL'')
-            AND major_id = OBJECT_ID(N''ssbroker.job_queues'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
+
+        IF NOT EXISTS (
+            SELECT 1
+            FROM sys.database_permissions
+            WHERE class = 1
+                AND (state = ''D'' OR type = ''SL'')
+                AND major_id = OBJECT_ID(N''ssbroker.job_queues'')
+                AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
             GRANT SELECT ON [ssbroker].[job_queues] TO [ssbroker_leases];
-        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND (state = ''D'' OR type = ''IN'')
-            AND major_id = OBJECT_ID(N''ssbroker.finished_jobs'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
+
+        IF NOT EXISTS (
+            SELECT 1
+            FROM sys.database_permissions
+            WHERE class = 1
+                AND (state = ''D'' OR type = ''IN'')
+                AND major_id = OBJECT_ID(N''ssbroker.finished_jobs'')
+                AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_leases''))
             GRANT INSERT ON [ssbroker].[finished_jobs] TO [ssbroker_leases];
+
         EXEC (@change_lease);
         EXEC (@finish_job);
-        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
-            AND major_id = OBJECT_ID(N''ssbroker.change_lease'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_consumer''))
+
+        IF NOT EXISTS (
+            SELECT 1
+            FROM sys.database_permissions
+            WHERE class = 1
+                AND state = ''D''
+                AND major_id = OBJECT_ID(N''ssbroker.change_lease'')
+                AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_consumer''))
             GRANT EXECUTE ON [ssbroker].[change_lease] TO [ssbroker_consumer];
-        IF NOT EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 1 AND state = ''D''
-            AND major_id = OBJECT_ID(N''ssbroker.finish_job'') AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_consumer''))
+
+        IF NOT EXISTS (
+            SELECT 1
+            FROM sys.database_permissions
+            WHERE class = 1
+                AND state = ''D''
+                AND major_id = OBJECT_ID(N''ssbroker.finish_job'')
+                AND grantee_principal_id = DATABASE_PRINCIPAL_ID(N''ssbroker_consumer''))
             GRANT EXECUTE ON [ssbroker].[finish_job] TO [ssbroker_consumer];
-        COMMIT;', N'@change_lease nvarchar(max), @finish_job nvarchar(max)', @change_lease, @finish_job;
+        COMMIT;',
+        N'@change_lease nvarchar(max), @finish_job nvarchar(max)', @change_lease, @finish_job;
 GO
 SET NOEXEC OFF;
 GO

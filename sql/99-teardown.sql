@@ -139,9 +139,8 @@ BEGIN TRY
     DEALLOCATE modules;
 
     -- THROW reads a percent sign as a format specification.
-    SET @problem =
-        N'The teardown has changed nothing, because this code still uses the objects of ssbroker. Change or drop it first: '
-            + REPLACE(LEFT(@callers, 1500), N'%', N'%%');
+    SET @problem = N'The teardown has changed nothing, because this code still uses the objects of ssbroker. '
+        + N'Change or drop it first: ' + REPLACE(LEFT(@callers, 1500), N'%', N'%%');
     IF @callers IS NOT NULL THROW 50000, @problem, 1;
 
     SET @name = (SELECT MIN(QUOTENAME(name)) FROM sys.service_queues WHERE schema_id = SCHEMA_ID(N'ssbroker_watch'));
@@ -269,8 +268,10 @@ BEGIN TRY
     BEGIN
         FETCH NEXT FROM failed_queues INTO @name;
         IF @@FETCH_STATUS <> 0 BREAK;
-        SET @sql = N'SELECT conversation_handle, CAST(message_body AS nvarchar(max)) FROM ' + @name + N'
-            WHERE status NOT IN (0, 3) AND message_type_name = N''http://schemas.microsoft.com/SQL/ServiceBroker/Error''';
+        SET @sql = N'SELECT conversation_handle, CAST(message_body AS nvarchar(max))
+            FROM ' + @name + N'
+            WHERE status NOT IN (0, 3)
+                AND message_type_name = N''http://schemas.microsoft.com/SQL/ServiceBroker/Error''';
         INSERT INTO @errors EXEC (@sql);
     END;
     DEALLOCATE failed_queues;

@@ -45,7 +45,8 @@ WHERE SCHEMA_NAME(schema_id) IN (N'ssbroker', N'ssbroker_internal', N'ssbroker_w
 
 DECLARE @problem nvarchar(2048) = (
     SELECT TOP (1) CONCAT(USER_NAME(principal_id), N' is not in db_owner but owns ', securable COLLATE CATALOG_DEFAULT,
-        N', and could run code as ssbroker_pump. Check the objects there for foreign code, and run: ALTER AUTHORIZATION ON ',
+        N', and could run code as ssbroker_pump. '
+            + N'Check the objects there for foreign code, and run: ALTER AUTHORIZATION ON ',
         securable COLLATE CATALOG_DEFAULT, N' TO [dbo]; That drops the permissions on it, so grant them again.')
     FROM @owners
     WHERE USER_NAME(principal_id) NOT IN (N'dbo', N'db_owner')

@@ -31,14 +31,25 @@ BEGIN
         -- consumed. The statuses 0 and 3 are retained copies.
         SET @sql = N'
             DECLARE @reused TABLE (handle uniqueidentifier NOT NULL);
-            INSERT INTO @reused SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK)
+            INSERT INTO @reused
+            SELECT conversation_handle
+            FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE service_id = @service_id AND is_initiator = 0 AND state = ''CO'' AND receive_sequence >= 2;
-            DELETE FROM @reused WHERE handle IN (SELECT conversation_handle FROM ' + @queue + N' WITH (NOLOCK)
+
+            DELETE FROM @reused
+            WHERE handle IN (
+                SELECT conversation_handle
+                FROM ' + @queue + N' WITH (NOLOCK)
                 WHERE message_sequence_number IN (0, 1) AND status NOT IN (0, 3));
-            IF EXISTS (SELECT 1 FROM @reused AS r JOIN sys.conversation_endpoints AS e WITH (NOLOCK)
-                    ON e.conversation_handle = r.handle WHERE e.state = ''CO'')
+
+            IF EXISTS (
+                    SELECT 1
+                    FROM @reused AS r
+                    JOIN sys.conversation_endpoints AS e WITH (NOLOCK) ON e.conversation_handle = r.handle
+                    WHERE e.state = ''CO'')
                 AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = @service)
-                INSERT INTO [ssbroker_internal].[targets] (service_name, setting) VALUES (@service, ''exempt'');';
+                INSERT INTO [ssbroker_internal].[targets] (service_name, setting)
+                VALUES (@service, ''exempt'');';
         EXEC sp_executesql @sql, N'@service nvarchar(256), @service_id int', @service, @service_id;
         IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = @service)
             PRINT CONCAT(N'The target ', @service,
