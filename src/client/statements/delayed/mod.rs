@@ -117,8 +117,10 @@ pub(crate) fn due_messages(page: DuePage<'_>) -> Statement<'_> {
         DuePage::Oldest => select("ORDER BY due, id"),
         DuePage::Newest => select("ORDER BY due DESC, id DESC"),
         DuePage::OldestOf(spec, key) => select(
-            "AND from_service_name = @from AND to_service_name = @to AND (order_key = @key OR order_key IS NULL AND \
-             @key IS NULL) ORDER BY due, id",
+            "AND from_service_name = @from \
+             AND to_service_name = @to \
+             AND (order_key = @key OR order_key IS NULL AND @key IS NULL) \
+             ORDER BY due, id",
         )
         .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
         .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
@@ -136,5 +138,5 @@ pub(crate) fn delete_delayed(ids: &[i64]) -> Statement<'static> {
 }
 
 /// One row: `wait`, the milliseconds until the next message is due, NULL when there is none.
-pub(crate) const NEXT_DUE: &str = "SELECT DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(due)) AS wait FROM \
-     [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);";
+pub(crate) const NEXT_DUE: &str = "SELECT DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(due)) AS wait \
+     FROM [ssbroker].[delayed_messages] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);";

@@ -15,5 +15,6 @@ FROM (VALUES $(rows)) AS given (
     message_type_name, message_body, requires_encryption, slot
 )
 WHERE position < @count
--- Messages with the same time are sent in the order of their ids. Documented: only ORDER BY guarantees the order of identities.
+-- Messages with the same time are sent in the order of their ids. Documented: only ORDER BY guarantees the order of
+-- identities.
 ORDER BY position;

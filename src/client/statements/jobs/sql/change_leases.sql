@@ -37,8 +37,8 @@ BEGIN
 
     -- The procedure has to do the same as the other branches. Each of its placeholders is 0 or 1.
     IF @uses_procedure = 1
-        EXEC [ssbroker].[change_lease] @id, @held, @kind, $(may_record), @got OUTPUT, @is_locked OUTPUT, $(is_job), @due,
-            @interrupted, @attempts, @lost_leases, @postponed, @is_excused, @reason;
+        EXEC [ssbroker].[change_lease] @id, @held, @kind, $(may_record), @got OUTPUT, @is_locked OUTPUT, $(is_job),
+            @due, @interrupted, @attempts, @lost_leases, @postponed, @is_excused, @reason;
     ELSE IF @kind = 0
     BEGIN
         -- delete_row.sql or delete_with_history.sql
@@ -71,7 +71,9 @@ BEGIN
     IF @got = 0
     BEGIN
         IF @uses_procedure = 0
-            SELECT @is_locked = COUNT(*) FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK) WHERE id = @id AND lease = @held;
+            SELECT @is_locked = COUNT(*)
+            FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+            WHERE id = @id AND lease = @held;
         SET @missed = @missed + CAST(@position AS binary(4)) + CAST(@is_locked AS binary(1));
     END;
     SELECT @at += 25, @position += 1;

@@ -23,8 +23,8 @@ BEGIN
     IF @id IS NULL OR @is_requeued = 0
         BREAK;
 
-    -- The requeued dead letters of a conversation keep their order. This lock skips a conversation whose first row is in
-    -- flight, because READPAST hides that row.
+    -- The requeued dead letters of a conversation keep their order. This lock skips a conversation whose first row is
+    -- in flight, because READPAST hides that row.
     INSERT INTO @seen (handle) VALUES (@handle);
     SET @resource = N'ssbroker.requeued.' + CONVERT(nvarchar(36), @handle);
     EXEC @lock = sp_getapplock
@@ -42,9 +42,11 @@ BEGIN
 
     -- The first row is not due yet, so the later rows are deferred to its due time.
     WITH later AS (
-        SELECT * FROM $(locked_rows) AND $(is_requeued) AND conversation_handle = @handle AND $(due) < @due
+        SELECT *
+        FROM $(locked_rows) AND $(is_requeued) AND conversation_handle = @handle AND $(due) < @due
     )
-    UPDATE later SET $(due) = @due;
+    UPDATE later
+    SET $(due) = @due;
 END;
 
 -- A rollback to a savepoint releases the row locks that were taken after it. So the row is locked before its savepoint.
@@ -65,7 +67,9 @@ END;
 SAVE TRANSACTION ssb_before_receive;
 
 WITH taken AS (
-    SELECT * FROM [ssbroker].[$(table)] WITH (UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK) WHERE id = @locked_id
+    SELECT *
+    FROM [ssbroker].[$(table)] WITH (UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK)
+    WHERE id = @locked_id
 )
 DELETE FROM taken
 OUTPUT $(output)

@@ -1,6 +1,9 @@
--- Examines shared dialogs to one destination, which other code seems to have ended. If @learns is 1, the pump's rule learns
--- from them. Returns a row for each: dialog; target; may_have_lost, which is NULL if the end does not count; and is_learned.
--- A last row has rule_kind.
+-- Examines shared dialogs to one destination, which other code seems to have ended. If @learns is 1, the pump's rule
+-- learns from them. Returns a row for each: dialog; target; may_have_lost, which is NULL if the end does not count; and
+-- is_learned. A last row has rule_kind.
+--
+-- The pump's procedure decides may_have_lost if @learns is 1 and this login may call it. Otherwise this request judges
+-- by what it can see: by the reader of our queue if our side is gone, or else by the number of delivered messages.
 --
 -- @handles: 16 bytes for each dialog.
 -- @from, @to: their services, in case an endpoint has vanished, or NULL.
@@ -31,11 +34,15 @@ BEGIN
         BEGIN CATCH
             THROW;
         END CATCH;
+
         -- The sender now stops using its other dialogs, and would never notice their end.
         IF @may_have_lost = 0
             SELECT @may_have_lost = COUNT(*)
             FROM sys.conversation_endpoints WITH (NOLOCK)
-            WHERE far_service = @to AND state IN ('CO', 'DI') AND send_sequence > 1 AND conversation_handle <> @handle
+            WHERE far_service = @to
+                AND state IN ('CO', 'DI')
+                AND send_sequence > 1
+                AND conversation_handle <> @handle
                 AND CONVERT(nchar(36), conversation_group_id) LIKE @slots COLLATE Latin1_General_BIN2;
     END
     -- Our side is gone. Another replica may have ended it, so that counts only if a procedure reads our queue.
@@ -44,12 +51,13 @@ BEGIN
         FROM sys.services AS s WITH (NOLOCK)
         JOIN sys.service_queues AS q WITH (NOLOCK) ON q.object_id = s.service_queue_id
         WHERE s.name = @from AND q.activation_procedure IS NOT NULL;
-    -- A dialog that is still open on our side seems ended because its target is missing, which only db_owner can know. The
-    -- target's side is in error if the broker has rejected a body.
+    -- A dialog that is still open on our side seems ended because its target is missing, which only db_owner can know.
+    -- The target's side is in error if the broker has rejected a body.
     ELSE IF (@from IS NOT NULL OR @group LIKE @slots COLLATE Latin1_General_BIN2)
         AND (@state <> 'CO' OR IS_MEMBER(N'db_owner') = 1)
         AND NOT EXISTS (
-            SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
+            SELECT 1
+            FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE conversation_id = @conversation AND is_initiator = 0 AND state = 'ER'
         )
     BEGIN

@@ -1,5 +1,5 @@
--- Sends each message on a new dialog. It returns one row with rule_kind, and then the rows of send_each.sql. Before the last of
--- those, one row has separate_dialogs: 16 bytes for each dialog that carries a message.
+-- Sends each message on a new dialog. It returns one row with rule_kind, and then the rows of send_each.sql. Before the
+-- last of those, one row has separate_dialogs: 16 bytes for each dialog that carries a message.
 --
 -- $(variables), $(read_run), $(send_next): the files in packed/sql that read the @count messages from the parameters.
 -- @is_own: 1 if the request has a transaction of its own.

@@ -13,7 +13,8 @@ WHILE @position < @checks
 BEGIN
     SELECT @handle = CAST(SUBSTRING(@handles, 16 * @position + 1, 16) AS uniqueidentifier);
     IF NOT EXISTS (
-        SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
+        SELECT 1
+            FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE conversation_handle = @handle AND state IN ('SO', 'CO')
     )
     BEGIN

@@ -42,8 +42,8 @@ BEGIN TRY
             SET @at += 25 + @length;
         END;
         IF @uses_procedure = 1
-            EXEC [ssbroker].[change_lease] @id, @held, @kind, 1, @got OUTPUT, @is_locked OUTPUT, 1, @due,
-            @interrupted, @attempts, @lost_leases, @postponed, @is_excused, @reason;
+            EXEC [ssbroker].[change_lease] @id, @held, @kind, 1, @got OUTPUT, @is_locked OUTPUT, 1,
+            @due, @interrupted, @attempts, @lost_leases, @postponed, @is_excused, @reason;
         ELSE IF @kind = 0
         BEGIN
             IF @keep_seconds IS NULL
@@ -91,7 +91,9 @@ BEGIN TRY
         IF @got = 0
         BEGIN
             IF @uses_procedure = 0
-                SELECT @is_locked = COUNT(*) FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK) WHERE id = @id AND lease = @held;
+                SELECT @is_locked = COUNT(*)
+                FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+                WHERE id = @id AND lease = @held;
             SET @missed = @missed + CAST(@position AS binary(4)) + CAST(@is_locked AS binary(1));
         END;
         SELECT @at += 25, @position += 1;

@@ -36,7 +36,9 @@ BEGIN
         SELECT @unsent = COUNT_BIG(*), @last = MAX(id)
         FROM [ssbroker].[unsent] WITH (NOLOCK)
         WHERE conversation_handle = @handle;
-    INSERT INTO @found VALUES (@handle, @is_open, @is_delivered, @unsent, ISNULL(@last, 0), @lost);
+    INSERT INTO @found
+    VALUES (@handle, @is_open, @is_delivered, @unsent, ISNULL(@last, 0), @lost);
     SET @at += 16;
 END;
-SELECT handle, is_open, is_delivered, unsent, last_unsent, lost FROM @found;
+SELECT handle, is_open, is_delivered, unsent, last_unsent, lost
+FROM @found;
