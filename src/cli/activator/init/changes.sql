@@ -1,6 +1,6 @@
 {% from "shared" import append_rows %}
-{# Lets the script of `init` say what it has done. setup.sql includes it before the first change, and with `reports` after
-   the last one. Each fact is a number, and is NULL while its object is missing. #}
+{# Lets the script of `init` say what it has done. setup.sql includes it before the first change, and with `reports`
+   after the last one. Each fact is a number, and is NULL while its object is missing. #}
 {% macro fact(kind, subject) %}
 SET @value = (
 {{ caller() }}

@@ -1,5 +1,6 @@
 {% from "shared" import append_rows, lacks %}
-{# The check that the script of `init` takes nothing from another application of the same name. setup.sql includes it. #}
+{# The check that the script of `init` takes nothing from another application of the same name. setup.sql
+   includes it. #}
 {% set receiver = worker_login or login %}
 -- Another team's application can have the same name. The script takes no service from it, and none of its messages.
 DECLARE @taken nvarchar(max) = N'', @consent nvarchar(max) = N'';
@@ -29,7 +30,9 @@ IF EXISTS (SELECT 1 FROM @activators WHERE is_ours = 1) SET @is_foreign = 0;
 {% endif %}
 {% endif %}
 {# An activator has RECEIVE on the queue even if a worker owns the service, so that permission shows no consent. #}
-{% for owned, taker, is_activator in [[service, receiver, not is_launched_reader], [client, sender_login, false]] if taker %}
+{% for owned, taker, is_activator in [
+    [service, receiver, not is_launched_reader], [client, sender_login, false]
+] if taker %}
 SET @owner = NULL;
 SELECT @owner = p.name,
 {% if is_activator %}

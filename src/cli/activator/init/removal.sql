@@ -1,7 +1,10 @@
 {% from "removing" import all_or_nothing, for_each, print_errors %}
 {% from "shared" import append_rows, fail, in_database %}
-{% macro texts(values) %}{% for value in values %}{{ value|text }}{% if not loop.last %}, {% endif %}{% endfor %}{% endmacro %}
-{# The event notifications with which an activator serves a queue. `init` gives an HTTP application only NAME_disabled. #}
+{% macro texts(values) %}
+{% for value in values %}{{ value|text }}{% if not loop.last %}, {% endif %}{% endfor %}
+{% endmacro %}
+{# The event notifications with which an activator serves a queue. `init` gives an HTTP application
+   only NAME_disabled. #}
 {% macro activators_of(queue_id) %}
         SELECT MIN(n.name)
         FROM sys.event_notifications AS n
@@ -171,7 +174,8 @@ SELECT name, QUOTENAME(OBJECT_SCHEMA_NAME(parent_id)) + N'.' + QUOTENAME(OBJECT_
 {{ take(notifications, 0) }}
     END;
 {% endif %}
-    DELETE FROM @queues WHERE id IS NULL;
+    DELETE FROM @queues
+    WHERE id IS NULL;
     UPDATE t
     SET name = QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name),
         settings = CONCAT(IIF(q.is_receive_enabled = 1, N'ON', N'OFF'), N', POISON_MESSAGE_HANDLING (STATUS = ',
@@ -204,7 +208,8 @@ SELECT name, QUOTENAME(OBJECT_SCHEMA_NAME(parent_id)) + N'.' + QUOTENAME(OBJECT_
     DECLARE @count_work nvarchar(max) = {{ count_work|text }};
     DECLARE @work TABLE (place nvarchar(20) NOT NULL, count bigint NOT NULL, is_awaited bit NOT NULL);
     DECLARE @remaining TABLE (source nvarchar(600) NOT NULL, place nvarchar(20) NOT NULL, count bigint NOT NULL);
-{% call for_each("counted", "@queue_id, @queue, @is_own", "SELECT id, name, is_own FROM @queues WHERE is_counted = 1") %}
+{% call for_each("counted", "@queue_id, @queue, @is_own",
+    "SELECT id, name, is_own FROM @queues WHERE is_counted = 1") %}
         DELETE FROM @work;
         INSERT INTO @work EXEC sp_executesql @count_work, N'@queue int', @queue = @queue_id;
         -- A queue that was only served keeps its messages, but no handler would take those in ssbroker's tables.
@@ -277,7 +282,8 @@ SELECT name, QUOTENAME(OBJECT_SCHEMA_NAME(parent_id)) + N'.' + QUOTENAME(OBJECT_
             WHERE message_type_name = N''http://schemas.microsoft.com/SQL/ServiceBroker/Error'';';
         INSERT INTO @errors EXEC (@statement);
 {% endcall %}
-    DELETE FROM @errors WHERE NOT {{ of_dialog|word }};
+    DELETE FROM @errors
+    WHERE NOT {{ of_dialog|word }};
 {{ print_errors("@errors") }}
 {% call for_each("dialogs", "@handle, @is_internal", "SELECT handle, is_internal FROM @dialogs") %}
         SET @state = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
