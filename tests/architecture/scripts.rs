@@ -67,25 +67,22 @@ fn the_script_of_the_pump_consists_of_its_parts() {
     assert!(script == assembled, "edit the parts, and then run: cat sql/pump/*.sql > sql/15-pump.sql");
 }
 
-/// Older procedures are denser. Add a procedure here when you write or rewrite it.
+/// THROW takes no expression, so its message cannot be split. A line may be longer if it has only that message.
 #[test]
-fn the_formatted_procedures_stay_within_120_columns() {
-    const FORMATTED: &str = "check_dialog close_separate close_unread_error end_initiator follow_run is_expected_in_sweep
-        list_unnamed note_last_targets pause_sweep_until plan_lanes pump release_due run_schedules send_lanes send_rows store_targets
-        lock_slot take_over_slot plan_slot release_slot release_slots confirm_slots count_lost release_once
-        sweep_dialogs sweep_separate sweep_unread_errors unread_error_state";
-    let scripts = ["sql/15-pump.sql", "sql/17-schedules.sql"]
-        .map(|path| fs::read_to_string(root().join(path)).unwrap());
-
-    for name in FORMATTED.split_ascii_whitespace() {
-        let is_its_definition = |line: &str| {
-            line.starts_with("CREATE OR ALTER ") && line.contains(&format!("[ssbroker_internal].[{name}]"))
-        };
-        let mut batches = scripts.iter().flat_map(|script| script.split("\nGO\n"));
-        let batch = batches.find(|batch| batch.lines().any(is_its_definition)).expect(name);
-        let too_long = Vec::from_iter(batch.lines().filter(|line| line.chars().count() > 120));
-        assert!(too_long.is_empty(), "{name}: {too_long:#?}");
+fn the_scripts_stay_within_120_columns() {
+    let mut too_long = Vec::new();
+    for path in scripts_below(&root().join("sql")) {
+        let text = fs::read_to_string(&path).unwrap();
+        let mut previous = "";
+        for (line, number) in text.lines().zip(1..) {
+            let is_message = previous.contains("THROW") && line.trim_start().starts_with("N'");
+            if line.chars().count() > 120 && !is_message {
+                too_long.push(format!("{}:{number}", path.display()));
+            }
+            previous = line;
+        }
     }
+    assert!(too_long.is_empty(), "{too_long:#?}");
 }
 
 #[test]
