@@ -7,6 +7,9 @@ use ssbroker::client::{PoolOptions, Table};
 use super::*;
 
 const UNSENT: &str = "ssbroker.unsent WITH (NOLOCK)";
+const UNSENT_EARLIER: &str = "INSERT INTO ssbroker.unsent
+        (noted, from_service_name, to_service_name, contract_name, message_type_name, reason)
+    VALUES (SYSUTCDATETIME(), N'web', N'orders', N'Classic', N'Work', N'of an earlier run');";
 
 /// With a target that fails each dialog with -8408.
 async fn rejecting(stage: Stage) -> Stage {
@@ -119,16 +122,25 @@ async fn the_role_lets_a_login_count_also_without_the_procedure_of_schema_9() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_login_without_a_role_is_not_blamed_for_the_unsent_message_of_an_earlier_run() {
+    let stage = without_pump().await;
+    stage.install().await;
+    stage.sql(UNSENT_EARLIER).await;
+    let sender = orders(&restricted(&stage).await).key("k");
+
+    sender.send_all(messages(1)).await.unwrap();
+    sender.flush().await.unwrap();
+    stage.has(1, QUEUED).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_role_lets_a_login_follow_messages_that_were_resent_on_separate_dialogs() {
     let stage = without_pump().await;
     stage.install().await;
     stage.record("dbo.Orders").await;
     let login = restricted(&stage).await;
     stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app; ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
-    let earlier = "INSERT INTO ssbroker.unsent
-            (noted, from_service_name, to_service_name, contract_name, message_type_name, reason)
-        VALUES (SYSUTCDATETIME(), N'web', N'orders', N'Classic', N'Work', N'of an earlier run');";
-    stage.sql(earlier).await;
+    stage.sql(UNSENT_EARLIER).await;
     let pool = login.dialog_pool(PoolOptions::default().lifetime(Duration::from_secs(10))).unwrap();
     let sender = pool.sender("web", "orders").contract("Classic").key("k");
     sender.send_all(messages(3)).await.unwrap();
