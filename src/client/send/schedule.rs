@@ -120,7 +120,7 @@ impl Schedule {
             message.body.into_bytes().into(),
             spec.contract.as_ref().map(ContractName::as_str).into(),
             message.message_type.as_str().into(),
-            self.sender.destination()?.order_key().into(),
+            self.sender.pool().key_for_later(self.sender.destination()?).as_deref().into(),
         ];
         values.extend(time);
         values.push(self.prepare_slot().await?.into());

@@ -104,6 +104,20 @@ async fn delayed_messages_use_the_dialog_of_their_key_in_every_process() {
     stage.assert_one_dialog_for_each_key(2).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_key_that_is_too_long_for_the_table_of_delayed_messages_keeps_its_dialog() {
+    let stage = Stage::start().await;
+    let pool = stage.replica().await.dialog_pool(PoolOptions::default()).unwrap();
+    for key in 0..KEYS {
+        let sender = stage.objects.sender(&pool).key(format!("{}{key}", "😀".repeat(200)));
+        sender.send(&*stage.objects.request, format!("{key}:0")).await.unwrap();
+        sender.delay(DUE_AT_ONCE).send(&*stage.objects.request, format!("{key}:1")).await.unwrap();
+    }
+
+    while pool.send_due().await.unwrap().next.is_some() {}
+    stage.assert_one_dialog_for_each_key(2).await;
+}
+
 /// Each process sends on all keys at once, and commits transactions whose keys are in an order of its own.
 async fn eight_processes(stage: &Stage) {
     let run = async |process: u32| {

@@ -4,6 +4,7 @@
 //! begins no such dialog. It would take the slot over instead, and a busy slot returns late. So the pool begins the
 //! dialog beforehand, and `close` leaves it open while messages wait for it.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use uuid::Uuid;
@@ -12,7 +13,7 @@ use super::DialogPool;
 use super::choice::Sharing;
 use super::destination::{Destination, Route};
 use super::pool::Pool;
-use super::slots::{SlotInUse, slot_of_key};
+use super::slots::{SlotInUse, slot_of_key, storable_key};
 use crate::client::connect::Session;
 use crate::client::error::Result;
 use crate::client::runtime::continue_in_task;
@@ -26,6 +27,11 @@ impl DialogPool {
             Relation::Slot { group, .. } => Some(group),
             _ => None,
         }
+    }
+
+    /// The key with which a message is stored.
+    pub(crate) fn key_for_later<'d>(&self, destination: &'d Destination) -> Option<Cow<'d, str>> {
+        destination.order_key().map(|key| storable_key(key, self.inner.options.slots()))
     }
 
     /// Whether the table of delayed messages has the column for that id. Only a yes is remembered, so that a running

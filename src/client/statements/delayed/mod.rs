@@ -1,5 +1,7 @@
 //! The statements for delayed messages (`sql/08-delayed-messages.sql`).
 
+use std::borrow::Cow;
+
 use uuid::Uuid;
 
 use super::template::template;
@@ -20,7 +22,7 @@ pub(crate) struct Due {
 pub(crate) struct DelayedRow<'a> {
     pub(crate) due: Due,
     pub(crate) spec: DialogSpec,
-    pub(crate) key: Option<&'a str>,
+    pub(crate) key: Option<Cow<'a, str>>,
     /// The id of the slot whose order it keeps.
     pub(crate) slot: Option<Uuid>,
     pub(crate) message: &'a OutgoingMessage,
@@ -54,7 +56,7 @@ impl DelayedRow<'_> {
             Argument::Text(spec.to.as_str()),
             spec.contract.as_ref().map_or(NULL, |contract| Argument::Text(contract.as_str())),
             spec.broker_instance.as_deref().map_or(NULL, Argument::Text),
-            key.map_or(NULL, Argument::Text),
+            key.as_deref().map_or(NULL, Argument::Text),
             Argument::Text(message.message_type.as_str()),
             if message.body.is_empty() {
                 Argument::NoBytes

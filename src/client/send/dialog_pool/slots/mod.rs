@@ -14,4 +14,4 @@ pub(crate) use borrowed::BorrowedSlot;
 pub(super) use in_use::{SlotInUse, UnknownBegin};
 pub(super) use lease::{Lease, SlotLock, Slots};
 pub(super) use own_queue::HiddenServices;
-pub(super) use slot::{Decision, Room, Slot, UseLimits, slot_of_key, stable_hash};
+pub(super) use slot::{Decision, Room, Slot, UseLimits, slot_of_key, stable_hash, storable_key};

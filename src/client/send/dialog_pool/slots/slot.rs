@@ -1,6 +1,7 @@
 //! One slot of the pool: which slot a key has, and whether its dialog is reused, retired or replaced. No I/O: the time
 //! is passed in.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use crate::client::runtime::Instant;
@@ -206,6 +207,28 @@ fn reached(limit: Option<u64>, count: u64) -> bool {
 /// keys may share a slot. Processes of different versions rely on this, so it must not change.
 pub(crate) fn slot_of_key(key: &str, width: usize) -> usize {
     (stable_hash([key]) % width.max(1) as u64) as usize
+}
+
+/// The key as a table of delayed messages stores it. The server would cut a long key, and so move it to another slot.
+/// Such a key is replaced by its start and a number that leads to the same slot.
+pub(crate) fn storable_key(key: &str, width: usize) -> Cow<'_, str> {
+    const MAX_STORED_UNITS: usize = 400;
+    const KEPT_CHARACTERS: usize = 100;
+
+    if key.encode_utf16().count() <= MAX_STORED_UNITS {
+        return key.into();
+    }
+
+    let slot = slot_of_key(key, width);
+    let start: String = key.chars().take(KEPT_CHARACTERS).collect();
+    let mut number = 0_u64;
+    loop {
+        let substitute = format!("{start}#{number}");
+        if slot_of_key(&substitute, width) == slot {
+            return substitute.into();
+        }
+        number += 1;
+    }
 }
 
 /// A hash of strings that is the same in every process and version. It is FNV-1a over each string followed by 0xFF,
