@@ -62,7 +62,7 @@ async fn a_transaction_shares_requests_among_targets_keys_and_delays() {
     transaction.commit().await.unwrap();
     let requests = shop.admin.requests_sent() - before;
 
-    assert!(requests <= 7, "{requests}");
+    assert!(requests <= 6, "{requests}");
     let rows = format!(
         "SELECT CONCAT(to_service_name, N' ', order_key, N' ', CAST(message_body AS varchar(50)), N' ',
             (DATEDIFF(minute, SYSUTCDATETIME(), due) + 30) / 60) FROM {TABLE} ORDER BY id"

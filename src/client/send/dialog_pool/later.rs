@@ -41,9 +41,15 @@ impl DialogPool {
             return Ok(true);
         }
 
-        let results = session.batch(statements::HAS_SLOT_COLUMN).await?;
-        let has_column = results.first_row().is_some();
-        self.inner.state().stores_slots = has_column;
+        let results = session.batch(statements::delay_support()).await?;
+        let Some(row) = results.first_row() else { return Ok(false) };
+        let has_column = row.get::<i32>("has_slot_column")? == 1;
+        let has_pump = row.get::<i32>("has_pump")? == 1;
+
+        let mut state = self.inner.state();
+        state.stores_slots = has_column;
+        // That spares the request for the warning about a missing pump.
+        state.has_checked_delays |= has_pump;
         Ok(has_column)
     }
 

@@ -92,11 +92,7 @@ pub(crate) fn delay<'a>(rows: &'a [DelayedRow<'_>]) -> Statement<'a> {
     statement
 }
 
-/// Returns a row if the table has the column `slot`.
-pub(crate) const HAS_SLOT_COLUMN: &str =
-    "SELECT 1 AS has_column WHERE COL_LENGTH(N'ssbroker.delayed_messages', N'slot') IS NOT NULL;";
-
-/// Returns one row: `has_pump`.
+/// Returns one row: `has_pump` and `has_slot_column`.
 pub(crate) fn delay_support() -> &'static str {
     template!("sql/delay_support.sql").text()
 }
