@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    ALL_TABLES, DEAD_LETTERS, NO_TABLES, ROLLBACK, shop_without_poison_handling, store, text_of,
+    ALL_TABLES, DEAD_LETTERS, NO_TABLES, ROLLBACK, numbers, shop_without_poison_handling, store, text_of,
     virtual_shop, with_tables, without_poison_handling,
 };
 use crate::client::fixtures::objects::Objects;
@@ -157,6 +157,42 @@ async fn processes_with_a_short_life_dead_letter_an_old_bad_message() {
         worker.run_until(sleep(5 * SECOND)).await.unwrap();
     }
     assert_eq!((shop.rows("dead_letters").await, shop.stored().await), (1, vec!["behind".to_owned()]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_short_outage_does_not_turn_requeued_letters_into_dead_letters_again() {
+    for processes in [1, 4] {
+        let shop = shop_without_poison_handling().await;
+        shop.requeued_before_backlog(3, 6).await;
+        let end = Instant::now() + 60 * SECOND;
+        let handler = move |delivery: Delivery| async move {
+            if Instant::now() < end {
+                return Err(HandlerError::from("the warehouse is down"));
+            }
+            store(&delivery).await
+        };
+
+        let _processes = launch(&shop, processes, handler, with_launch_defaults).await;
+        sleep(100 * SECOND).await;
+
+        let outcome = (shop.rows("dead_letters").await, shop.stored().await);
+        assert_eq!(outcome, (0, numbers(0..6)), "{processes} processes");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn requeued_letters_that_are_still_bad_share_one_wait_for_an_outage() {
+    let shop = shop_without_poison_handling().await;
+    shop.requeued_before_backlog(3, 4).await;
+    let handler = async |delivery: Delivery| match text_of(&delivery).as_str() {
+        "3" => store(&delivery).await,
+        _ => Err("no such customer".into()),
+    };
+
+    let _process = launch(&shop, 1, handler, with_launch_defaults).await;
+    sleep(200 * SECOND).await;
+
+    assert_eq!((shop.rows("dead_letters").await, shop.stored().await), (3, numbers(3..4)));
 }
 
 /// Sends a bad message, lets it reach this age, and returns for how many seconds it then keeps this worker running.

@@ -29,7 +29,7 @@ async fn store_slowly(delivery: Delivery) -> HandlerResult {
 
 impl Objects {
     /// One dialog, whose first messages are requeued letters and whose others wait in the queue.
-    async fn requeued_before_backlog(&self, letters: usize, total: usize) {
+    pub(super) async fn requeued_before_backlog(&self, letters: usize, total: usize) {
         let dialog = self.backlog(letters).await;
         drain(self.broker.worker(self.queue(), refuse)).await;
         self.send_numbers(&dialog, letters..total).await;

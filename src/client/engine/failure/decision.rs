@@ -68,7 +68,8 @@ pub(crate) struct Facts {
     pub(crate) uncounted: u32,
     /// How often the message has been moved to the retries.
     pub(crate) retries: u32,
-    /// The time since the message was enqueued, unless that time is unknown.
+    /// The time since the message was enqueued, unless that time is unknown. For a requeued letter in a launched
+    /// worker, it is the time for which the process has had only failures.
     pub(crate) age: Option<Duration>,
     /// Whether this process has handled nothing since it first failed the message. Only a launched worker tracks that.
     pub(crate) has_no_success_since: bool,
