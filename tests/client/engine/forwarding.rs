@@ -82,6 +82,30 @@ async fn a_worker_repairs_at_its_exit_whichever_way_its_handler_has_sent() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_worker_repairs_what_a_task_of_its_handler_has_forwarded() {
+    for runs_jobs in [false, true] {
+        let stage = Stage::start().await;
+        let Stage { shop, billing, .. } = &stage;
+        let sender = billing.default_sender().key(7);
+        stage.queue_one_after_a_clean_up(&sender).await;
+        let message_type = billing.request.clone();
+        let handler = move |delivery: Delivery| {
+            let (sender, message_type) = (sender.clone(), message_type.clone());
+            let forward = async move { delivery.send_to(&sender, &*message_type, text_of(&delivery)).await };
+            async move {
+                tokio::spawn(forward).await.unwrap()?;
+                HandlerResult::Ok(())
+            }
+        };
+
+        let worker = shop.broker.worker(shop.queue(), handler);
+        drain(if runs_jobs { worker.jobs(1) } else { worker }).await;
+
+        assert_eq!(billing.waiting().await, ["second"], "{runs_jobs}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_running_worker_repairs_after_ten_seconds_and_one_that_is_asked_to_stop_at_once() {
     for seconds in [11, 1] {
         let stage = Stage::start().await;

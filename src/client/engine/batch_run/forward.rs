@@ -24,6 +24,10 @@ impl BatchRun<'_> {
             Err((position, error)) => return Ok(Some(Setback::Rejected(position, error))),
         };
 
+        for message in &staged {
+            message.note_pool();
+        }
+
         // Receiving a reply has locked its dialog, and locks outlive a rollback to a savepoint.
         let mut locked = self.effects.forwarded(|it| it.known_dialogs());
         let pooled = self.messages.iter().filter(|it| GroupMark::of(it.group) == Some(GroupMark::PoolDialog));
