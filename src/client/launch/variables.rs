@@ -16,7 +16,7 @@ const QUEUE: &str = "SSBROKER_QUEUE";
 const KIND: &str = "SSBROKER_KIND";
 const STOP_GRACE: &str = "SSBROKER_STOP_GRACE";
 
-/// The default `stop_grace` of the activators that do not pass it.
+/// The default `stop_grace`, for a program that is started by hand.
 const ASSUMED_GRACE: Duration = Duration::from_secs(30);
 /// The most of the grace period that is kept for returning messages and exiting.
 const EXIT_TIME: Duration = Duration::from_secs(10);
