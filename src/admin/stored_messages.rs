@@ -154,6 +154,11 @@ impl StoredMessages {
         self.outside.get(&queue.quoted().to_lowercase()).copied().unwrap_or_default()
     }
 
+    /// The retries that are due, without the requeued letters, which [`Self::outside`] counts.
+    pub(crate) fn due_retries(&self, queue: &QueueName) -> u64 {
+        self.retries(queue).map_or(0, |retries| retries.due.count.saturating_sub(retries.letters))
+    }
+
     /// Whether a consumer of this queue's jobs should record now that it lives.
     pub(crate) fn misses_consumer(&self, queue: &QueueName) -> bool {
         let is_recent = |jobs: Jobs| jobs.consumer_seconds.is_some_and(|seconds| (0..10).contains(&seconds));
@@ -223,21 +228,5 @@ impl Admin<'_> {
     /// Records that a consumer reads these queues, although it starts only when a message is waiting.
     pub(crate) async fn record_readers(self, database: &str, queues: &[QueueName]) -> Result<()> {
         self.rows(&texts::record_readers(database, queues)).await.map(drop)
-    }
-
-    /// Counts the jobs of a database.
-    pub(crate) async fn jobs_in(self, database: &str) -> Result<JobsByQueue> {
-        let statement = crate::client::statements::Statement::look(
-            crate::client::statements::jobs::overview::counts_if_permitted(database),
-        );
-        let mut jobs = JobsByQueue::default();
-        self.session()
-            .await?
-            .execute(&statement)
-            .await?
-            .into_rows()
-            .iter()
-            .try_for_each(|row| jobs.add(row))?;
-        Ok(jobs)
     }
 }

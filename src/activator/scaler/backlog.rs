@@ -5,31 +5,48 @@
 
 use crate::activator::tasks::clock;
 use crate::admin::Admin;
-use crate::admin::stored_messages::JobsByQueue;
+use crate::admin::stored_messages::{StoredMessages, SummaryPart};
 use crate::client::inspect::snapshot::Jobs;
 use crate::client::{self, Broker, QueueLocation, QueueName, QueueState, Visible};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-/// How long the counts of a database's jobs are used.
-const JOBS_VALID_FOR: Duration = Duration::from_secs(5);
+/// How long the counts of a database's tables are used.
+const COUNTS_VALID_FOR: Duration = Duration::from_secs(5);
+const COUNTED_PARTS: [SummaryPart; 3] = [SummaryPart::Retries, SummaryPart::Jobs, SummaryPart::Outside];
 
-/// The jobs of each database, with the time at which they were counted.
+/// The work of one queue that waits in ssbroker's tables.
 #[derive(Default)]
-pub(super) struct JobCounts(HashMap<String, (Instant, JobsByQueue)>);
+pub(super) struct Stored {
+    pub(super) jobs: Jobs,
+    /// The keyed messages in the pump, the requeued letters and the due retries.
+    pub(super) messages: u64,
+}
 
-impl JobCounts {
-    /// The jobs of a queue. It has none if this login cannot count them.
+/// The counts of each database, with the time at which they were taken.
+#[derive(Default)]
+pub(super) struct StoredCounts(HashMap<String, (Instant, StoredMessages)>);
+
+impl StoredCounts {
+    /// The stored work of a queue, as far as this login can count it.
     pub(super) async fn of(
         &mut self,
         broker: &Broker,
         (database, queue): &(String, QueueName),
-    ) -> client::Result<Jobs> {
-        self.0.retain(|_, (counted, _)| clock::since(*counted) < JOBS_VALID_FOR);
+    ) -> client::Result<Stored> {
+        self.0.retain(|_, (counted, _)| clock::since(*counted) < COUNTS_VALID_FOR);
         if !self.0.contains_key(database) {
-            self.0.insert(database.clone(), (clock::now(), broker.admin().jobs_in(database).await?));
+            let counted = clock::now();
+            let mut counts = StoredMessages::default();
+            broker.admin().count_stored(database, &[], &COUNTED_PARTS, &mut counts).await?;
+            self.0.insert(database.clone(), (counted, counts));
         }
-        Ok(self.0.get(database).and_then(|(_, jobs)| jobs.of(queue)).unwrap_or_default())
+
+        let Some((_, counts)) = self.0.get(database) else { return Ok(Stored::default()) };
+        Ok(Stored {
+            jobs: counts.jobs(queue).unwrap_or_default(),
+            messages: counts.outside(queue).messages + counts.due_retries(queue),
+        })
     }
 }
 

@@ -8,7 +8,6 @@ use crate::activator::connections::Health;
 use crate::activator::notification::{Notice, QueueEvent};
 use crate::activator::tasks::clock;
 use crate::activator::text::errors;
-use crate::client::inspect::snapshot::Jobs;
 use crate::client::{
     self, Broker, BrokerOptions, Error, ErrorKind, Message, MessageKind, QueueLocation, QueueName,
     QueueState, ServiceName, Visible,
@@ -57,7 +56,7 @@ pub(super) struct Watcher {
     service: Option<ServiceName>,
     questions: mpsc::Receiver<Question>,
     queues: HashMap<String, Watched>,
-    jobs: backlog::JobCounts,
+    stored: backlog::StoredCounts,
     health: Health,
     /// When the notification queue may be surveyed again.
     survey_at: Instant,
@@ -92,7 +91,7 @@ impl Watcher {
             service,
             questions,
             queues: HashMap::new(),
-            jobs: backlog::JobCounts::default(),
+            stored: backlog::StoredCounts::default(),
             health: Health::default(),
             survey_at: clock::now(),
             warned_at: None,
@@ -226,11 +225,12 @@ impl Watcher {
         let details = state.details.as_ref().known().and_then(Option::as_ref);
         let name = details.map_or(queue.queue(), |details| &details.name);
         let in_catalog = (state.database.database.clone(), name.clone());
-        let jobs = match backlog::is_enabled(&state) {
-            true => self.jobs.of(broker, &in_catalog).await?,
-            false => Jobs::default(),
+        let stored = match backlog::is_enabled(&state) {
+            true => self.stored.of(broker, &in_catalog).await?,
+            false => backlog::Stored::default(),
         };
-        let messages = backlog::needing_handlers(backlog::count(broker, queue, &state).await?, &jobs);
+        let queued = backlog::count(broker, queue, &state).await?;
+        let messages = backlog::needing_handlers(queued + stored.messages, &stored.jobs);
 
         let now = clock::now();
         let names = names(&state);
@@ -248,7 +248,7 @@ impl Watcher {
 
         watched.asked_at = now;
         watched.looked_at = now;
-        watched.is_paused = jobs.paused_seconds.is_some();
+        watched.is_paused = stored.jobs.paused_seconds.is_some();
         watched.is_enabled = backlog::is_enabled(&state);
         watched.threshold = watched.threshold.max(threshold);
         watched.messages.send_if_modified(|before| std::mem::replace(before, messages) != messages);
@@ -270,9 +270,9 @@ impl Watcher {
         let mut due = Vec::new();
         for (watched, is_ready) in self.queues.values_mut().zip(ready) {
             // An error of the database is ignored here, because counting the queue reports it.
-            let jobs = self.jobs.of(broker, &watched.in_catalog).await.unwrap_or_default();
-            watched.is_paused = jobs.paused_seconds.is_some();
-            let is_ready = backlog::needing_handlers(is_ready.into(), &jobs) > 0;
+            let stored = self.stored.of(broker, &watched.in_catalog).await.unwrap_or_default();
+            watched.is_paused = stored.jobs.paused_seconds.is_some();
+            let is_ready = backlog::needing_handlers(u64::from(is_ready) + stored.messages, &stored.jobs) > 0;
             if is_ready {
                 watched.has_a_message();
             }

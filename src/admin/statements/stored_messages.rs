@@ -32,7 +32,8 @@ impl SummaryPart {
 ///   id of a retry, and NULL for dead letters, which keep their id when they are requeued. The row also has
 ///   `due_rows`, and in `latest_due` the time at which the last of those became due. `letters` counts the requeued
 ///   letters, and `letter_groups` the conversation groups of those that are due.
-/// - `queue`, `messages` and `seconds`: the backlog outside a queue. The pump counts it only for `queues`.
+/// - `queue`, `messages` and `seconds`: the backlog outside a queue. The pump counts it only for `queues`, or
+///   for all if that is empty.
 /// - `is_consumer`: the retries or jobs cover only the queues from which this login may receive.
 /// - Those of [`counts_if_permitted`](jobs::overview::counts_if_permitted).
 pub(crate) fn summary(database: &str, queues: &[QueueName], parts: &[SummaryPart]) -> Statement<'static> {
@@ -59,7 +60,7 @@ pub(crate) fn summary(database: &str, queues: &[QueueName], parts: &[SummaryPart
     };
     let names: String = queues.iter().map(QueueName::quoted).collect();
     let statement = Statement::look(parts.iter().map(text).collect::<Vec<_>>().join(" "));
-    statement.bind_value("@queues", "nvarchar(max)", Some(names))
+    statement.bind_value("@queues", "nvarchar(max)", (!queues.is_empty()).then_some(names))
 }
 
 /// Makes the record that a consumer makes at its start, for each of these queues. It does nothing without the pump, or if

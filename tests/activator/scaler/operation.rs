@@ -5,6 +5,7 @@ use super::{next, object, scaler};
 use crate::activator::daemon::{program, within};
 use crate::activator::endpoint::ReservedPort;
 use crate::activator::site::{Site, login};
+use crate::activator::stored_messages::{add_dead_letter, add_retry};
 use ssbroker::activator::scaler::protocol::{GetMetricsRequest, ScaledObjectRef};
 use ssbroker::client::QueueName;
 use std::time::Duration;
@@ -36,6 +37,21 @@ async fn messages_in_flight_count_and_retained_ones_and_those_of_a_disabled_queu
     assert_eq!(state(&mut client, &orders).await, (true, 1));
     in_flight.commit().await.unwrap();
     assert_eq!(state(&mut client, &orders).await, (false, 0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn requeued_letters_and_due_retries_wake_a_deployment() {
+    let site = Site::new(&["Orders", "Returns"]).await;
+    site.owner.install().await.unwrap().into_result().unwrap();
+    add_retry(&site, "Orders", -1).await;
+    add_retry(&site, "Returns", 1).await;
+    site.run("UPDATE ssbroker.retries SET retries = 1;").await;
+    add_dead_letter(&site, "Orders", "requeued").await;
+    add_dead_letter(&site, "Returns", "refused").await;
+    let mut client = scaler(&site).await;
+
+    assert_eq!(state(&mut client, &object(&[("queue", "dbo.Orders")])).await, (true, 2));
+    assert_eq!(state(&mut client, &object(&[("queue", "dbo.Returns")])).await, (false, 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
