@@ -150,7 +150,10 @@ fn text_of(content: &Content<'_>) -> Option<String> {
 }
 
 fn is_declared_binary(content: &Content<'_>) -> bool {
-    content.header(Envelope::CONTENT_TYPE).is_some_and(|name| !MediaType::parse(name).is_textual())
+    content.header(Envelope::CONTENT_TYPE).map(MediaType::parse).is_some_and(|declared| {
+        let names_charset = declared.charset().is_some_and(|name| name.parse::<Charset>().is_ok());
+        !declared.is_textual() && !names_charset
+    })
 }
 
 /// Adds the other headers of the envelope. Their prefix keeps a message from setting one such as `authorization`.
@@ -264,6 +267,8 @@ mod tests {
             (Body::utf16("<a/>"), "application/xml; charset=utf-8", "4"),
             (Body::bytes([1, 0, 255]), "application/octet-stream", "3"),
             (declared("text/csv; charset=utf-16"), "text/csv; charset=utf-8", "3"),
+            (declared("application/yaml; charset=utf-16"), "application/yaml; charset=utf-8", "3"),
+            (declared("application/pdf; charset=binary"), "application/pdf; charset=binary", "6"),
             (declared("application/x-protobuf"), "application/x-protobuf", "6"),
         ] {
             let headers = headers(&Message { body, ..samples::message(1) });

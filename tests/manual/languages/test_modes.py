@@ -59,6 +59,7 @@ TABLE = [
     Row(envelope("application/x-protobuf", b"\x08\x01\x10\x00\x00\x00"), NOT_TEXT),
     Row(envelope("text/plain", b""), "[got ]"),
     Row(envelope("application/yaml", "city: Köln".encode()), "[got city: Köln]"),
+    Row(envelope("application/yaml; charset=utf-16", utf16("city: Köln")), "[got city: Köln]"),
     Row(envelope("application/octet-stream", b"plain"), "[got plain]"),
     Row(envelope("text/plain; charset=iso-8859-2", "Łódź".encode("iso-8859-2")), "got Łódź".encode("iso-8859-2")),
     Row(envelope("text/plain; charset=utf-16", utf16("田中")), "[got 田中]"),
