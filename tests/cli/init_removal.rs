@@ -240,6 +240,21 @@ async fn a_queue_or_a_sending_service_that_others_use_stays() {
 }
 
 #[tokio::test]
+async fn a_reply_queue_that_another_application_reads_without_notifications_stays() {
+    let project = Project::new().await;
+    project.init("--minimal").await;
+    let reader =
+        "\n[[app]]\nname = 'confirm'\non = { schema = 'dbo', queue = 'mail_replies' }\ncommand = 'sh'\n";
+    project.write("activator.toml", &(project.read("activator.toml") + reader));
+    project.write_removal().await;
+
+    let printed = project.remove(0).await;
+
+    assert!(printed.contains("because it is read by the application confirm."), "{printed}");
+    assert_eq!(project.count("sys.service_queues WHERE name = N'mail_replies'").await, 1);
+}
+
+#[tokio::test]
 async fn a_second_teams_removal_spares_the_application_of_the_same_name() {
     let project = Project::new().await;
     project.init("--minimal").await;

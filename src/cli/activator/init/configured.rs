@@ -35,12 +35,11 @@ impl Configured {
         ["schema", "queue"].map(|key| self.text(&["on", key]).unwrap_or_default())
     }
 
-    /// An application that names no database may be in that of the other.
-    pub(super) fn has_queue_of(&self, other: &Self) -> bool {
+    /// Whether it serves the queue with this schema and name. If either names no database, that may be the same.
+    pub(super) fn serves(&self, database: Option<&str>, queue: [&str; 2]) -> bool {
         let is_same = |own: &str, other: &str| own.to_lowercase() == other.to_lowercase();
-        let in_same_database =
-            self.database().zip(other.database()).is_none_or(|(own, other)| is_same(own, other));
-        in_same_database && is_same(&self.queue().join("."), &other.queue().join("."))
+        let in_same_database = self.database().zip(database).is_none_or(|(own, other)| is_same(own, other));
+        in_same_database && is_same(&self.queue().join("."), &queue.join("."))
     }
 
     /// The name that `init` has got, if this is one of several applications for watches.

@@ -83,8 +83,10 @@ impl<'a> Removal<'a> {
         queue_names.chain(services).chain(database).try_for_each(check_name)?;
 
         // The event notifications of a queue serve each application that the configuration has for it.
-        let unshared =
-            self.applications.iter().filter(|app| !self.others.iter().any(|it| it.has_queue_of(app)));
+        let unshared = self
+            .applications
+            .iter()
+            .filter(|app| !self.others.iter().any(|it| it.serves(database, app.queue())));
         let queues: Vec<String> = unshared.map(|app| app.queue().map(quote).join(".")).collect();
         let prefixes = [Some(self.name), self.applications.first().and_then(|app| app.watch_group())];
         let titles = prefixes
@@ -93,6 +95,8 @@ impl<'a> Removal<'a> {
             .flat_map(|it| [format!("{it}_activation"), format!("{it}_disabled")]);
 
         let names = JobNames::of(self.name);
+        let reply_queue = [JobNames::SCHEMA, names.reply_queue.as_str()];
+        let reply_reader = self.others.iter().find(|it| it.serves(database, reply_queue)).map(|it| it.name());
         let notifications = self.existing.notifications.as_str();
         let values = context! {
             name => self.name,
@@ -104,6 +108,7 @@ impl<'a> Removal<'a> {
             service => names.service,
             client => names.client,
             client_queue => quote(&names.reply_queue),
+            reply_reader => reply_reader,
             client_owner => plan::client_owner(self.name),
             notifications => notifications,
             notification_services => self.existing.services.clone(),

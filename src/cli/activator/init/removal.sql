@@ -148,6 +148,9 @@ SELECT name, QUOTENAME(OBJECT_SCHEMA_NAME(parent_id)) + N'.' + QUOTENAME(OBJECT_
         SELECT TOP (1) @other = N'can use the route ' + name
         FROM sys.routes
         WHERE remote_service_name = {{ service|text }} AND UPPER(address) <> N'LOCAL';
+{% if reply_reader %}
+        SET @other = {{ ("is read by the application " ~ reply_reader)|text }};
+{% endif %}
 
         IF @other IS NOT NULL AND @queue_id IS NOT NULL
             SET @kept += CONCAT(N'Kept ', {{ client|text }}, N' and its queue, because it ', @other, N'.', NCHAR(10));
