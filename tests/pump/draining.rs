@@ -97,6 +97,14 @@ async fn an_uncommitted_receive_delete_or_send_is_awaited_even_with_row_versions
 }
 
 #[tokio::test]
+async fn work_under_an_earlier_name_of_the_queue_is_not_done() {
+    let stage = Stage::start().await;
+    stage.sql(&(store("retries", "Former", 0) + &store("work_items", "Former", 0))).await;
+
+    is_left(&stage, "2 messages (2 under an earlier name of the queue").await;
+}
+
+#[tokio::test]
 async fn the_work_of_another_queue_holds_nothing_up() {
     let stage = Stage::start().await;
     let send_other = "EXEC ssbroker.send @from = N'web', @to = N'other', @text = N'x', @key = N'k';";

@@ -22,8 +22,10 @@ const UNCOUNTED: [(&str, &str); 2] = [
     ("hidden", "a security policy that hides rows of ssbroker's tables from db_owner"),
 ];
 
+const UNDER_EARLIER_NAME: &str = "under an earlier name of the queue, which `ssbroker doctor` explains";
+
 /// The other places, in the order of a message's way. Each has a noun in the singular and the plural.
-const COUNTED: [(&str, &str, &str); 14] = [
+const COUNTED: [(&str, &str, &str); 15] = [
     ("due delayed", "delayed message that is due", "delayed messages that are due"),
     ("pump", "in the pump", "in the pump"),
     ("pending", "in the transmission queue", "in the transmission queue"),
@@ -32,6 +34,7 @@ const COUNTED: [(&str, &str, &str); 14] = [
     ("requeued", "requeued letter", "requeued letters"),
     ("due retries", "due retry", "due retries"),
     ("jobs", "running or due job", "running or due jobs"),
+    ("stranded", UNDER_EARLIER_NAME, UNDER_EARLIER_NAME),
     ("dead letters", "dead letter", "dead letters"),
     ("later retries", "later retry", "later retries"),
     ("later jobs", "job that is due later", "jobs that are due later"),
