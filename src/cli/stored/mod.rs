@@ -19,6 +19,8 @@ pub(super) use requests::{RequestsArguments, requests};
 pub(super) use shown::ShownLetter;
 pub(super) use unsent::{Command as UnsentCommand, run as unsent};
 
+use crate::client::{Broker, Error, SqlDateTime};
+
 /// Which part of a table is listed.
 #[derive(Debug, clap::Args)]
 struct Page {
@@ -31,4 +33,9 @@ struct Page {
     /// Print one JSON object per line
     #[arg(long)]
     json: bool,
+}
+
+/// The ages of stored rows count up to this time, because this machine's clock may differ.
+async fn server_time(broker: &Broker) -> Result<SqlDateTime, Error> {
+    broker.execute("SELECT SYSUTCDATETIME();", &[]).await?.scalar()
 }

@@ -1,5 +1,6 @@
 //! `requests`: lists the unfinished requests.
 
+use super::server_time;
 use super::shown::ShownRequest;
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
@@ -26,12 +27,13 @@ pub(in crate::cli) async fn requests(
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let found = Listing::new(broker.remembered_requests(to_fetch(arguments.max)).await?, arguments.max);
+    let now = server_time(&broker).await?;
     let rows: Vec<_> = found.items.iter().map(ShownRequest::of).collect();
     let status = inspect::show(
         arguments.json,
         &rows,
         ShownRequest::HEADING,
-        ShownRequest::cells,
+        |row| row.cells(now),
         "no request is open",
     );
     found.note_more("requests", "a larger --max");

@@ -1,6 +1,4 @@
-//! Formats stored messages for people and scripts. Pure, except that it reads the clock for ages.
-
-use std::time::SystemTime;
+//! Formats stored messages for people and scripts. Pure: ages count up to the server's time `now`.
 
 use serde::Serialize;
 
@@ -17,7 +15,7 @@ pub(in crate::cli) struct ShownLetter<'a> {
     content: Option<Content<'a>>,
     id: i64,
     #[serde(skip)]
-    age: String,
+    since: SqlDateTime,
     parked: String,
     queue: &'a str,
     service: &'a str,
@@ -41,7 +39,7 @@ impl<'a> ShownLetter<'a> {
         Self {
             content: letter.body.as_ref().map(|body| Content::of(body, decoding)),
             id: letter.id,
-            age: ago(letter.parked),
+            since: letter.parked,
             parked: rfc3339(letter.parked),
             queue: &letter.queue,
             service: &letter.service,
@@ -87,10 +85,10 @@ impl<'a> ShownLetter<'a> {
     pub(super) const HEADING: [&'static str; 7] =
         ["number", "age", "queue", "type", "attempts", "cause", "reason"];
 
-    pub(super) fn cells(&self) -> [String; 7] {
+    pub(super) fn cells(&self, now: SqlDateTime) -> [String; 7] {
         [
             self.id.to_string(),
-            self.age.clone(),
+            ago(self.since, now),
             self.queue.to_owned(),
             self.message_type.to_owned(),
             self.attempts.to_string(),
@@ -105,7 +103,7 @@ impl<'a> ShownLetter<'a> {
 pub(super) struct ShownUnsent<'a> {
     id: i64,
     #[serde(skip)]
-    age: String,
+    since: SqlDateTime,
     noted: String,
     from: &'a str,
     to: &'a str,
@@ -121,7 +119,7 @@ impl<'a> ShownUnsent<'a> {
     pub(super) fn of(message: &'a UnsentMessage) -> Self {
         Self {
             id: message.id,
-            age: ago(message.noted),
+            since: message.noted,
             noted: rfc3339(message.noted),
             from: &message.from,
             to: &message.to,
@@ -135,10 +133,10 @@ impl<'a> ShownUnsent<'a> {
 
     pub(super) const HEADING: [&'static str; 7] = ["number", "age", "from", "to", "type", "code", "reason"];
 
-    pub(super) fn cells(&self) -> [String; 7] {
+    pub(super) fn cells(&self, now: SqlDateTime) -> [String; 7] {
         [
             self.id.to_string(),
-            self.age.clone(),
+            ago(self.since, now),
             self.from.to_owned(),
             self.to.to_owned(),
             self.message_type.to_owned(),
@@ -152,7 +150,7 @@ impl<'a> ShownUnsent<'a> {
 #[derive(Serialize)]
 pub(super) struct ShownRequest<'a> {
     #[serde(skip)]
-    age: String,
+    since: SqlDateTime,
     conversation: String,
     requester: &'a str,
     note: Option<&'a str>,
@@ -164,7 +162,7 @@ pub(super) struct ShownRequest<'a> {
 impl<'a> ShownRequest<'a> {
     pub(super) fn of(request: &'a RememberedRequest) -> Self {
         Self {
-            age: ago(request.created),
+            since: request.created,
             conversation: request.conversation.as_uuid().to_string(),
             requester: &request.requester,
             note: request.note.as_deref(),
@@ -177,10 +175,10 @@ impl<'a> ShownRequest<'a> {
     pub(super) const HEADING: [&'static str; 6] =
         ["requester", "age", "deadline", "answered", "conversation", "note"];
 
-    pub(super) fn cells(&self) -> [String; 6] {
+    pub(super) fn cells(&self, now: SqlDateTime) -> [String; 6] {
         [
             self.requester.to_owned(),
-            self.age.clone(),
+            ago(self.since, now),
             self.deadline.clone(),
             if self.answered { "yes" } else { "no" }.to_owned(),
             self.conversation.clone(),
@@ -189,12 +187,25 @@ impl<'a> ShownRequest<'a> {
     }
 }
 
-/// How long ago a server timestamp was, by this machine's clock.
-fn ago(moment: SqlDateTime) -> String {
-    let passed = moment.to_system_time().and_then(|at| SystemTime::now().duration_since(at).ok());
+fn ago(moment: SqlDateTime, now: SqlDateTime) -> String {
+    let times = moment.to_system_time().zip(now.to_system_time());
+    let passed = times.and_then(|(moment, now)| now.duration_since(moment).ok());
     age(passed.map_or(0, |passed| i64::try_from(passed.as_secs()).unwrap_or(i64::MAX)))
 }
 
 fn first_line(reason: &str) -> String {
     reason.lines().next().unwrap_or_default().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::{Duration, UNIX_EPOCH};
+
+    use super::{SqlDateTime, age, ago};
+
+    #[test]
+    fn an_age_does_not_depend_on_the_clock_of_this_machine() {
+        let at = |seconds| SqlDateTime::from(UNIX_EPOCH + Duration::from_secs(seconds));
+        assert_eq!([ago(at(10), at(100)), ago(at(100), at(10))], [age(90), age(0)]);
+    }
 }

@@ -1,9 +1,9 @@
 //! `unsent`: lists, resends and deletes messages that were never delivered.
 
-use super::Page;
 use super::change_many::{Change, change_many};
 use super::dead_letters::would_do;
 use super::shown::ShownUnsent;
+use super::{Page, server_time};
 use crate::admin::repairs::Start;
 use crate::admin::{Place, Selector};
 use crate::cli::environment::Environment;
@@ -78,21 +78,23 @@ async fn list(arguments: &ListArguments, environment: &Environment) -> Result<Ex
     let found =
         broker.admin().list_unsent(&arguments.texts.selector(), Start::After(after), to_fetch(max)).await?;
     let found = Listing::new(found, max);
-    let status = print(&found.items, json);
+    let status = print(&broker, &found.items, json).await;
     found.note_next_page("unsent messages", |message| message.id);
     status
 }
 
-fn print(messages: &[UnsentMessage], is_json: bool) -> Result<ExitStatus, CliError> {
+async fn print(broker: &Broker, messages: &[UnsentMessage], is_json: bool) -> Result<ExitStatus, CliError> {
+    let now = server_time(broker).await?;
     let rows: Vec<_> = messages.iter().map(ShownUnsent::of).collect();
-    inspect::show(is_json, &rows, ShownUnsent::HEADING, ShownUnsent::cells, "no unsent message")
+    inspect::show(is_json, &rows, ShownUnsent::HEADING, |row| row.cells(now), "no unsent message")
 }
 
 async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let selector = arguments.purge.narrow(arguments.texts.selector());
     if !arguments.purge.yes {
-        print(&broker.admin().list_unsent(&selector, Start::After(0), LISTED).await?, false)?;
+        let messages = broker.admin().list_unsent(&selector, Start::After(0), LISTED).await?;
+        print(&broker, &messages, false).await?;
     }
     arguments.purge.run(&broker, &Place::Unsent, &selector, "unsent message").await
 }
