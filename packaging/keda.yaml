@@ -31,7 +31,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: scaler
-          image: ssbroker-activator:0.14.0
+          image: ssbroker-activator:0.15.0
           command: [/usr/bin/ssbroker]
           args: [scaler, --service, //orders/Scaling, --listen, "0.0.0.0:9466"]
           envFrom:

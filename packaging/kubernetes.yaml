@@ -74,7 +74,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: activator
-          image: ssbroker-activator:0.14.0
+          image: ssbroker-activator:0.15.0
           envFrom:
             - secretRef:
                 name: ssbroker-activator
