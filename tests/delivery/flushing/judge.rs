@@ -1,7 +1,8 @@
 //! Judges each `flush` and `close` of one process by what the server shows before and after the call.
 //!
-//! `Ok` needs every earlier message to have arrived, or to have been reported before the call began. An error needs a
-//! connection fault, or a cause that `src/client/send/reference.md` documents.
+//! `Ok` needs every earlier message to have arrived, to wait only until the target has received its predecessor, or to
+//! have been reported before the call began. An error needs a connection fault, or a cause that
+//! `src/client/send/reference.md` documents.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -17,6 +18,8 @@ pub(super) const OLD: &str = "old";
 #[derive(Debug, Default)]
 pub(in crate::delivery) struct Undelivered {
     pending: Vec<Option<MessageId>>,
+    /// The pending messages that the pump holds until the target has received their predecessors.
+    behind_predecessors: BTreeSet<MessageId>,
     /// The rows of `ssbroker.unsent`, each with its id in that table.
     unsent: Vec<(i64, Option<MessageId>)>,
     has_unsent_table: bool,
@@ -27,12 +30,15 @@ impl Undelivered {
         let is_ours = format!("from_service_name IN (N'{}')", senders.join("', N'"));
         format!(
             "SELECT OBJECT_ID(N'ssbroker.unsent');
-             SELECT message_body, NULL FROM sys.transmission_queue WITH (NOLOCK)
+             SELECT message_body, NULL, 0 FROM sys.transmission_queue WITH (NOLOCK)
              WHERE {is_ours} AND is_conversation_error = 0 AND is_end_of_dialog = 0;
              IF OBJECT_ID(N'ssbroker_internal.outgoing') IS NOT NULL
-                 SELECT message_body, NULL FROM ssbroker_internal.outgoing WITH (NOLOCK) WHERE {is_ours};
+                 SELECT message_body, NULL, (
+                     SELECT COUNT(*) FROM ssbroker_internal.held_lanes AS l WITH (NOLOCK)
+                     WHERE l.route = o.route AND l.lane = o.lane AND l.cause = N'receive')
+                 FROM ssbroker_internal.outgoing AS o WITH (NOLOCK) WHERE {is_ours};
              IF OBJECT_ID(N'ssbroker.unsent') IS NOT NULL
-                 SELECT message_body, id FROM ssbroker.unsent WITH (NOLOCK) WHERE {is_ours};"
+                 SELECT message_body, id, 0 FROM ssbroker.unsent WITH (NOLOCK) WHERE {is_ours};"
         )
     }
 
@@ -42,6 +48,9 @@ impl Undelivered {
         let mut found = Self { has_unsent_table, ..Self::default() };
         for row in &rows[1..] {
             let body = row.get::<Option<Vec<u8>>>(0).unwrap().unwrap_or_default();
+            if row.get::<i32>(2).unwrap() > 0 {
+                found.behind_predecessors.extend(MessageId::in_body(&body));
+            }
             match row.get::<Option<i64>>(1).unwrap() {
                 Some(id) => found.unsent.push((id, MessageId::in_body(&body))),
                 None if body == OLD.as_bytes() => {}
@@ -53,6 +62,10 @@ impl Undelivered {
 
     pub(super) fn messages(&self) -> impl Iterator<Item = MessageId> {
         self.pending.iter().copied().chain(self.unsent.iter().map(|(_, message)| *message)).flatten()
+    }
+
+    pub(super) fn has_any_behind_predecessors(&self) -> bool {
+        !self.behind_predecessors.is_empty()
     }
 
     fn rows(&self) -> impl Iterator<Item = i64> {
@@ -76,7 +89,10 @@ impl History {
         let Err(error) = result else {
             let unreported = after.unsent.iter().filter(|(row, _)| !self.reported.contains(row));
             let undelivered = after.pending.iter().chain(unreported.map(|(_, message)| message));
-            let own: Vec<_> = undelivered.flatten().filter(|id| self.sent.contains(id)).collect();
+            let own: Vec<_> = undelivered
+                .flatten()
+                .filter(|id| self.sent.contains(id) && !after.behind_predecessors.contains(id))
+                .collect();
             return (!own.is_empty()).then(|| format!("Ok, although {own:?} have not arrived"));
         };
 

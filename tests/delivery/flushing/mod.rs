@@ -249,14 +249,28 @@ impl Run {
         Undelivered::read(self.admin.execute(&Undelivered::query(&["web".to_owned()]), &[]).await.unwrap())
     }
 
+    /// Receives as the target, until the pump has had time to send what waited for that.
+    async fn receive_all(&self) -> Vec<MessageId> {
+        let mut received = Vec::new();
+        loop {
+            let receive = "WAITFOR (RECEIVE message_body FROM orders), TIMEOUT 20000";
+            let rows = self.admin.execute(receive, &[]).await.unwrap().into_rows();
+            if rows.is_empty() {
+                return received;
+            }
+            let bodies = rows.iter().filter_map(|row| row.get::<Option<Vec<u8>>>(0).unwrap());
+            received.extend(bodies.filter_map(|body| MessageId::in_body(&body)));
+        }
+    }
+
     /// The judge takes a message that is neither pending nor unsent to have arrived. So each accepted message must be in
     /// exactly one place, and any other in none.
     async fn check_arrivals(&mut self) {
-        let mut found: Vec<_> = self.observe().await.messages().collect();
-        let queued =
-            self.admin.execute("SELECT message_body FROM orders WHERE message_body IS NOT NULL", &[]);
-        for row in queued.await.unwrap().into_rows() {
-            found.extend(MessageId::in_body(&row.get::<Vec<u8>>(0).unwrap()));
+        let mut found = self.receive_all().await;
+        let undelivered = self.observe().await;
+        found.extend(undelivered.messages());
+        if undelivered.has_any_behind_predecessors() {
+            self.objections.push("the pump holds messages whose predecessors have been received".to_owned());
         }
 
         for id in (0..self.numbered).map(MessageId::Order) {
