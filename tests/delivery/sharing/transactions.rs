@@ -12,7 +12,7 @@ use fastrand::Rng;
 use futures_util::future::join_all;
 use ssbroker::{Body, Broker, Delivery, ErrorKind, HandlerResult, Result, Sender, Transaction};
 use ssbroker_emulator::{Fault, Trigger};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::delivery::logins::{as_user, create_user};
 use crate::delivery::runtime::on_virtual_time;
@@ -21,6 +21,8 @@ use crate::support::{Embedded, Link, poll, run_script};
 
 const TASKS: usize = 6;
 const TRANSACTIONS: usize = 12;
+/// `transact` starts no attempt after 30 seconds, and pauses for less than a second before each.
+const LAST_REPEAT_AFTER: Duration = Duration::from_secs(29);
 
 const OBJECTS: &str = "CREATE QUEUE dbo.Web WITH POISON_MESSAGE_HANDLING (STATUS = OFF); CREATE SERVICE web ON QUEUE dbo.Web;
     CREATE QUEUE dbo.Orders WITH POISON_MESSAGE_HANDLING (STATUS = OFF); CREATE SERVICE orders ON QUEUE dbo.Orders ([DEFAULT]);
@@ -131,10 +133,12 @@ impl World {
         };
 
         let patience = if self.draw(6) == 0 { self.draw(20) } else { 600_000 };
+        let begun = Instant::now();
         let outcome = match timeout(Duration::from_millis(patience), work).await {
             Ok(Ok(())) => &self.committed,
             Ok(Err(error)) if error.kind() != ErrorKind::CommitUnknown => {
-                assert!(error.is_retryable() && !repeats, "{name}: {error:?}");
+                let was_to_repeat = repeats && begun.elapsed() < LAST_REPEAT_AFTER;
+                assert!(error.is_retryable() && !was_to_repeat, "{name}: {error:?}");
                 &self.rolled_back
             }
             Ok(Err(_)) | Err(_) => return,
