@@ -39,7 +39,7 @@ async fn assert_stored_once(stage: &Stage, step: &str) {
 
 #[tokio::test(start_paused = true)]
 async fn a_fence_that_cannot_read_its_queue_stores_the_error() {
-    let stage = with_fault("WHERE status <> 0 AND status <> 3 AND message_type_name", 8134, &[RELOAD]).await;
+    let stage = with_fault("status <> 3 AND message_type_name = N'DEFAULT'", 8134, &[RELOAD]).await;
     assert_stored_once(&stage, "pass_fences").await;
     assert_eq!(stage.changes(1).await, ["t"]);
     assert_eq!(stage.changes(1).await, ["r 1=0"]);
