@@ -5,6 +5,7 @@ use super::{next, object, scaler};
 use crate::activator::daemon::{program, within};
 use crate::activator::endpoint::ReservedPort;
 use crate::activator::site::{Site, login};
+#[cfg(unix)]
 use crate::activator::stored_messages::{add_dead_letter, add_retry};
 use ssbroker::activator::scaler::protocol::{GetMetricsRequest, ScaledObjectRef};
 use ssbroker::client::QueueName;
@@ -39,6 +40,7 @@ async fn messages_in_flight_count_and_retained_ones_and_those_of_a_disabled_queu
     assert_eq!(state(&mut client, &orders).await, (false, 0));
 }
 
+#[cfg(unix)]
 #[tokio::test(flavor = "multi_thread")]
 async fn requeued_letters_and_due_retries_wake_a_deployment() {
     let site = Site::new(&["Orders", "Returns"]).await;
